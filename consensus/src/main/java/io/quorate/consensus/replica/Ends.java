@@ -26,6 +26,11 @@ public final class Ends {
         || hasCause(failure, NotMemberException.class);
   }
 
+  /** Returns whether the group would refuse the request again, as it does without a right. */
+  public static boolean isDenied(Throwable failure) {
+    return hasCause(failure, FinalRefusalException.class);
+  }
+
   private static boolean hasCause(Throwable failure, Class<? extends Throwable> type) {
     for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
       if (type.isInstance(cause)) {

@@ -38,6 +38,19 @@ public interface OwnMachine<C, R> extends ShrinkableStateMachine<C, R> {
     return List.of(Need.toWrite(Need.ALL));
   }
 
+  /**
+   * Returns a granted {@code command} as it takes effect with the rights of {@code peer}: the same
+   * array, unless these rights limit its effects. Thread-safe.
+   */
+  default byte[] restricted(NodeId peer, byte[] command) {
+    return command;
+  }
+
+  /** Returns false while the group is being opened, and cannot check rights yet. Thread-safe. */
+  default boolean servesClients() {
+    return true;
+  }
+
   /** The rights that a client needs to ask {@code question}. Thread-safe. */
   default List<Need> toAnswer(byte[] question) {
     return List.of(Need.toRead(Need.ALL));

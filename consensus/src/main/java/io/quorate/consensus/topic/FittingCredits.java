@@ -61,6 +61,7 @@ final class FittingCredits {
         wish.pattern(),
         wish.group(),
         wish.start(),
-        Math.min(credits, wish.credits()));
+        Math.min(credits, wish.credits()),
+        wish.readOnly());
   }
 }

@@ -2,6 +2,7 @@ package io.quorate.consensus.topic;
 
 import io.quorate.consensus.raft.RaftClient;
 import io.quorate.consensus.raft.RaftOptions;
+import io.quorate.consensus.replica.Ends;
 import io.quorate.core.Environment;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
@@ -15,6 +16,7 @@ import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
 import io.quorate.core.pubsub.host.BrokerService;
 import io.quorate.core.pubsub.host.RemoteBroker;
+import io.quorate.core.pubsub.host.TopicRights;
 import io.quorate.core.pubsub.host.WallTimes;
 import java.time.Duration;
 import java.util.Collection;
@@ -174,7 +176,13 @@ final class GuestBroker implements Broker {
       BrokerCommand.Subscribe wish, Duration patience) {
     return WallTimes.startsInTime(wish)
         ? throughMember(wish.pattern(), wish, patience)
-        : outbound.submit(wish, patience);
+        : outbound.submit(wish, patience).exceptionallyCompose(GuestBroker::endIfDenied);
+  }
+
+  private static CompletableFuture<List<Outcome>> endIfDenied(Throwable failure) {
+    return Ends.isDenied(failure)
+        ? CompletableFuture.completedFuture(TopicRights.endOfSubscription(Failures.reason(failure)))
+        : CompletableFuture.failedFuture(failure);
   }
 
   /** The mean size of the messages; 0 if the member does not answer at once. */

@@ -11,9 +11,11 @@ import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
 import io.quorate.core.pubsub.host.Admission;
 import io.quorate.core.pubsub.host.BrokerService;
+import io.quorate.core.pubsub.host.ClientSessions;
 import io.quorate.core.pubsub.host.RetentionChange;
 import io.quorate.core.pubsub.host.WallTimes;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -21,7 +23,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 
 /** A node's door to the replicated broker: commands go to the leader, effects come from here. */
-final class RaftBroker implements Broker {
+final class RaftBroker implements Broker, ClientSessions.Inspectable {
   private final RaftNode<TopicCommand, TopicResult, TopicMachine> node;
   private final Outbound outbound;
   private final Listeners listeners;
@@ -179,6 +181,22 @@ final class RaftBroker implements Broker {
   @Override
   public CompletableFuture<List<TopicStatus>> topics(TopicPattern pattern) {
     return node.read(machine -> machine.core().topics(pattern), Read.LINEARIZABLE);
+  }
+
+  @Override
+  public CompletableFuture<List<BrokerCommand.Subscribe>> subscriptions(
+      Collection<String> sessions) {
+    return node.read(machine -> machine.core().subscriptions(sessions), Read.LOCAL);
+  }
+
+  @Override
+  public boolean supportsReaders() {
+    return releases.supportReaders();
+  }
+
+  /** The sessions of clients on this node. */
+  ClientSessions sessions() {
+    return offered.sessions();
   }
 
   /** Why this replica cannot serve processes outside of the group now; empty if it can. */

@@ -19,10 +19,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 /**
@@ -50,6 +53,9 @@ final class Releases implements AutoCloseable {
   /** Supports extra credits for small messages; 0f55ed9e does not. */
   private static final int READ_AHEAD = 6;
 
+  /** Supports read-only subscriptions; they came with the same release. */
+  private static final int READERS = READ_AHEAD;
+
   private static final Duration SHORT_PATIENCE = Duration.ofSeconds(1);
 
   private static final Duration PATIENCE = Duration.ofSeconds(5);
@@ -62,7 +68,19 @@ final class Releases implements AutoCloseable {
   /** The level in the last answer of each member. */
   private final Map<NodeId, Integer> levels = new ConcurrentSkipListMap<>();
 
-  Releases(Environment environment, String group, Supplier<Configuration> members) {
+  /**
+   * The members that have answered {@link #probe} since they last connected, or are being asked.
+   */
+  private final Set<NodeId> probed = new ConcurrentSkipListSet<>();
+
+  private final BooleanSupplier hasHadReaders;
+
+  Releases(
+      Environment environment,
+      String group,
+      Supplier<Configuration> members,
+      BooleanSupplier hasHadReaders) {
+    this.hasHadReaders = hasHadReaders;
     this.self = environment.self();
     this.members = members;
     this.clock = environment.clock();
@@ -73,6 +91,12 @@ final class Releases implements AutoCloseable {
                 "topics-" + group,
                 environment.eventLoop("topics"),
                 new Handler() {
+                  @Override
+                  public void onConnected(NodeId peer) {
+                    // The member may have restarted with another release.
+                    probed.remove(peer);
+                  }
+
                   @Override
                   public void onRequest(Request request) {
                     request.respond(
@@ -130,6 +154,33 @@ final class Releases implements AutoCloseable {
     return others;
   }
 
+  /** Returns whether all members are known to support read-only subscriptions. */
+  boolean supportReaders() {
+    return hasHadReaders.getAsBoolean()
+        || !members.get().voters().isEmpty()
+            && others().stream().allMatch(member -> levels.getOrDefault(member, 0) >= READERS);
+  }
+
+  /** Learns the levels in advance, since a subscription cannot wait for the answers. */
+  void probe() {
+    if (hasHadReaders.getAsBoolean()) {
+      return;
+    }
+    for (NodeId member : others()) {
+      if (probed.add(member)) {
+        endpoint
+            .request(member, new byte[0], PATIENCE)
+            .whenComplete(
+                (answer, failure) -> {
+                  note(member, answer, failure);
+                  if (failure != null) {
+                    probed.remove(member);
+                  }
+                });
+      }
+    }
+  }
+
   /** Completes if all members support {@code command}; fails with a refusal if one may not. */
   CompletableFuture<Void> requireAll(BrokerCommand command) {
     return requireAll(levelOf(command), true);
@@ -161,12 +212,16 @@ final class Releases implements AutoCloseable {
     return Futures.all(answers);
   }
 
-  private Void requireLevel(int level, NodeId member, byte[] answer, Throwable failure) {
+  private void note(NodeId member, byte[] answer, Throwable failure) {
     if (failure == null) {
       levels.put(member, answer.length == 0 ? 0 : (int) answer[0]);
     } else if (Failures.cause(failure) instanceof NoServiceException) {
       levels.remove(member);
     }
+  }
+
+  private Void requireLevel(int level, NodeId member, byte[] answer, Throwable failure) {
+    note(member, answer, failure);
     if (levels.getOrDefault(member, 0) < level) {
       String why = failure == null ? "it runs an older release" : failure.getMessage();
       String what =

@@ -13,10 +13,9 @@ import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BusOptions;
-import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
-import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.host.Admission;
+import io.quorate.core.pubsub.host.BrokerService;
 import io.quorate.core.pubsub.host.GroupLags;
 import java.util.Collection;
 import java.util.Optional;
@@ -134,7 +133,9 @@ public final class ReplicatedTopics extends TopicsBus {
         .metrics()
         .gauge("topics_queued_bytes", outbound::queuedBytes, "group", name);
     GroupLags lags = new GroupLags(environment.metrics(), name);
-    Releases releases = new Releases(environment, name, () -> node.status().configuration());
+    Releases releases =
+        new Releases(
+            environment, name, () -> node.status().configuration(), machine::hasHadReaders);
     RaftBroker broker =
         new RaftBroker(
             node,
@@ -149,11 +150,21 @@ public final class ReplicatedTopics extends TopicsBus {
               lags.close();
               environment.metrics().remove("topics_queued_bytes", "group", name);
             });
-    broker.offer(
-        GuestBroker.host(environment, name, broker),
-        new SessionFeed(environment, name, node, broker));
+    BrokerService host = GuestBroker.host(environment, name, broker);
+    broker.offer(host, new SessionFeed(environment, name, node, broker, host.sessions()));
+    machine.serve(host.sessions());
     Scope scope = new Scope(environment.eventLoop("topics"), environment.clock(), "topics " + name);
-    repeat(scope, SessionExpiry.LOOK_NANOS, broker, new SessionExpiry(environment, node, broker)::look);
+    SessionExpiry expiry = new SessionExpiry(environment, node, broker);
+    repeat(
+        scope,
+        SessionExpiry.LOOK_NANOS,
+        broker,
+        () -> {
+          if (host.sessions().needGrants()) {
+            releases.probe();
+          }
+          return expiry.look();
+        });
     // As this replica sees them: others may be ahead of it.
     repeat(
         scope,

@@ -8,6 +8,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.pubsub.BrokerEffect;
+import io.quorate.core.pubsub.host.ClientSessions;
 import io.quorate.core.pubsub.host.SessionOutbox;
 import io.quorate.core.rights.ServesClients;
 import io.quorate.core.transport.Endpoint;
@@ -25,6 +26,7 @@ final class SessionFeed implements ServesClients, AutoCloseable {
 
   private final RaftNode<TopicCommand, TopicResult, TopicMachine> node;
   private final RaftBroker broker;
+  private final ClientSessions sessions;
   private final Scope scope;
   private final Endpoint endpoint;
 
@@ -32,10 +34,12 @@ final class SessionFeed implements ServesClients, AutoCloseable {
       Environment environment,
       String group,
       RaftNode<TopicCommand, TopicResult, TopicMachine> node,
-      RaftBroker broker) {
+      RaftBroker broker,
+      ClientSessions sessions) {
     EventLoop loop = environment.eventLoop("topics");
     this.node = node;
     this.broker = broker;
+    this.sessions = sessions;
     this.scope = new Scope(loop, environment.clock(), "topics " + group);
     this.endpoint = environment.transport().open(FeedFrames.serviceOf(group), loop, this);
   }
@@ -49,7 +53,8 @@ final class SessionFeed implements ServesClients, AutoCloseable {
       request.refuse(e.getMessage());
       return;
     }
-    Optional<String> trouble = broker.trouble();
+    Optional<String> trouble =
+        broker.trouble().or(() -> sessions.refusal(request.from(), poll.session()));
     if (trouble.isPresent()) {
       request.refuse(trouble.get());
       return;

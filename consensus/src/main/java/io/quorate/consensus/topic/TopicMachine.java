@@ -24,8 +24,8 @@ import io.quorate.core.pubsub.BrokerSnapshot;
 import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
+import io.quorate.core.pubsub.host.ClientSessions;
 import io.quorate.core.pubsub.host.HistoryFiles;
-import io.quorate.core.pubsub.host.TopicRights;
 import io.quorate.core.pubsub.host.WallTimes;
 import io.quorate.core.pubsub.host.WallTimesFile;
 import io.quorate.core.rights.Need;
@@ -100,6 +100,12 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
 
   private volatile MemoryBudget budget;
 
+  /** Null until the topics are open. */
+  private volatile ClientSessions clients;
+
+  /** As {@link BrokerCore#hasHadReaders}, for other threads. */
+  private volatile boolean hasHadReaders;
+
   /** Accounts for the messages that are in the heap and cannot be moved to disk. */
   private MemoryBudget.Account messages;
 
@@ -141,8 +147,41 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   @Override
   public List<Need> toApply(NodeId peer, byte[] command) {
     return TopicCommand.CODEC.decode(command).commands().stream()
-        .flatMap(part -> TopicRights.needsOf(part.decode()).stream())
+        .flatMap(part -> clients.needsOf(peer, part.decode()).stream())
         .toList();
+  }
+
+  @Override
+  public byte[] restricted(NodeId peer, byte[] command) {
+    TopicCommand batch = TopicCommand.CODEC.decode(command);
+    List<TopicCommand.Part> parts =
+        batch.commands().stream().map(part -> restricted(peer, part)).toList();
+    return parts.equals(batch.commands())
+        ? command
+        : TopicCommand.CODEC.encode(
+            new TopicCommand(batch.stream(), batch.number(), batch.after(), parts));
+  }
+
+  private TopicCommand.Part restricted(NodeId peer, TopicCommand.Part part) {
+    // Messages are not decoded a second time.
+    return !part.mayGrowState() && part.decode() instanceof BrokerCommand.Subscribe wish
+        ? new TopicCommand.Part(BrokerCommand.CODEC.encode(clients.restricted(peer, wish)))
+        : part;
+  }
+
+  @Override
+  public boolean servesClients() {
+    return clients != null;
+  }
+
+  /** Begins to accept the commands of clients that need grants. */
+  void serve(ClientSessions sessions) {
+    clients = sessions;
+  }
+
+  /** Any thread. */
+  boolean hasHadReaders() {
+    return hasHadReaders;
   }
 
   @Override
@@ -256,6 +295,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
       outcomes.add(step(at, command.decode()));
     }
     countMessages();
+    hasHadReaders = core.hasHadReaders();
     return new TopicResult.Applied(outcomes);
   }
 
@@ -421,6 +461,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
     List<String> before = core.sessions();
     core.restore(in);
     streams = present;
+    hasHadReaders = core.hasHadReaders();
     effects.clear();
     countMessages();
     listeners.jumped(before, core.sessions());

@@ -51,7 +51,7 @@ final class TopicOperations implements Operable {
   @Override
   public CompletableFuture<Report> report() {
     return CompletableFuture.completedFuture(
-        Report.of("group", pages.node().group()).with("backup", true).with("selects", true));
+        Report.of("group", pages.node().group()).with("backup", true).with("selects", true).with("missingGrants", pages.broker().sessions().suggestions()));
   }
 
   @Override

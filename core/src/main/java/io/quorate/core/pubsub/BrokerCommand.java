@@ -308,6 +308,8 @@ throw new IllegalArgumentException("bytes must be 1 to " + MAX_BYTES + ", was " 
    *
    * @param subscription the session's number for it; never used again
    * @param credits deliveries that may be outstanding
+   * @param readOnly whether the subscriber may only read the topic, and therefore cannot take or
+   *     delay the messages of others. The host sets this once all members support it
    * @hidden
    */
   record Subscribe(
@@ -316,8 +318,20 @@ throw new IllegalArgumentException("bytes must be 1 to " + MAX_BYTES + ", was " 
       TopicPattern pattern,
       Optional<String> group,
       StartPosition start,
-      int credits)
+      int credits,
+      boolean readOnly)
       implements BrokerCommand {
+    /** A subscription as a bus requests it. */
+    public Subscribe(
+        String session,
+        long subscription,
+        TopicPattern pattern,
+        Optional<String> group,
+        StartPosition start,
+        int credits) {
+      this(session, subscription, pattern, group, start, credits, false);
+    }
+
     public Subscribe {
       Objects.requireNonNull(session, "session");
       Objects.requireNonNull(pattern, "pattern");
@@ -326,6 +340,23 @@ throw new IllegalArgumentException("bytes must be 1 to " + MAX_BYTES + ", was " 
       if (credits < 1 || credits > Limits.MAX_CREDITS) {
         throw new IllegalArgumentException("credits must be 1 to 65,536, was " + credits);
       }
+    }
+
+    /** The same subscription with other rights. */
+    public Subscribe withReadOnly(boolean readOnly) {
+      return new Subscribe(session, subscription, pattern, group, start, credits, readOnly);
+    }
+  }
+
+  /**
+   * Changes {@link Subscribe#readOnly} of a subscription, if it exists; may be repeated. As with
+   * {@link Delete}, all members must support it.
+   *
+   * @hidden
+   */
+  record Restrict(String session, long subscription, boolean readOnly) implements BrokerCommand {
+    public Restrict {
+      Objects.requireNonNull(session, "session");
     }
   }
 

@@ -3,6 +3,7 @@ package io.quorate.core.pubsub;
 import io.quorate.core.pubsub.broker.BrokerMachine;
 import java.io.IOException;
 import java.io.InputStream;
+import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -180,6 +181,16 @@ public final class BrokerCore {
   /** The sessions that are open, sorted. */
   public List<String> sessions() {
     return machine.sessions();
+  }
+
+  /** The present subscriptions of those of {@code sessions} that are open. */
+  public List<BrokerCommand.Subscribe> subscriptions(Collection<String> sessions) {
+    return machine.subscriptions(sessions);
+  }
+
+  /** Returns whether a subscription has ever been read-only, which 0f55ed9e does not support. */
+  public boolean hasHadReaders() {
+    return machine.hasHadReaders();
   }
 
   /**

@@ -4,8 +4,9 @@ package io.quorate.core.rights;
  * A right that a request needs.
  *
  * @param target {@code KIND/NAME}, or one of the constants, which no client can be granted
+ * @param group the consumer group of the topic {@code target}; empty for all other rights
  */
-public record Need(boolean writes, String target) {
+public record Need(boolean writes, String target, String group) {
   /** The members of the cluster and of its groups, and the library's records of them. */
   public static final String NODES = "nodes";
 
@@ -13,15 +14,22 @@ public record Need(boolean writes, String target) {
   public static final String ALL = "all";
 
   public static Need toRead(String target) {
-    return new Need(false, target);
+    return new Need(false, target, "");
   }
 
   public static Need toWrite(String target) {
-    return new Need(true, target);
+    return new Need(true, target, "");
+  }
+
+  /** The right to move the position of {@code group}, which the right to write includes. */
+  public static Need toConsume(String topic, String group) {
+    return new Need(true, "topic/" + topic, group);
   }
 
   @Override
   public String toString() {
-    return (writes ? "write " : "read ") + target;
+    return group.isEmpty()
+        ? (writes ? "write " : "read ") + target
+        : "consume " + target + "/" + group;
   }
 }

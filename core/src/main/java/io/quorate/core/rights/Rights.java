@@ -117,6 +117,21 @@ public final class Rights {
     return needGrants() ? rules.grants(nameOf(peer), need) : !need.equals(Need.toWrite(Need.NODES));
   }
 
+  /** Returns whether {@code peer} is a client that needs a grant for each target. */
+  public boolean needsGrants(NodeId peer) {
+    return needGrants() && restricts(peer);
+  }
+
+  /** Returns whether rules name the consumers of a topic that may match {@code pattern}. */
+  public boolean namesConsumers(String pattern) {
+    return rules.namesConsumers(pattern);
+  }
+
+  /** The rules in force. */
+  public Rules rules() {
+    return rules;
+  }
+
   /** The reason to refuse a request with {@code needs}, which is logged; empty if there is none. */
   public Optional<String> refusal(NodeId peer, Collection<Need> needs) {
     return needs.stream()

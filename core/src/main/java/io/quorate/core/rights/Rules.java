@@ -3,6 +3,7 @@ package io.quorate.core.rights;
 import io.quorate.core.Text;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
@@ -13,6 +14,7 @@ import java.util.regex.Pattern;
  * members NAME...
  * operators NAME...
  * client NAME read|write TARGET...
+ * client NAME consume topic/TOPIC/GROUP...
  * </pre>
  */
 public record Rules(List<String> members, List<String> operators, List<Grant> grants) {
@@ -23,8 +25,14 @@ public record Rules(List<String> members, List<String> operators, List<Grant> gr
   private static final Pattern NAME = Pattern.compile("[\\w.-]+\\*?|\\*");
   private static final Pattern TARGET = Pattern.compile("(" + KINDS + ")/(" + NAME + ")");
 
-  /** The right of some clients to read, or to read and write, some targets. */
-  public record Grant(String client, boolean writes, String target) {}
+  private static final Pattern GROUP = Pattern.compile("topic/(" + NAME + ")/(" + NAME + ")");
+
+  /**
+   * The right of some clients to read, or to read and write, some targets.
+   *
+   * @param group the consumer groups that the clients may use without the right to write, or empty
+   */
+  public record Grant(String client, boolean writes, String target, String group) {}
 
   /**
    * Reads rules. A {@code #} begins a comment.
@@ -66,14 +74,25 @@ public record Rules(List<String> members, List<String> operators, List<Grant> gr
                   + ", was "
                   + Text.quote(target));
         }
-        grants.add(new Grant(requireName(words.get(1)), words.get(2).equals("write"), target));
+        grants.add(new Grant(requireName(words.get(1)), words.get(2).equals("write"), target, ""));
       }
+    } else if (first.equals("client") && words.size() > 3 && words.get(2).equals("consume")) {
+      words.subList(3, words.size()).forEach(target -> addConsumer(words.get(1), target));
     } else {
       throw new IllegalArgumentException(
-          "a rule must be 'members NAME...', 'operators NAME...' or 'client NAME read|write"
-              + " TARGET...', was "
+          "a rule must be 'members NAME...', 'operators NAME...' or 'client NAME "
+              + "read|write|consume TARGET...', was "
               + Text.quote(String.join(" ", words)));
     }
+  }
+
+  private void addConsumer(String client, String target) {
+    Matcher names = GROUP.matcher(target);
+    if (!names.matches()) {
+      throw new IllegalArgumentException(
+          "a target of consume must be topic/TOPIC/GROUP, was " + Text.quote(target));
+    }
+    grants.add(new Grant(requireName(client), false, "topic/" + names.group(1), names.group(2)));
   }
 
   private static String requireName(String name) {
@@ -104,10 +123,25 @@ public record Rules(List<String> members, List<String> operators, List<Grant> gr
     for (Grant grant : grants) {
       if (matches(grant.client, client)
           && matches(grant.target, need.target())
-          && (grant.writes || !need.writes())) {
+          && (grant.writes
+              || !need.writes()
+              || !need.group().isEmpty() && matches(grant.group, need.group()))) {
         return true;
       }
     }
     return false;
+  }
+
+  /** Returns whether a grant {@code consume} may concern a topic that matches {@code pattern}. */
+  boolean namesConsumers(String pattern) {
+    String topics = "topic/" + nameFor(pattern);
+    return grants.stream()
+        .filter(grant -> !grant.group.isEmpty())
+        .anyMatch(grant -> matches(grant.target, topics) || matches(topics, grant.target));
+  }
+
+  /** The name in a rule that covers all topics of the subscription's {@code pattern}. */
+  public static String nameFor(String pattern) {
+    return pattern.replaceFirst("(\\.\\*\\*|\\*).*", "*");
   }
 }

@@ -146,6 +146,7 @@ final class ComponentRules {
           });
     }
     List<String> warnings = new ArrayList<>(openAccess());
+    warnings.addAll(missingGrants());
     now.entries()
         .forEach(
             (id, entry) -> {
@@ -167,6 +168,20 @@ final class ComponentRules {
                     + ". Use three zones with equally many nodes.")
         .forEach(warnings::add);
     return warnings;
+  }
+
+  private List<String> missingGrants() {
+    return now.ofKind("topics").stream()
+        .flatMap(List::stream)
+        .flatMap(part -> part.detail(Detail.Topics.class).stream())
+        .flatMap(topics -> topics.missingGrants().stream())
+        .distinct()
+        .map(
+            line ->
+                "A client works in a consumer group with only the right to read. If it is a worker,"
+                    + " add this line to the file of rights: "
+                    + line)
+        .toList();
   }
 
   private List<String> openAccess() {

@@ -128,4 +128,7 @@ public sealed interface Detail {
     /** The node runs a release that does not report its standing. */
     UNKNOWN
   }
+
+  /** Replicated topics, with the grants that readers lack for their consumer groups. */
+  record Topics(List<String> missingGrants) implements Detail {}
 }

@@ -80,6 +80,8 @@ public final class StatusCodec {
           .put("lacksSources", quorum.lacksSources())
           .put("keys", quorum.keys())
           .put("hints", quorum.hints());
+    } else if (detail instanceof Detail.Topics topics) {
+      return out.put("missingGrants", topics.missingGrants());
     } else if (detail instanceof Detail.Eventual eventual) {
       return out.put("keys", eventual.keys());
     } else if (detail instanceof Detail.Shards shards) {
@@ -336,6 +338,7 @@ public final class StatusCodec {
               in.isSet("lacksSources"),
               in.number("keys").orElseThrow(),
               in.number("hints").orElseThrow());
+      case "topics" -> new Detail.Topics(in.texts("missingGrants"));
       case "eventual", "merging" -> new Detail.Eventual(in.number("keys").orElseThrow());
       case "sharded" ->
           new Detail.Shards(in.number("shards").orElseThrow(), in.number("replicas").orElseThrow());

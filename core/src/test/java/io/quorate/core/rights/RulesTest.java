@@ -3,6 +3,7 @@ package io.quorate.core.rights;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -46,6 +47,7 @@ class RulesTest {
         "client web read prices; prices",
         "client web write *; \"*\"",
         "client web write nodes; nodes",
+        "client web consume topic/orders; topic/TOPIC/GROUP",
         "operators a*b; a*b"
       })
   void a_wrong_line_is_named(String line, String quoted) {
@@ -77,5 +79,19 @@ class RulesTest {
       }
     }
     assertThat(read).isBetween(500, 4_500);
+  }
+
+  @Test
+  void a_consumer_may_read_its_topics_and_use_only_its_groups() {
+    Rules rules = Rules.parse(TEXT + "client till consume topic/sales.*/tills-*");
+
+    assertThat(rules.grants("till", Need.toConsume("sales.eu", "tills-1"))).isTrue();
+    assertThat(rules.grants("till", Need.toRead("topic/sales.eu"))).isTrue();
+    assertThat(rules.grants("till", Need.toConsume("sales.eu", "audit"))).isFalse();
+    assertThat(rules.grants("till", Need.toWrite("topic/sales.eu"))).isFalse();
+    assertThat(rules.grants("job-7", Need.toConsume("orders", "any"))).isTrue();
+    assertThat(List.of("sales.eu", "sales.**", "*.eu", "orders", "orders.*"))
+        .filteredOn(rules::namesConsumers)
+        .containsExactly("sales.eu", "sales.**", "*.eu");
   }
 }

@@ -61,6 +61,8 @@ class StatusCodecTest {
               new Detail.Quorum(true, List.of("b"), false, true, false, 1, 2),
               "eventual",
               new Detail.Eventual(3),
+              "topics",
+              new Detail.Topics(List.of("client web consume topic/a/b")),
               "sharded",
               new Detail.Shards(4, 3),
               "list",

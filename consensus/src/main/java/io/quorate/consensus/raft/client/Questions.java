@@ -2,6 +2,7 @@ package io.quorate.consensus.raft.client;
 
 import io.quorate.consensus.raft.RaftClient;
 import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.replica.FinalRefusalException;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
@@ -34,6 +35,10 @@ public final class Questions {
   private static final int STALE = 4;
   private static final int ANSWERED = 0;
   private static final int NOT_ANSWERED = 1;
+
+  /** Releases up to 0f55ed9e read this as {@link #NOT_ANSWERED}. */
+  private static final int NO_RIGHT = 2;
+
   private static final int MAX_REASON_BYTES = 1_000;
 
   private Questions() {}
@@ -86,10 +91,19 @@ public final class Questions {
   }
 
   /** The answer to a question that no member would answer. */
-  public static byte[] noAnswer(String reason) {
+  private static byte[] noAnswer(String reason) {
+    return refusal(NOT_ANSWERED, reason);
+  }
+
+  /** The answer to a client that lacks the right for its question. */
+  public static byte[] noRight(String reason) {
+    return refusal(NO_RIGHT, reason);
+  }
+
+  private static byte[] refusal(int kind, String reason) {
     byte[] text = reason.getBytes(StandardCharsets.UTF_8);
     return new ByteWriter()
-        .int8(NOT_ANSWERED)
+        .int8(kind)
         .bytes(text.length <= MAX_REASON_BYTES ? text : Arrays.copyOf(text, MAX_REASON_BYTES))
         .toByteArray();
   }
@@ -101,8 +115,10 @@ public final class Questions {
    */
   public static RaftClient.Answer read(byte[] payload) {
     ByteReader in = new ByteReader(payload);
-    if (in.uint8() != ANSWERED) {
-      throw new RefusedException(new String(in.bytes(in.remaining()), StandardCharsets.UTF_8));
+    int kind = in.uint8();
+    if (kind != ANSWERED) {
+      String reason = new String(in.bytes(in.remaining()), StandardCharsets.UTF_8);
+      throw kind == NO_RIGHT ? new FinalRefusalException(reason) : new RefusedException(reason);
     }
     return new RaftClient.Answer(in.varint(), in.bytes(in.remaining()));
   }

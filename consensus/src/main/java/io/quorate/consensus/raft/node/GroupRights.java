@@ -38,6 +38,10 @@ final class GroupRights {
     if (!rights.restricts(peer) || !rights.needGrants() && isHarmless(driver, peer, kind)) {
       return false;
     }
+    if (group.machine() instanceof OwnMachine<?, ?> own && !own.servesClients()) {
+      request.refuse("group " + group.name() + " is being opened");
+      return true;
+    }
     ByteReader copy = new ByteReader(in.array(), in.position(), in.remaining());
     if (kind == ClientService.COMMANDS) {
       return refuseCommands(driver, request, Forwarding.readBatch(copy));
@@ -45,7 +49,7 @@ final class GroupRights {
     Optional<String> refusal = rights.refusal(peer, needsOf(group, kind, copy));
     if (refusal.isPresent() && kind == ClientService.QUESTION) {
       // Other members would refuse too, so the refusal is final.
-      request.respond(Questions.noAnswer(refusal.get()));
+      request.respond(Questions.noRight(refusal.get()));
     } else {
       refusal.ifPresent(request::refuse);
     }
@@ -60,7 +64,8 @@ final class GroupRights {
     NodeId peer = request.from();
     List<Optional<String>> refusals =
         batch.stream().map(each -> rights.refusal(peer, needsOf(group, peer, each))).toList();
-    if (refusals.stream().allMatch(Optional::isEmpty)) {
+    List<Proposal> restricted = batch.stream().map(each -> restricted(group, peer, each)).toList();
+    if (refusals.stream().allMatch(Optional::isEmpty) && restricted.equals(batch)) {
       return false;
     }
     List<Completion<R>> completions =
@@ -71,7 +76,7 @@ final class GroupRights {
       if (refusals.get(i).isPresent()) {
         completions.get(i).ended(new RefusedException(refusals.get(i).get()));
       } else {
-        granted.add(batch.get(i));
+        granted.add(restricted.get(i));
         waiting.add(completions.get(i));
       }
     }
@@ -79,6 +84,16 @@ final class GroupRights {
       driver.relay().passOn(request, granted, waiting);
     }
     return true;
+  }
+
+  private static Proposal restricted(Group<?, ?> group, NodeId peer, Proposal proposal) {
+    return proposal.kind() == Entry.COMMAND && group.machine() instanceof OwnMachine<?, ?> own
+        ? Proposal.command(
+            proposal.session(),
+            proposal.sequence(),
+            proposal.lowestPending(),
+            own.restricted(peer, proposal.payload()))
+        : proposal;
   }
 
   /** Without grants, only changes of the nodes by a peer outside the group need a look. */

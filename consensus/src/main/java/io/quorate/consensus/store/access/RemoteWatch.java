@@ -141,7 +141,7 @@ final class RemoteWatch implements Registration {
         .thenAcceptAsync(this::polled, executor)
         .whenComplete(
             (done, error) -> {
-              if (error != null && Ends.isFinal(error)) {
+              if (error != null && (Ends.isFinal(error) || Ends.isDenied(error))) {
                 reader.failed(Failures.cause(error));
               } else if (error != null) {
                 later();

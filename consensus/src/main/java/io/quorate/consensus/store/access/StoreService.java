@@ -9,18 +9,14 @@ import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
-import io.quorate.core.rights.Need;
 import io.quorate.core.rights.Rights;
 import io.quorate.core.rights.ServesClients;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Request;
 import java.time.Duration;
-import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Supplier;
 
 /**
  * Handles requests to the members of a store that are answered later: when it is the caller's turn,
@@ -56,6 +52,7 @@ public final class StoreService {
   private static final int VERSION = 1;
 
   private final Rights rights;
+  private final Scope scope;
   private final Endpoint endpoint;
   private final LongRequests longRequests;
   private final LongRequests callers;
@@ -66,6 +63,7 @@ public final class StoreService {
 
   private StoreService(Environment environment) {
     this.rights = Rights.of(environment);
+    this.scope = new Scope(environment.eventLoop(LOOP), environment.clock(), SERVICE);
     this.callerIds = new AtomicLong(environment.random(SERVICE).nextLong());
     this.endpoint =
         LoopbackEndpoint.open(
@@ -78,7 +76,6 @@ public final class StoreService {
                 requested(request);
               }
             });
-    Scope scope = new Scope(environment.eventLoop(LOOP), environment.clock(), SERVICE);
     this.longRequests = new LongRequests(endpoint, scope, environment.clock());
     this.callers = new LongRequests(endpoint, scope, environment.clock());
   }
@@ -135,16 +132,14 @@ public final class StoreService {
         long knownLog = in.varint() - 1;
         long fromIndex = in.varint();
         KeyFilter filter = Question.filter(in);
-        if (admits(request, () -> member.rights().toRead(filter))) {
-          member.changes(request, knownLog, fromIndex, filter);
-        }
+        GrantedRequest.admit(request, rights, scope, () -> member.rights().toRead(filter))
+            .ifPresent(granted -> member.changes(granted, knownLog, fromIndex, filter));
       } else if (kind == LOG) {
         member.logId(request);
       } else {
         Turn turn = Turn.read(in);
-        if (admits(request, () -> member.rights().toWait(turn.resource()))) {
-          takeTurn(member, request, kind, turn);
-        }
+        GrantedRequest.admit(request, rights, scope, () -> member.rights().toWait(turn.resource()))
+            .ifPresent(granted -> takeTurn(member, granted, kind, turn));
       }
     } catch (MalformedException e) {
       request.refuse(e.getMessage());
@@ -158,15 +153,5 @@ public final class StoreService {
     } else {
       member.turn(request, turn, kind == PASSED_ON);
     }
-  }
-
-  /** Refuses {@code request} if its sender lacks a right. */
-  private boolean admits(Request request, Supplier<List<Need>> needs) {
-    Optional<String> refusal =
-        rights.needGrants() && rights.restricts(request.from())
-            ? rights.refusal(request.from(), needs.get())
-            : Optional.empty();
-    refusal.ifPresent(request::refuse);
-    return refusal.isEmpty();
   }
 }

@@ -42,12 +42,14 @@ import java.util.function.Function;
  * 21 Load        text topic | varint partition | varint groups | text* | varint messages | Message*
  * 22 Seek        text topic | text group | varint partitions | varint*
  * 23 Load        as 21 | varint sequences | varint*
+ * 24 Subscribe   as 10, for a read-only subscription
+ * 25 Restrict    text session | varint subscription | bool readOnly
  * 26 ReadAhead   text session | varint subscription | varint bytes; unknown up to 0f55ed9e
  * </pre>
  *
- * <p>16 and 17 are unknown to 0.1, 18 and 19 to all releases up to 8c4e70f, and 20 to 22 to those up
- * to e35e56a9: their replicas stop at them, as those of 4aa5a810 do at 23. 12 was a Settle without counts, each of one delivery;
- * it is still read.
+ * <p>16 and 17 are unknown to 0.1, 18 and 19 to all releases up to 8c4e70f, and 20 to 22 to those
+ * up to e35e56a9: their replicas stop at them, as those of 4aa5a810 do at 23, and those of 0f55ed9e
+ * at 24 and 25. 12 was a Settle without counts, each of one delivery; it is still read.
  */
 public final class BrokerCommandCodec implements Codec<BrokerCommand> {
   private static final int VERSION = 1;
@@ -135,7 +137,10 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
     } else if (command instanceof BrokerCommand.Resume resume) {
       out.int8(9).text(resume.session());
     } else if (command instanceof BrokerCommand.Subscribe subscribe) {
-      write(out.int8(10), subscribe);
+      write(out.int8(subscribe.readOnly() ? 24 : 10), subscribe);
+    } else if (command instanceof BrokerCommand.Restrict restrict) {
+      out.int8(25).text(restrict.session()).varint(restrict.subscription());
+      out.bool(restrict.readOnly());
     } else if (command instanceof BrokerCommand.Unsubscribe unsubscribe) {
       out.int8(11).text(unsubscribe.session()).varint(unsubscribe.subscription());
     } else if (command instanceof BrokerCommand.Tick) {
@@ -225,6 +230,8 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
               kind == 21 ? List.of() : list(in, ByteReader::varint));
       case 22 ->
           new BrokerCommand.Seek(Fields.name(in), Fields.name(in), list(in, ByteReader::varint));
+      case 24 -> subscribe(in).withReadOnly(true);
+      case 25 -> new BrokerCommand.Restrict(Fields.name(in), in.varint(), in.bool());
       default -> throw in.malformed("no broker command " + kind);
     };
   }

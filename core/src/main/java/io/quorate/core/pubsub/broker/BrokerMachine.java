@@ -19,6 +19,7 @@ import io.quorate.core.pubsub.TopicStatus;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -164,11 +165,30 @@ public final class BrokerMachine {
   private static BrokerCommand.Subscribe withStart(
       BrokerCommand.Subscribe wish, StartPosition start) {
     return new BrokerCommand.Subscribe(
-        wish.session(), wish.subscription(), wish.pattern(), wish.group(), start, wish.credits());
+        wish.session(),
+        wish.subscription(),
+        wish.pattern(),
+        wish.group(),
+        start,
+        wish.credits(),
+        wish.readOnly());
   }
 
   public List<String> sessions() {
     return List.copyOf(sessions.keySet());
+  }
+
+  public List<BrokerCommand.Subscribe> subscriptions(Collection<String> names) {
+    return names.stream()
+        .map(sessions::get)
+        .filter(Objects::nonNull)
+        .flatMap(session -> session.subscriptions.values().stream())
+        .map(each -> each.wish.withReadOnly(each.readOnly))
+        .toList();
+  }
+
+  public boolean hasHadReaders() {
+    return turn.hasHadReaders;
   }
 
   public FrozenState freeze() {
@@ -296,6 +316,12 @@ public final class BrokerMachine {
     if (command instanceof BrokerCommand.Unsubscribe unsubscribe) {
       return withSession(unsubscribe.session(), session -> unsubscribe(session, unsubscribe));
     }
+    if (command instanceof BrokerCommand.Restrict restrict) {
+      Optional.ofNullable(sessions.get(restrict.session()))
+          .map(session -> session.subscriptions.get(restrict.subscription()))
+          .ifPresent(subscription -> subscription.restrict(restrict.readOnly()));
+      return Outcome.DONE;
+    }
     if (command instanceof BrokerCommand.Clock clock) {
       turn.level = 2;
       turn.clockOffsetMillis = clock.wallMillis() - turn.nowMillis;
@@ -358,7 +384,7 @@ public final class BrokerMachine {
     Topic topic = Topic.create(name, options, turn);
     turn.topics.put(name, topic);
     for (BrokerSubscription subscription : patterns.subscribersOf(name)) {
-      topic.group(subscription.groupKey(), StartPosition.EARLIEST).join(subscription);
+      topic.join(subscription, StartPosition.EARLIEST);
     }
   }
 
@@ -511,7 +537,7 @@ public final class BrokerMachine {
   private Outcome subscribe(BrokerSession session, BrokerCommand.Subscribe wish) {
     BrokerSubscription known = session.subscriptions.get(wish.subscription());
     if (known != null) {
-      return known.wish.equals(wish)
+      return known.wish.equals(wish.withReadOnly(false))
           ? new Outcome.Subscribed(known.places())
           : Outcome.refused(
               Code.IN_USE,
@@ -534,7 +560,7 @@ public final class BrokerMachine {
     }
     session.subscriptions.put(wish.subscription(), subscription);
     patterns.add(subscription);
-    matching.forEach(t -> t.group(subscription.groupKey(), wish.start()).join(subscription));
+    matching.forEach(topic -> topic.join(subscription, wish.start()));
     return new Outcome.Subscribed(subscription.places());
   }
 

@@ -41,6 +41,9 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
   /** True if it lets deliveries time out, so that others are to have its partitions. */
   boolean stalled;
 
+  /** True if the subscriber may only read; see {@link Readers}. Never set in {@link #wish}. */
+  boolean readOnly;
+
   /**
    * Tags of the deliveries that the bus has reported as begun in {@link Note}s. Like the next two
    * fields, not part of the captured state.
@@ -57,9 +60,29 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
   BrokerSubscription(BrokerSession session, BrokerCommand.Subscribe wish, Turn turn) {
     this.session = session;
     this.number = wish.subscription();
-    this.wish = wish;
+    this.wish = wish.withReadOnly(false);
+    this.readOnly = wish.readOnly();
     this.credits = wish.credits();
     this.turn = turn;
+    turn.hasHadReaders |= readOnly;
+  }
+
+  /** Changes the subscriber's rights. A reader that may now consume keeps its progress. */
+  void restrict(boolean mayOnlyRead) {
+    if (readOnly == mayOnlyRead) {
+      return;
+    }
+    readOnly = mayOnlyRead;
+    turn.hasHadReaders = true;
+    for (String topic : topics) {
+      Group group = turn.topics.get(topic).groups.get(groupKey());
+      if (!readOnly) {
+        group.ofReaders = false;
+        group.cursors.forEach(cursor -> cursor.provisional = null);
+      }
+      group.rebalanceMembers();
+      group.cursors.forEach(Readers::followOwner);
+    }
   }
 
   /** The name of its group in each topic; its own alone if it wishes for none. */
@@ -117,6 +140,12 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
     giveCredit();
     recover();
     Cursor cursor = delivery.cursor();
+    if (cursor.provisional != null
+        && cursor.owner == this
+        && !readOnly
+        && settlement.verdict() != BrokerCommand.Verdict.RELEASE) {
+      cursor.provisional = null;
+    }
     if (cursor.topic.options.kind() == TopicKind.MEMORY) {
       return Outcome.DONE;
     }

@@ -75,6 +75,9 @@ final class Cursor extends Timed {
   /** The subscription that receives the partition's messages; null if there is none. */
   BrokerSubscription owner;
 
+  /** The progress of read-only members, which does not count for other members; null if none. */
+  Readers.Provisional provisional;
+
   /** The generation of the group in which the owner was given the partition. */
   long generation;
 
@@ -250,7 +253,8 @@ final class Cursor extends Timed {
         failures + 1,
         entry.timestampMillis(),
         entry.message(),
-        Optional.ofNullable(entry.replyTo()),
+        Optional.ofNullable(
+            entry.replyTo() != null && Readers.mayReply(group) ? entry.replyTo() : null),
         heldFrom);
   }
 
@@ -350,7 +354,7 @@ final class Cursor extends Timed {
   void giveUp(Unsettled message, String reason) {
     Entry entry = log.get(message.sequence);
     String target = topic.options.redelivery().deadLetterTopic().orElse("");
-    if (entry != null && !target.isEmpty()) {
+    if (entry != null && !target.isEmpty() && !Readers.isSingleReader(group)) {
       Message letter =
           new DeadLetterReason(
                   topic.name,

@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.zip.CRC32C;
 
@@ -31,9 +32,11 @@ import java.util.zip.CRC32C;
  * waiting messages, the bits of the delivered entries come first.
  *
  * <p>Version 2 is used once messages with a later delivery time have been published; releases up to
- * 8c4e70f cannot read it.
+ * 8c4e70f cannot read it. Once a subscription has been read-only, the first block begins with
+ * {@code int8 3} and a block of {@link Readers}, which releases up to 0f55ed9e refuse.
  */
 public final class FrozenState {
+  private static final int WITH_READERS = 3;
   private static final int BLOCK_BYTES = 64 << 10;
   private static final int HEADER_BYTES = 8;
   private static final int READ_STEP = 1 << 20;
@@ -54,6 +57,9 @@ public final class FrozenState {
   static FrozenState of(Turn turn, SortedMap<String, BrokerSession> sessions) {
     ByteWriter out = new ByteWriter(1 << 12);
     ExtraCredits.write(out, sessions.values());
+    if (turn.hasHadReaders) {
+      out.int8(WITH_READERS).block(Readers.encode(turn, sessions.values()));
+    }
     out.int8(turn.level);
     BrokerStateCodec.write(out, turn, sessions);
     List<List<PartitionLog.Slice>> logs = new ArrayList<>();
@@ -133,12 +139,18 @@ public final class FrozenState {
     ByteReader state = new ByteReader(readBlock(in));
     List<ExtraCredits.Saved> extra = ExtraCredits.read(state);
     int version = state.uint8();
+    Optional<ByteReader> readers = Optional.empty();
+    if (version == WITH_READERS) {
+      readers = Optional.of(new ByteReader(state.block()));
+      version = state.uint8();
+    }
     if (version < 1 || version > Turn.MAX_LEVEL) {
       throw state.malformed(
           "broker snapshot of version " + version + ", this release reads 1 to " + Turn.MAX_LEVEL);
     }
     Restored restored = BrokerStateCodec.read(state, version, messages, memory);
     ExtraCredits.restore(extra, restored.sessions(), state);
+    readers.ifPresent(its -> Readers.restore(its, restored.turn(), restored.sessions().values()));
     for (Topic topic : restored.turn().topics.values()) {
       for (Topic.Partition partition : topic.partitions) {
         readLog(in, partition.log, restored.turn());

@@ -24,6 +24,9 @@ final class Group {
   final SortedSet<BrokerSubscription> members = new TreeSet<>();
   long generation;
 
+  /** True if all members that this group has ever had were read-only. */
+  boolean ofReaders;
+
   Group(String key, Topic topic) {
     this.key = key;
     this.topic = topic;
@@ -74,12 +77,13 @@ final class Group {
   private void rebalance(boolean formerFailed, Set<BrokerSubscription> news) {
     generation++;
     SortedSet<BrokerSubscription> told = new TreeSet<>(news);
-    BrokerSubscription[] owners = share();
+    BrokerSubscription[] owners = share(Readers.eligible(members));
     for (Cursor cursor : cursors) {
       BrokerSubscription owner = owners[cursor.partition];
       BrokerSubscription former = cursor.owner;
       if (owner != former) {
         cursor.assign(owner, generation, formerFailed && former != null);
+        Readers.followOwner(cursor);
         if (former != null && members.contains(former)) {
           told.add(former);
         }
@@ -94,7 +98,7 @@ final class Group {
   }
 
   /** Distributes the partitions evenly over the working members, and moves as few as possible. */
-  private BrokerSubscription[] share() {
+  private BrokerSubscription[] share(SortedSet<BrokerSubscription> members) {
     BrokerSubscription[] owners = new BrokerSubscription[cursors.size()];
     if (members.isEmpty()) {
       return owners;

@@ -119,6 +119,14 @@ final class Topic {
     return group;
   }
 
+  /** Adds {@code member} to its group, which begins at {@code start} if it is new. */
+  void join(BrokerSubscription member, StartPosition start) {
+    boolean isNew = !groups.containsKey(member.groupKey());
+    Group group = group(member.groupKey(), start);
+    group.ofReaders = member.readOnly && (isNew || group.ofReaders);
+    group.join(member);
+  }
+
   private long startOf(int partition, StartPosition start) {
     PartitionLog log = partitions.get(partition).log;
     if (start instanceof StartPosition.Latest) {
@@ -383,6 +391,7 @@ final class Topic {
     }
     return groups.values().stream()
         .filter(Group::isNamed)
+        .filter(Readers::holdsMessages)
         .min(Comparator.comparingLong(group -> group.cursors.get(partition).floor()))
         .map(
             group ->
@@ -396,7 +405,9 @@ final class Topic {
   private long floor(int partition) {
     long floor = NO_FLOOR;
     for (Group group : groups.values()) {
-      floor = Math.min(floor, group.cursors.get(partition).floor());
+      if (Readers.holdsMessages(group)) {
+        floor = Math.min(floor, group.cursors.get(partition).floor());
+      }
     }
     return floor;
   }

@@ -132,6 +132,8 @@ final class TopicRepairs {
     for (Cursor cursor : group.cursors) {
       cursor.seek(Math.min(cursor.log.end(), seek.sequences().get(cursor.partition)));
       cursor.generation = group.generation;
+      cursor.provisional = null;
+      Readers.followOwner(cursor);
     }
     group.tellMembers();
     return Outcome.DONE;

@@ -27,6 +27,9 @@ final class Turn {
   /** 1, or 2 once messages for later have been used: then older releases cannot go on with it. */
   int level = 1;
 
+  /** True from the first read-only subscription on; snapshots then contain {@link Readers}. */
+  boolean hasHadReaders;
+
   /** Wall time minus the broker's time. */
   long clockOffsetMillis;
 

@@ -31,6 +31,7 @@ import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
 import io.quorate.core.pubsub.host.Admission;
+import io.quorate.core.pubsub.host.SessionNames;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
@@ -105,7 +106,9 @@ public final class BrokerBus implements MessageBus {
     this.publisher =
         new Publisher(this, loop, options, names.get(), memory, LinkBudget.sending(environment));
     this.meters = new BusMeters(environment, options.name(), publisher::pending);
-    this.session = new BusSession(this, environment, loop, broker, options, names);
+    String owner = SessionNames.suffixOf(environment.self());
+    this.session =
+        new BusSession(this, environment, loop, broker, options, () -> names.get() + owner);
     this.settler = new Settler(this, loop, options);
     this.requests = new BusRequests(this, loop, options.maxPending());
     this.subscriptions = new Subscriptions(this, environment, loop, options.name());

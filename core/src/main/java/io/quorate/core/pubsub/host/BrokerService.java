@@ -51,6 +51,7 @@ public final class BrokerService {
 
   private final Broker broker;
   private final Rights rights;
+  private final ClientSessions sessions;
   private final Scope scope;
   private volatile boolean closed;
   private final Endpoint endpoint;
@@ -77,6 +78,7 @@ public final class BrokerService {
     this.trouble = trouble;
     EventLoop loop = environment.eventLoop("broker-" + name);
     this.scope = new Scope(loop, environment.clock(), "broker " + name);
+    this.sessions = new ClientSessions(rights, broker, scope);
     RandomGenerator random = environment.random("broker-host-" + name);
     this.incarnation = random.nextLong(1, Long.MAX_VALUE);
     this.endpoint =
@@ -91,6 +93,11 @@ public final class BrokerService {
                     requested(request);
                   }
                 });
+  }
+
+  /** The sessions of clients, which all services of this broker share. */
+  public ClientSessions sessions() {
+    return sessions;
   }
 
   static String serviceOf(String name) {
@@ -118,7 +125,7 @@ public final class BrokerService {
       command(request, command);
     } else if (ask instanceof BrokerFrames.Fetch fetch) {
       SessionOutbox outbox = outboxes.get(fetch.session());
-      if (outbox == null) {
+      if (outbox == null || sessions.refusal(request.from(), fetch.session()).isPresent()) {
         answer(request, BrokerFrames.Status.GONE);
       } else {
         outbox.fetch(request, fetch.confirmed());
@@ -185,7 +192,7 @@ public final class BrokerService {
   }
 
   private void command(Request request, BrokerFrames.Command command) {
-    Client client = client(command);
+    Client client = client(request.from() + " " + command.client(), command);
     client.next = Math.max(client.next, command.oldest());
     client.answers.headMap(command.oldest()).clear();
     if (command.number() > client.next || client.answers.size() >= WINDOW) {
@@ -194,13 +201,7 @@ public final class BrokerService {
     }
     if (command.number() == client.next) {
       client.next++;
-      client.answers.put(
-          command.number(),
-          rights
-              .refusal(request.from(), TopicRights.needsOf(command.command()))
-              .map(why -> BrokerFrames.failed(incarnation, new RefusedException(why)))
-              .map(CompletableFuture::completedFuture)
-              .orElseGet(() -> carryOut(command.command())));
+      client.answers.put(command.number(), carryOutIfGranted(request.from(), command.command()));
     }
     CompletableFuture<byte[]> answer = client.answers.get(command.number());
     if (answer == null) {
@@ -210,8 +211,19 @@ public final class BrokerService {
     answer.thenAccept(request::respond);
   }
 
-  private Client client(BrokerFrames.Command command) {
-    Client client = clients.remove(command.client());
+  private CompletableFuture<byte[]> carryOutIfGranted(NodeId peer, BrokerCommand command) {
+    Optional<String> refusal = rights.refusal(peer, sessions.needsOf(peer, command));
+    if (refusal.isEmpty()) {
+      return carryOut(sessions.restricted(peer, command));
+    }
+    return CompletableFuture.completedFuture(
+        command instanceof BrokerCommand.Subscribe
+            ? BrokerFrames.done(incarnation, TopicRights.endOfSubscription(refusal.get()))
+            : BrokerFrames.failed(incarnation, new RefusedException(refusal.get())));
+  }
+
+  private Client client(String key, BrokerFrames.Command command) {
+    Client client = clients.remove(key);
     if (client == null) {
       client = new Client();
       client.next = command.oldest();
@@ -219,7 +231,7 @@ public final class BrokerService {
         clients.remove(clients.keySet().iterator().next());
       }
     }
-    clients.put(command.client(), client);
+    clients.put(key, client);
     return client;
   }
 
@@ -274,6 +286,7 @@ public final class BrokerService {
   public CompletableFuture<Void> close() {
     CompletableFuture<Void> dropped = new CompletableFuture<>();
     closed = true;
+    sessions.close();
     endpoint.close();
     scope.finish(
         () -> {

@@ -21,6 +21,7 @@ import io.quorate.core.pubsub.TopicStatus;
 import io.quorate.core.wal.WriteAheadLog;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Deque;
 import java.util.List;
 import java.util.OptionalLong;
@@ -44,7 +45,7 @@ import org.slf4j.LoggerFactory;
  * plus the downtime. A downtime of more than an hour does not count: it cannot be told from a wrong
  * clock, which would delete messages by their age.
  */
-public final class LocalBroker implements Broker {
+public final class LocalBroker implements Broker, ClientSessions.Inspectable {
   /** Commands that may wait; more are refused. */
   static final int MAX_WAITING = 65_536;
 
@@ -238,6 +239,17 @@ public final class LocalBroker implements Broker {
                   });
         });
     return future;
+  }
+
+  @Override
+  public CompletableFuture<List<BrokerCommand.Subscribe>> subscriptions(
+      Collection<String> sessions) {
+    return scope.call(() -> CompletableFuture.completedFuture(core.subscriptions(sessions)));
+  }
+
+  @Override
+  public boolean supportsReaders() {
+    return true;
   }
 
   /** A broker that keeps nothing. */

@@ -1,13 +1,15 @@
 package io.quorate.core.pubsub.host;
 
 import io.quorate.core.pubsub.BrokerCommand;
+import io.quorate.core.pubsub.Outcome;
+import io.quorate.core.pubsub.Refusal;
 import io.quorate.core.pubsub.TopicOptions;
-import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.rights.Need;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Stream;
 
-/** The rights that commands of a broker need. Sessions have random names, which protect them. */
+/** The rights that commands of a broker need. See also {@link ClientSessions}. */
 public final class TopicRights {
   private TopicRights() {}
 
@@ -32,18 +34,47 @@ public final class TopicRights {
     } else if (command instanceof BrokerCommand.Describe describe) {
       return List.of(toRead(describe.topic()));
     } else if (command instanceof BrokerCommand.Subscribe subscribe) {
-      return toRead(subscribe.pattern());
+      return subscribe.readOnly()
+          ? List.of(Need.toWrite(Need.ALL))
+          : topicsOf(subscribe).map(TopicRights::toRead).toList();
     }
-    boolean ofSession =
-        command instanceof BrokerCommand.OpenSession
-            || command instanceof BrokerCommand.KeepAlive
-            || command instanceof BrokerCommand.CloseSession
-            || command instanceof BrokerCommand.Resume
-            || command instanceof BrokerCommand.Unsubscribe
-            || command instanceof BrokerCommand.Settle
-            || command instanceof BrokerCommand.ReadAhead
-            || command instanceof BrokerCommand.Answer;
-    return ofSession ? List.of() : List.of(Need.toWrite(Need.ALL));
+    return sessionOf(command).isPresent() || command instanceof BrokerCommand.Answer
+        ? List.of()
+        : List.of(Need.toWrite(Need.ALL));
+  }
+
+  /** The session in which a bus sends {@code command}; empty if it needs none. */
+  static Optional<String> sessionOf(BrokerCommand command) {
+    if (command instanceof BrokerCommand.Settle settle) {
+      return Optional.of(settle.session());
+    } else if (command instanceof BrokerCommand.OpenSession open) {
+      return Optional.of(open.session());
+    } else if (command instanceof BrokerCommand.KeepAlive keepAlive) {
+      return Optional.of(keepAlive.session());
+    } else if (command instanceof BrokerCommand.CloseSession close) {
+      return Optional.of(close.session());
+    } else if (command instanceof BrokerCommand.ReadAhead ahead) {
+      return Optional.of(ahead.session());
+    } else if (command instanceof BrokerCommand.Resume resume) {
+      return Optional.of(resume.session());
+    } else if (command instanceof BrokerCommand.Subscribe subscribe) {
+      return Optional.of(subscribe.session());
+    } else if (command instanceof BrokerCommand.Unsubscribe unsubscribe) {
+      return Optional.of(unsubscribe.session());
+    } else if (command instanceof BrokerCommand.Ask ask) {
+      return Optional.of(ask.replyTo().session());
+    }
+    return Optional.empty();
+  }
+
+  /** The rights without which {@code wish} is read-only. */
+  static List<Need> toConsume(BrokerCommand.Subscribe wish) {
+    return topicsOf(wish).map(topic -> Need.toConsume(topic, wish.group().orElse(""))).toList();
+  }
+
+  /** The outcomes of a subscription without its right. A bus would retry after a failure. */
+  public static List<Outcome> endOfSubscription(String reason) {
+    return List.of(Outcome.refused(Refusal.Code.UNKNOWN, reason));
   }
 
   static Need toRead(String topic) {
@@ -51,8 +82,8 @@ public final class TopicRights {
   }
 
   /** The pattern {@code a.**} also matches the topic {@code a}. */
-  private static List<Need> toRead(TopicPattern pattern) {
-    return List.of(toRead(pattern.value()), toRead(pattern.value().replace(".**", "")));
+  private static Stream<String> topicsOf(BrokerCommand.Subscribe wish) {
+    return Stream.of(wish.pattern().value(), wish.pattern().value().replace(".**", ""));
   }
 
   private static List<Need> toWrite(String topic) {

@@ -101,6 +101,7 @@ class FormatTest {
         "settle",
         new BrokerCommand.Settle(
             "s", List.of(new Settlement(3, 4, 1, Verdict.NACK, 1_000, "why"))));
+    all.put("restrict", new BrokerCommand.Restrict("s", 3, true));
     all.put("tick", new BrokerCommand.Tick());
     return all;
   }
@@ -123,6 +124,7 @@ class FormatTest {
                     "011101740104904e808080088088b2a002000105b0ea01802001648080408008e807"),
                 Map.entry("delete", "01100174"),
                 Map.entry("ahead", "011a017302ac02"),
+                Map.entry("restrict", "011901730301"),
                 Map.entry("trim", "01140174"),
                 Map.entry("seek", "0116017401670203ac02"),
                 Map.entry("load", "011501740201016701016b0101680176010170ac02026869"),

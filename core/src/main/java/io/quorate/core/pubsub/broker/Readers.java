@@ -1,0 +1,120 @@
+package io.quorate.core.pubsub.broker;
+
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import java.util.Collection;
+import java.util.List;
+import java.util.SortedSet;
+import java.util.TreeSet;
+
+/**
+ * Keeps read-only subscriptions from affecting other subscribers and publishers.
+ *
+ * <p>A single reader holds back no message, and creates no dead letter. Readers may also share a
+ * named group, because workers of 0f55ed9e needed only the right to read. They get partitions only
+ * while the group has no other member, and their progress is provisional: any other member begins
+ * where the readers began.
+ *
+ * <pre>
+ * in a snapshot, in the order of the state:
+ * for each subscription   bool readOnly
+ * for each group          bool ofReaders, then for each cursor:
+ *                         bool provisional? | [bool active | varint parked]
+ * </pre>
+ */
+final class Readers {
+  /**
+   * The second position of a cursor that readers have used.
+   *
+   * @param active whether the cursor is at the readers' position
+   * @param parked the position of the other members if {@code active}, or else that of the readers
+   */
+  record Provisional(boolean active, long parked) {}
+
+  private Readers() {}
+
+  /** The members that may own partitions. */
+  static SortedSet<BrokerSubscription> eligible(SortedSet<BrokerSubscription> members) {
+    if (members.stream().noneMatch(member -> member.readOnly)) {
+      return members;
+    }
+    SortedSet<BrokerSubscription> consumers = new TreeSet<>(members);
+    consumers.removeIf(member -> member.readOnly);
+    return consumers.isEmpty() ? members : consumers;
+  }
+
+  /**
+   * Moves {@code cursor} to the position that counts for its owner. The readers keep their position
+   * until another member settles a message, since {@code createGroup} joins for a moment too.
+   */
+  static void followOwner(Cursor cursor) {
+    boolean consumes = cursor.owner != null && !cursor.owner.readOnly;
+    Provisional before = cursor.provisional;
+    if (before == null) {
+      if (cursor.owner != null && !consumes && cursor.group.isNamed()) {
+        cursor.provisional = new Provisional(true, cursor.floor());
+      }
+    } else if (before.active == consumes) {
+      cursor.provisional = new Provisional(!consumes, cursor.floor());
+      cursor.seek(before.parked);
+    }
+  }
+
+  static boolean isSingleReader(Group group) {
+    return !group.isNamed() && !group.members.isEmpty() && group.members.first().readOnly;
+  }
+
+  /** Returns whether a full partition refuses new messages until {@code group} has caught up. */
+  static boolean holdsMessages(Group group) {
+    if (!group.topic.turn.hasHadReaders) {
+      return true;
+    }
+    // A group of readers counts only on a topic whose workers are all readers.
+    return !isSingleReader(group)
+        && (!group.ofReaders
+            || group.topic.groups.values().stream()
+                .noneMatch(other -> other.isNamed() && !other.ofReaders));
+  }
+
+  /** Returns whether {@code group} may answer requests, of which only the first answer counts. */
+  static boolean mayReply(Group group) {
+    return !isSingleReader(group)
+        || group.topic.groups.values().stream()
+            .allMatch(other -> other.members.isEmpty() || isSingleReader(other));
+  }
+
+  static byte[] encode(Turn turn, Collection<BrokerSession> sessions) {
+    ByteWriter out = new ByteWriter();
+    for (BrokerSession session : sessions) {
+      session.subscriptions.values().forEach(each -> out.bool(each.readOnly));
+    }
+    for (Group group : groupsOf(turn)) {
+      out.bool(group.ofReaders);
+      for (Cursor cursor : group.cursors) {
+        out.bool(cursor.provisional != null);
+        if (cursor.provisional != null) {
+          out.bool(cursor.provisional.active).varint(cursor.provisional.parked);
+        }
+      }
+    }
+    return out.toByteArray();
+  }
+
+  static void restore(ByteReader in, Turn turn, Collection<BrokerSession> sessions) {
+    turn.hasHadReaders = true;
+    for (BrokerSession session : sessions) {
+      session.subscriptions.values().forEach(each -> each.readOnly = in.bool());
+    }
+    for (Group group : groupsOf(turn)) {
+      group.ofReaders = in.bool();
+      for (Cursor cursor : group.cursors) {
+        cursor.provisional = in.bool() ? new Provisional(in.bool(), in.varint()) : null;
+      }
+    }
+    in.expectEnd();
+  }
+
+  private static List<Group> groupsOf(Turn turn) {
+    return turn.topics.values().stream().flatMap(topic -> topic.groups.values().stream()).toList();
+  }
+}
