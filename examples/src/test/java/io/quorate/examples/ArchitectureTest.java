@@ -484,7 +484,9 @@ class ArchitectureTest {
     assertThat(callers(".*", ".*admin.Report.(has|texts?|number|flag|reports?)"))
         .isNotEmpty()
         .allMatch(
-            name -> name.matches(".*(Operations|Actions|Backup)|Admin|Transfers|StoppedNode"));
+            name ->
+                name.matches(
+                    ".*(Operations|Actions|Backup|Recovery)|Admin|Transfers|StoppedNode"));
   }
 
   @Test

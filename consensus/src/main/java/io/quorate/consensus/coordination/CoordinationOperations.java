@@ -1,5 +1,6 @@
 package io.quorate.consensus.coordination;
 
+import io.quorate.consensus.catalog.CatalogStore;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Scan;
@@ -8,16 +9,17 @@ import io.quorate.consensus.store.access.Backup;
 import io.quorate.consensus.store.access.LocalAccess;
 import io.quorate.consensus.store.access.LocalStores;
 import io.quorate.consensus.store.access.StoreOperations;
+import io.quorate.consensus.store.access.StoreRecovery;
 import io.quorate.consensus.store.access.ViewAccess;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Operable;
+import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.codec.Codec;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -29,10 +31,12 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.function.Function;
+import java.util.function.Predicate;
 
 /**
- * The report and the actions of a {@link Coordination}. Its backup has the stores and counters, but
- * no locks, limits, runs of jobs, nodes or layouts, which must never go back. Thread-safe.
+ * The report and the actions of a {@link Coordination}. Its backup has the stores, the counters and
+ * the outcomes of training jobs, but no locks, limits, runs of jobs, nodes or layouts, which must
+ * never go back. Thread-safe.
  */
 final class CoordinationOperations implements Operable {
   /** An application may have a store for each customer. */
@@ -193,19 +197,30 @@ final class CoordinationOperations implements Operable {
   }
 
   private static boolean isOfUser(byte[] key) {
-    String start = new String(key, 0, Math.min(key.length, 8), StandardCharsets.ISO_8859_1);
-    return start.startsWith("store/") || start.startsWith("counter/");
+    return startsWith(key, "store/")
+        || startsWith(key, "counter/")
+        || startsWith(key, CatalogStore.JOBS);
   }
 
   @Override
   public CompletableFuture<Long> restore(InputStream in, Report arguments) {
-    List<String> only = arguments.texts("only");
-    return new Backup(access)
-        .read(in, key -> only.isEmpty() || only.stream().anyMatch(name -> isIn(name, key)));
+    return new Backup(access).read(in, chosenBy(arguments));
   }
 
-  private static boolean isIn(String store, byte[] key) {
-    byte[] prefix = Codec.STRING.encode("store/" + store + "/");
+  @Override
+  public Optional<Recoverable> recoverable() {
+    return Optional.of(new StoreRecovery(access, CoordinationOperations::chosenBy));
+  }
+
+  private static Predicate<byte[]> chosenBy(Report arguments) {
+    List<String> only = arguments.texts("only");
+    return only.isEmpty()
+        ? CoordinationOperations::isOfUser
+        : key -> only.stream().anyMatch(name -> startsWith(key, "store/" + name + "/"));
+  }
+
+  private static boolean startsWith(byte[] key, String start) {
+    byte[] prefix = Codec.STRING.encode(start);
     return Arrays.equals(key, 0, Math.min(key.length, prefix.length), prefix, 0, prefix.length);
   }
 }

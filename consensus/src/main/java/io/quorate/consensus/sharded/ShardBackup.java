@@ -2,13 +2,18 @@ package io.quorate.consensus.sharded;
 
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.store.Scan;
+import io.quorate.consensus.store.Versioned;
 import io.quorate.consensus.store.access.Backup;
 import io.quorate.consensus.store.access.LocalStores;
+import io.quorate.consensus.store.access.StoreRecovery;
 import io.quorate.consensus.store.state.Change;
 import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
+import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
+import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.Steps;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -18,6 +23,9 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
@@ -28,13 +36,14 @@ import java.util.stream.IntStream;
  * <ol>
  *   <li>{@link #pause} keeps all shards from deciding transactions over several shards, and
  *       completes those that are decided. The values then contain all or none of each transaction.
- *   <li>{@link #write} captures some shards on each node, and flushes one byte.
+ *   <li>{@link #secure} captures some shards on each node. The command of 0f55ed9e calls {@link
+ *       #write} instead, and waits for its first byte.
  *   <li>{@link #resume} ends the pause, and confirms that it has not expired before.
  * </ol>
  *
  * <p>A stream is {@code int8 version 1}, followed by a {@link Backup} with the keys of users.
  */
-final class ShardBackup {
+final class ShardBackup implements Recoverable {
   private static final int VERSION = 1;
 
   /** Ends the pause of an operator who has gone, before waiting transactions are refused. */
@@ -126,8 +135,16 @@ final class ShardBackup {
             });
   }
 
-  /** Writes the values of the shards with the names {@code groups}, which this node must have. */
-  CompletableFuture<Long> write(List<String> groups, OutputStream out) {
+  CompletableFuture<Long> write(Report arguments, OutputStream out) {
+    return secure(arguments)
+        .thenComposeAsync(
+            snapshot -> snapshot.writeAndRelease(out), CallbackRoutes.of(environment).steps());
+  }
+
+  /** Captures the shards in the argument {@code groups}, which this node must have. */
+  @Override
+  public CompletableFuture<Snapshot> secure(Report arguments) {
+    List<String> groups = arguments.texts("groups");
     if (groups.isEmpty() || !groups.stream().allMatch(group -> group.startsWith(name + "."))) {
       throw new IllegalArgumentException("groups must be shards of " + name + ", were " + groups);
     }
@@ -136,7 +153,6 @@ final class ShardBackup {
     List<CompletableFuture<Backup.Capture>> captures =
         backups.stream().map(Backup::capture).toList();
     return Futures.values(captures)
-        .thenApplyAsync(captured -> announce(captured, out), environment.callbackExecutor())
         .whenComplete(
             (captured, failure) -> {
               if (failure != null) {
@@ -145,48 +161,106 @@ final class ShardBackup {
                     .forEach(capture -> capture.join().moment().close());
               }
             })
-        .thenCompose(captured -> backups.get(0).write(captured, ShardBackup::usersKey, out));
+        .thenApply(captured -> backups.get(0).snapshot(captured, ShardBackup::usersKey))
+        .thenApply(
+            values ->
+                Snapshot.of(
+                    values.description(),
+                    out -> values.writeTo(afterVersion(out)),
+                    values::release));
   }
 
   private static byte[] usersKey(byte[] stored) {
     return StoredKey.isValue(stored) ? StoredKey.key(stored) : null;
   }
 
-  private static <T> T announce(T captured, OutputStream out) {
+  private static OutputStream afterVersion(OutputStream out) {
     try {
       out.write(VERSION);
       out.flush();
-      return captured;
+      return out;
     } catch (IOException e) {
       throw new UncheckedIOException(e.getMessage(), e);
     }
   }
 
-  /** Blocks for the first byte. */
   CompletableFuture<Long> read(InputStream in) {
-    try {
-      int version = in.read();
-      if (version != VERSION) {
-        throw new IOException("a backup of shards of version " + version + ", not " + VERSION);
-      }
-    } catch (IOException e) {
-      return CompletableFuture.failedFuture(e);
-    }
-    return Backup.read(environment, in, this::put);
+    return skipVersion(in).thenCompose(known -> Backup.read(environment, in, this::put));
+  }
+
+  private CompletableFuture<Void> skipVersion(InputStream stream) {
+    return Steps.then(
+        CallbackRoutes.of(environment).steps(),
+        CompletableFuture.completedFuture(stream),
+        in -> {
+          int version = in.read();
+          if (version != VERSION) {
+            throw new IOException("a backup of shards of version " + version + ", not " + VERSION);
+          }
+          return CompletableFuture.allOf();
+        });
+  }
+
+  @Override
+  public CompletableFuture<Long> count(Report arguments) {
+    AtomicLong count = new AtomicLong();
+    return forEachPage(keys -> CompletableFuture.completedFuture(count.addAndGet(keys.size())))
+        .thenApply(done -> count.get());
+  }
+
+  @Override
+  public CompletableFuture<Comparison> compare(InputStream in, Report arguments) {
+    return skipVersion(in)
+        .thenCompose(known -> StoreRecovery.compare(environment, in, key -> true, this::get));
+  }
+
+  private CompletableFuture<Optional<byte[]>> get(byte[] key) {
+    return access
+        .get(shards.shardOf(key), key, Read.LINEARIZABLE)
+        .thenApply(found -> found.map(Versioned::value));
+  }
+
+  @Override
+  public CompletableFuture<?> clear(Report arguments) {
+    return forEachPage(keys -> put(keys.stream().map(key -> new Change(key, null, 0)).toList()));
+  }
+
+  @Override
+  public CompletableFuture<Long> replace(InputStream in, Report arguments) {
+    return clear(arguments).thenCompose(empty -> read(in));
+  }
+
+  /** Passes the keys of users to {@code visitor}, one shard and one page after another. */
+  private CompletableFuture<Void> forEachPage(
+      Function<List<byte[]>, CompletableFuture<?>> visitor) {
+    Executor executor = CallbackRoutes.of(environment).steps();
+    return Steps.each(
+        executor,
+        IntStream.range(0, layout.get().shards()).boxed().toList(),
+        shard ->
+            Steps.repeat(
+                executor,
+                new byte[0],
+                last -> access.pageAfter(shard, last).thenCompose(page -> visit(page, visitor))));
+  }
+
+  private static CompletableFuture<Optional<byte[]>> visit(
+      Scan<byte[], byte[]> page, Function<List<byte[]>, CompletableFuture<?>> visitor) {
+    List<byte[]> stored = page.items().stream().map(Scan.Item::key).toList();
+    return visitor
+        .apply(stored.stream().filter(StoredKey::isValue).map(StoredKey::key).toList())
+        .thenApply(done -> stored.stream().reduce((earlier, later) -> later));
   }
 
   private CompletableFuture<Void> put(List<Change> items) {
-    CompletableFuture<?> written = CompletableFuture.completedFuture(null);
-    for (int from = 0; from < items.size(); from += PAGE_ITEMS) {
-      List<Change> some = items.subList(from, Math.min(items.size(), from + PAGE_ITEMS));
-      written =
-          written.thenCompose(before -> Futures.values(some.stream().map(this::put).toList()));
-    }
-    return written.thenRun(() -> {});
+    return Steps.each(
+        CallbackRoutes.of(environment).steps(),
+        Steps.batches(items, PAGE_ITEMS),
+        batch -> Futures.each(batch, this::apply));
   }
 
-  private CompletableFuture<Optional<Long>> put(Change item) {
-    Write write = new Write(Optional.of(item.value()), Duration.ofMillis(item.ttlMillis()));
+  private CompletableFuture<Optional<Long>> apply(Change item) {
+    Write write = new Write(Optional.ofNullable(item.value()), Duration.ofMillis(item.ttlMillis()));
     return access.write(shards.shardOf(item.key()), item.key(), write, Expected.ANYTHING);
   }
 

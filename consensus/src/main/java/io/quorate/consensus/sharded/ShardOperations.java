@@ -3,6 +3,7 @@ package io.quorate.consensus.sharded;
 import io.quorate.consensus.store.Versioned;
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Operable;
+import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.admin.keys.KeyActions;
 import io.quorate.core.codec.Codec;
@@ -69,7 +70,7 @@ final class ShardOperations<K, V> extends KeyActions<K, V> implements Operable.M
 
   @Override
   public CompletableFuture<Long> backup(OutputStream out, Report arguments) {
-    return backup.write(arguments.texts("groups"), out);
+    return backup.write(arguments, out);
   }
 
   @Override
@@ -95,5 +96,10 @@ final class ShardOperations<K, V> extends KeyActions<K, V> implements Operable.M
   @Override
   protected CompletableFuture<?> visit(byte[] prefix, BiConsumer<K, V> visitor) {
     return store.forEach(item -> visitor.accept(item.key(), item.value()));
+  }
+
+  @Override
+  public Optional<Recoverable> recoverable() {
+    return Optional.of(backup);
   }
 }

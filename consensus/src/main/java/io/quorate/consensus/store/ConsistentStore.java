@@ -349,7 +349,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
 
   /**
    * The identity of the store's log. It changes when the store is set up again and restored: then
-   * indexes and versions begin at 1 again. Programs that remember an index for {@link
+   * indexes and versions may be used again. Programs that remember an index for {@link
    * WatchOptions#from(long)} should remember the identity too, see {@link WatchOptions#inLog}.
    * Fails as {@link #get} does.
    */

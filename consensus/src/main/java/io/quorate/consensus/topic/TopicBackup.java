@@ -14,13 +14,16 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.ToLongFunction;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * Writes topics with their groups and their messages for later. The format is a {@link BlockStream}
@@ -29,7 +32,7 @@ import java.util.stream.IntStream;
  *
  * <p>The positions are older than the stores of the same archive, and the messages are newer. So a
  * group repeats all work whose results the stores lack, and no store names a sequence beyond the
- * end of a topic.
+ * end of a topic. A {@link BrokerCore.Hold} keeps the messages in between.
  */
 final class TopicBackup {
   static final int MAGIC = 0x51525432;
@@ -37,14 +40,17 @@ final class TopicBackup {
   private final TopicPages pages;
   private final BlockStream.Writer blocks;
 
-  /** The positions to save, by {@link #key}; empty to save the present ones. */
-  private final Optional<Report> earlier;
+  private final BrokerCore.Hold hold;
+
+  /** The positions to save, by {@link #key}. */
+  private final Report earlier;
 
   private long messages;
 
-  TopicBackup(TopicPages pages, OutputStream out, Optional<Report> earlier) {
+  TopicBackup(TopicPages pages, OutputStream out, Report earlier, BrokerCore.Hold hold) {
     this.pages = pages;
     this.blocks = new BlockStream.Writer(out, MAGIC);
+    this.hold = hold;
     this.earlier = earlier;
   }
 
@@ -82,12 +88,20 @@ final class TopicBackup {
 
   private CompletableFuture<Void> addAll(List<TopicStatus> found) throws IOException {
     // A topic creates its missing dead-letter topic with default options.
+    Map<String, String> deadLetters = new TreeMap<>();
+    found.forEach(
+        each ->
+            each.options()
+                .redelivery()
+                .deadLetterTopic()
+                .ifPresent(to -> deadLetters.put(each.topic(), to)));
+    ToLongFunction<TopicStatus> chainLength =
+        each ->
+            Stream.iterate(each.topic(), Objects::nonNull, deadLetters::get)
+                .limit(found.size())
+                .count();
     List<TopicStatus> topics =
-        found.stream()
-            .sorted(
-                Comparator.comparing(
-                    each -> each.options().redelivery().deadLetterTopic().isPresent()))
-            .toList();
+        found.stream().sorted(Comparator.comparingLong(chainLength)).toList();
     for (TopicStatus topic : topics) {
       add(new BrokerCommand.Create(topic.topic(), topic.options()));
     }
@@ -109,20 +123,18 @@ final class TopicBackup {
     return addStored(topic, groups, next)
         .thenCompose(done -> pages.repeat(0L, from -> addScheduled(topic.topic(), from)))
         .thenCompose(done -> pages.status(topic.topic()))
-        .thenCompose(later -> pages.each(later, extent -> addStored(extent, groups, next)));
+        .thenCompose(later -> pages.each(later, extent -> addStored(extent, groups, next)))
+        .thenRun(() -> hold.release(topic.topic()));
   }
 
   /** A group that is newer than the earlier positions has settled nothing. */
   private List<Long> positionsOf(TopicStatus topic, String group) {
     List<Long> positions = new ArrayList<>(sequences(topic.groups().get(group)));
-    earlier.ifPresent(
-        all -> {
-          List<String> saved = all.texts(key(topic, group));
-          for (int i = 0; i < positions.size(); i++) {
-            positions.set(
-                i, Math.min(positions.get(i), i < saved.size() ? Long.parseLong(saved.get(i)) : 0));
-          }
-        });
+    List<String> saved = earlier.texts(key(topic, group));
+    for (int i = 0; i < positions.size(); i++) {
+      positions.set(
+          i, Math.min(positions.get(i), i < saved.size() ? Long.parseLong(saved.get(i)) : 0));
+    }
     return positions;
   }
 
@@ -149,7 +161,7 @@ final class TopicBackup {
                 first,
                 partition ->
                     pages.then(
-                        pages.page(topic.topic(), OptionalInt.of(partition), next[partition]),
+                        pages.page(hold, topic.topic(), partition, next[partition]),
                         page -> {
                           long from = next[partition];
                           next[partition] = addPage(topic, groups, partition, page).orElse(from);

@@ -5,6 +5,7 @@ import io.quorate.core.IndeterminateException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Operable;
+import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.argument.Bounds;
 import io.quorate.core.callback.Failures;
@@ -51,7 +52,10 @@ final class TopicOperations implements Operable {
   @Override
   public CompletableFuture<Report> report() {
     return CompletableFuture.completedFuture(
-        Report.of("group", pages.node().group()).with("backup", true).with("selects", true).with("missingGrants", pages.broker().sessions().suggestions()));
+        Report.of("group", pages.node().group())
+            .with("backup", true)
+            .with("selects", true)
+            .with("missingGrants", pages.broker().sessions().suggestions()));
   }
 
   @Override
@@ -270,13 +274,18 @@ final class TopicOperations implements Operable {
 
   @Override
   public CompletableFuture<Long> backup(OutputStream out, Report arguments) {
-    Optional<Report> earlier =
-        Optional.of(arguments.report("positions")).filter(any -> arguments.has("positions"));
-    return new TopicBackup(pages, out, earlier).write();
+    return new TopicRecovery(pages)
+        .secure(arguments)
+        .thenCompose(held -> held.writeAndRelease(out));
   }
 
   @Override
   public CompletableFuture<Long> restore(InputStream in, Report arguments) {
     return new TopicRestore(pages, arguments.texts("only")).read(in);
+  }
+
+  @Override
+  public Optional<Recoverable> recoverable() {
+    return Optional.of(new TopicRecovery(pages));
   }
 }

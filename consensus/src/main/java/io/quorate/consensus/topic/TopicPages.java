@@ -5,14 +5,14 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.CallbackRoutes;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Steps;
+import io.quorate.core.callback.Steps.Step;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BrokerCore;
 import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.Refusal;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
-import java.io.IOException;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
@@ -26,11 +26,6 @@ record TopicPages(
     RaftBroker broker) {
   private static final int PAGE_BYTES = 128 << 10;
 
-  /** A step that reads or writes the operator's stream, and may block. */
-  interface Step<T, R> {
-    CompletableFuture<R> take(T input) throws IOException;
-  }
-
   /** The present status of the topics that match {@code pattern}. */
   CompletableFuture<List<TopicStatus>> status(String pattern) {
     return broker.topics(TopicPattern.of(pattern));
@@ -40,6 +35,12 @@ record TopicPages(
   CompletableFuture<List<BrokerCore.Item>> page(String topic, OptionalInt partition, long from) {
     return node.read(
         machine -> machine.core().read(topic, partition, from, PAGE_BYTES), Read.LOCAL);
+  }
+
+  /** As {@link BrokerCore.Hold#read}. */
+  CompletableFuture<List<BrokerCore.Item>> page(
+      BrokerCore.Hold hold, String topic, int partition, long from) {
+    return node.read(machine -> hold.read(topic, partition, from, PAGE_BYTES), Read.LOCAL);
   }
 
   /** Runs {@code command}; fails if a part of it is refused. */
@@ -54,7 +55,7 @@ record TopicPages(
         : broker.load(command).thenAccept(outcomes -> requireDone(command, outcomes));
   }
 
-  private static void requireDone(BrokerCommand command, List<Outcome> outcomes) {
+  static void requireDone(BrokerCommand command, List<Outcome> outcomes) {
     for (Outcome outcome : outcomes) {
       // The options with which the application has created a topic take precedence.
       if (outcome instanceof Outcome.Refused refused
@@ -67,43 +68,16 @@ record TopicPages(
 
   /** Takes {@code step} after {@code before}, on a thread that may block. */
   <T, R> CompletableFuture<R> then(CompletableFuture<T> before, Step<T, R> step) {
-    return before.thenComposeAsync(
-        input -> {
-          try {
-            return step.take(input);
-          } catch (IOException e) {
-            return CompletableFuture.failedFuture(e);
-          }
-        },
-        CallbackRoutes.of(environment).steps());
+    return Steps.then(CallbackRoutes.of(environment).steps(), before, step);
   }
 
   /** Passes each result of {@code step} to it again, until the result is empty. */
   <T> CompletableFuture<Void> repeat(T first, Step<T, Optional<T>> step) {
-    CompletableFuture<Void> end = new CompletableFuture<>();
-    repeat(first, step, end);
-    return end;
-  }
-
-  private <T> void repeat(T input, Step<T, Optional<T>> step, CompletableFuture<Void> end) {
-    then(CompletableFuture.completedFuture(input), step)
-        .thenAccept(
-            next -> next.ifPresentOrElse(more -> repeat(more, step, end), () -> end.complete(null)))
-        .whenComplete(
-            (done, failure) -> {
-              if (failure != null) {
-                end.completeExceptionally(Failures.cause(failure));
-              }
-            });
+    return Steps.repeat(CallbackRoutes.of(environment).steps(), first, step);
   }
 
   /** Takes {@code step} for one item after another. */
   <T> CompletableFuture<Void> each(Collection<T> items, Step<T, Void> step) {
-    return repeat(
-        items.iterator(),
-        left ->
-            left.hasNext()
-                ? step.take(left.next()).thenApply(done -> Optional.of(left))
-                : CompletableFuture.completedFuture(Optional.empty()));
+    return Steps.each(CallbackRoutes.of(environment).steps(), items, step);
   }
 }

@@ -1,19 +1,32 @@
 package io.quorate.consensus.topic;
 
+import io.quorate.consensus.raft.Read;
+import io.quorate.core.admin.Recoverable.Comparison;
+import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.Steps;
 import io.quorate.core.codec.BlockStream;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.pubsub.BrokerCommand;
+import io.quorate.core.pubsub.BrokerCore;
+import io.quorate.core.pubsub.Outcome;
+import io.quorate.core.pubsub.Refusal;
+import io.quorate.core.pubsub.Retention;
+import io.quorate.core.pubsub.TopicOptions;
+import io.quorate.core.pubsub.TopicStatus;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.SortedMap;
 import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 
-/** Restores all or some topics of a {@link TopicBackup}. */
+/** Restores all or some topics of a {@link TopicBackup}, or compares them with the present ones. */
 final class TopicRestore {
   private static final int MAX_BLOCK_BYTES = 64 << 20;
 
@@ -23,7 +36,13 @@ final class TopicRestore {
   private final List<String> only;
 
   private final SortedSet<String> found = new TreeSet<>();
+  private final SortedSet<String> compacted = new TreeSet<>();
+
+  /** The own options of the topics whose size limits are lifted for this restore. */
+  private final SortedMap<String, TopicOptions> widened = new TreeMap<>();
+
   private long messages;
+  private Comparison comparison = Comparison.NONE;
 
   TopicRestore(TopicPages pages, List<String> only) {
     this.pages = pages;
@@ -32,25 +51,35 @@ final class TopicRestore {
 
   /** Completes with the number of messages. */
   CompletableFuture<Long> read(InputStream in) {
-    BlockStream.Reader blocks =
+    CompletableFuture<Void> loaded =
+        pages.broker().requireRestores().thenCompose(supported -> forEach(in, this::restore));
+    return Futures.endingOnFailure(loaded, this::narrow)
+        .thenCompose(done -> narrow())
+        .thenApply(done -> messages);
+  }
+
+  /** Messages may expire, so none counts as missing. */
+  CompletableFuture<Comparison> compare(InputStream in) {
+    return forEach(in, this::compareBlock).thenApply(done -> comparison);
+  }
+
+  private CompletableFuture<Void> forEach(InputStream in, Steps.Step<BrokerCommand, Void> step) {
+    BlockStream.Reader reader =
         new BlockStream.Reader(in, TopicBackup.MAGIC, "backup of topics", MAX_BLOCK_BYTES)
             .orOlder();
     return pages
-        .broker()
-        .requireRestores()
-        .thenCompose(supported -> pages.repeat(blocks, this::readBlock))
-        .thenApply(
-            done -> {
+        .repeat(reader, blocks -> readBlock(blocks, step))
+        .thenRun(
+            () -> {
               List<String> missing = only.stream().filter(topic -> !found.contains(topic)).toList();
               if (!missing.isEmpty()) {
                 throw new IllegalArgumentException("the archive lacks the topics " + missing);
               }
-              return messages;
             });
   }
 
-  private CompletableFuture<Optional<BlockStream.Reader>> readBlock(BlockStream.Reader blocks)
-      throws IOException {
+  private CompletableFuture<Optional<BlockStream.Reader>> readBlock(
+      BlockStream.Reader blocks, Steps.Step<BrokerCommand, Void> step) throws IOException {
     byte[] block = blocks.next();
     if (block.length == 0) {
       return CompletableFuture.completedFuture(Optional.empty());
@@ -61,8 +90,76 @@ final class TopicRestore {
     }
     found.add(topicOf(command));
     messages += command.messages().size();
-    return (command instanceof BrokerCommand.Seek saved ? rewind(saved) : pages.load(command))
-        .thenApply(done -> Optional.of(blocks));
+    return step.take(command).thenApply(done -> Optional.of(blocks));
+  }
+
+  private CompletableFuture<Void> restore(BrokerCommand command) {
+    if (command instanceof BrokerCommand.Seek saved) {
+      return rewind(saved);
+    }
+    return command instanceof BrokerCommand.Load load ? load(load) : pages.load(command);
+  }
+
+  /** The messages of a long backup may exceed a partition. Publishers then wait for the groups. */
+  private CompletableFuture<Void> load(BrokerCommand.Load load) {
+    return pages
+        .broker()
+        .load(load)
+        .thenCompose(
+            outcomes -> {
+              if (outcomes.get(0) instanceof Outcome.Refused refused
+                  && refused.refusal().code() == Refusal.Code.FULL) {
+                return pages
+                    .status(load.topic())
+                    .thenCompose(full -> pages.each(full, this::widen))
+                    .thenCompose(done -> pages.load(load));
+              }
+              TopicPages.requireDone(load, outcomes);
+              return CompletableFuture.allOf();
+            });
+  }
+
+  private CompletableFuture<Void> widen(TopicStatus topic) {
+    widened.putIfAbsent(topic.topic(), topic.options());
+    Retention unlimited =
+        topic.options().retention().withMaxMessages(Integer.MAX_VALUE).withMaxBytes(Long.MAX_VALUE);
+    return pages.load(
+        new BrokerCommand.Change(topic.topic(), topic.options().withRetention(unlimited)));
+  }
+
+  private CompletableFuture<Void> narrow() {
+    return pages.each(
+        widened.keySet(), topic -> pages.load(new BrokerCommand.Change(topic, widened.get(topic))));
+  }
+
+  private CompletableFuture<Void> compareBlock(BrokerCommand command) {
+    if (command instanceof BrokerCommand.Create create
+        && create.options().retention().compacted()) {
+      compacted.add(create.topic());
+    }
+    if (!(command instanceof BrokerCommand.Load load) || load.sequences().size() < 2) {
+      return CompletableFuture.allOf();
+    }
+    return pages
+        .node()
+        .read(machine -> compareMessages(load, machine.core()), Read.LOCAL)
+        .thenAccept(more -> comparison = comparison.plus(more));
+  }
+
+  private Comparison compareMessages(BrokerCommand.Load load, BrokerCore core) {
+    long equal = 0;
+    long replaced = 0;
+    for (int i = 0; i < load.messages().size(); i++) {
+      BrokerCore.Item saved = new BrokerCore.Item(load.sequences().get(i), load.messages().get(i));
+      List<BrokerCore.Item> next =
+          core.read(load.topic(), OptionalInt.of(load.partition()), saved.sequence(), 0);
+      if (next.contains(saved)) {
+        equal++;
+      } else if (!next.isEmpty() && compacted.contains(load.topic())) {
+        replaced++;
+      }
+    }
+    return new Comparison(equal, replaced, 0);
   }
 
   private static String topicOf(BrokerCommand command) {

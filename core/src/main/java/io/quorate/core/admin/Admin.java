@@ -334,13 +334,10 @@ public final class Admin {
 
   private CompletableFuture<Report> act(NodeId from, String action, Report request) {
     Operable component = components.find(request.text("kind"), request.text("name"));
-    return switch (action) {
-      case "backup" -> transfers.beginBackup(from, component, request);
-      case "restore" -> transfers.beginRestore(from, component, request);
-      default ->
-          components.call(
-              () -> component.act(action, request.with("operator", Rights.nameOf(from))));
-    };
+    return Transfers.begins(action, component)
+        ? transfers.begin(from, action, component, request)
+        : components.call(
+            () -> component.act(action, request.with("operator", Rights.nameOf(from))));
   }
 
   private Optional<String> objection(NodeId from) {

@@ -60,7 +60,10 @@ final class Components {
 
     Entry(String kind, String name, Operable component) {
       this.kind = kind;
-      this.title = Report.of("kind", kind).with("name", name);
+      this.title =
+          Report.of("kind", kind)
+              .with("name", name)
+              .with("recoverable", component.recoverable().map(any -> true));
       this.component = component;
     }
   }

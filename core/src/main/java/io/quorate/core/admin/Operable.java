@@ -5,6 +5,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.util.Optional;
 import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
 
@@ -60,6 +61,16 @@ public interface Operable {
    */
   default CompletableFuture<Long> restore(InputStream in, Report arguments) {
     return restore(in);
+  }
+
+  /**
+   * The methods that {@code restore --replace} and consistent backups need; empty if the component
+   * has none. Called on any thread, and must not block.
+   *
+   * @since 0.2.0
+   */
+  default Optional<Recoverable> recoverable() {
+    return Optional.empty();
   }
 
   /** A component whose nodes the list of a cluster can change. */

@@ -7,22 +7,26 @@ import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.callback.Waits;
 import java.io.IOException;
+import java.io.InputStream;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 
 /**
  * The backups and restores in progress on a node. Each holds two chunks at most. The operator
  * continues one with the actions {@code read}, {@code write}, {@code finish}, {@code touch} and
- * {@code cancel}, and the field {@code transfer}. Owned by the loop.
+ * {@code cancel}, and the field {@code transfer}. A secured backup takes no thread until its first
+ * {@code read}. Owned by the loop.
  */
 final class Transfers {
-  private static final int MAX_OPEN = 8;
+  private static final int MAX_RUNNING = 8;
+  private static final int MAX_OPEN = 10_000;
 
   /** The time without a request after which a transfer frees its thread and its frozen state. */
   private static final long IDLE_NANOS = 120_000_000_000L;
@@ -38,7 +42,11 @@ final class Transfers {
     final long id = ids.nextLong();
     final NodeId operator;
     final Pipe pipe = new Pipe();
-    final CompletableFuture<Long> items = new CompletableFuture<>();
+    final CompletableFuture<Report> result = new CompletableFuture<>();
+
+    /** The data of a backup that has not begun to write; otherwise null. */
+    Recoverable.Snapshot secured;
+
     long usedNanos = scope.nowNanos();
 
     /** Tells for each request that waits for the component whether its operator has left. */
@@ -49,16 +57,21 @@ final class Transfers {
     }
 
     CompletableFuture<Report> end() {
-      return items.thenApply(count -> Report.of("items", count)).whenComplete(this::remove);
+      return result.whenComplete(this::remove);
     }
 
-    void remove(Report result, Throwable failure) {
+    void remove(Report answer, Throwable failure) {
       scope.execute(() -> open.remove(id));
     }
 
     void cancel(String reason) {
       open.remove(id);
       pipe.fail(new IOException(reason));
+      if (secured != null) {
+        Recoverable.Snapshot unused = secured;
+        secured = null;
+        unused.release();
+      }
     }
 
     void expire() {
@@ -81,28 +94,87 @@ final class Transfers {
     return List.of("read", "write", "finish", "touch", "cancel").contains(action);
   }
 
-  CompletableFuture<Report> beginBackup(NodeId operator, Operable component, Report arguments) {
-    Transfer transfer = open(operator);
-    Pipe.Output out = transfer.pipe.new Output(() -> Waits.areAllowed(environment));
-    return run(
-        transfer,
-        () ->
-            component
-                .backup(out, arguments)
-                .thenCompose(items -> out.end().thenApply(taken -> items)));
+  /** Returns whether {@link #begin} handles {@code action}, instead of the component's actions. */
+  static boolean begins(String action, Operable component) {
+    return List.of("backup", "restore").contains(action)
+        || List.of("secure", "count", "compare", "clear", "replace").contains(action)
+            && component.recoverable().isPresent();
   }
 
-  CompletableFuture<Report> beginRestore(NodeId operator, Operable component, Report arguments) {
+  CompletableFuture<Report> begin(
+      NodeId operator, String action, Operable component, Report arguments) {
+    if (action.equals("backup")) {
+      requireThread();
+      return CompletableFuture.completedFuture(
+          write(open(operator), out -> component.backup(out, arguments)));
+    } else if (action.equals("restore")) {
+      return read(operator, in -> component.restore(in, arguments).thenApply(Transfers::items));
+    }
+    Recoverable data = component.recoverable().orElseThrow();
+    return switch (action) {
+      case "secure" ->
+          call(() -> data.secure(arguments))
+              .thenApplyAsync(snapshot -> keep(operator, snapshot), scope);
+      case "count" -> call(() -> data.count(arguments)).thenApply(Transfers::items);
+      case "compare" ->
+          read(operator, in -> data.compare(in, arguments).thenApply(Transfers::describe));
+      case "clear" -> call(() -> data.clear(arguments).thenApply(done -> Report.EMPTY));
+      case "replace" ->
+          read(operator, in -> data.replace(in, arguments).thenApply(Transfers::items));
+      default -> throw new AssertionError(action);
+    };
+  }
+
+  private static Report items(long count) {
+    return Report.of("items", count);
+  }
+
+  private static Report describe(Recoverable.Comparison comparison) {
+    return Report.of("equal", comparison.equal())
+        .with("changed", comparison.changed())
+        .with("missing", comparison.missing());
+  }
+
+  private <T> CompletableFuture<T> call(Supplier<CompletableFuture<T>> method) {
+    return scope.blocking(environment.callbackExecutor(), method::get).thenCompose(next -> next);
+  }
+
+  private Report keep(NodeId operator, Recoverable.Snapshot snapshot) {
+    if (open.size() >= MAX_OPEN) {
+      snapshot.release();
+      throw new RefusedException(MAX_OPEN + " backups wait on this node");
+    }
+    Transfer transfer = open(operator);
+    transfer.secured = snapshot;
+    return Report.of("transfer", transfer.id).with("description", snapshot.description());
+  }
+
+  private Report write(Transfer transfer, Recoverable.Snapshot snapshot) {
+    Pipe.Output out = transfer.pipe.new Output(() -> Waits.areAllowed(environment));
+    CompletableFuture<Long> written = call(() -> snapshot.writeTo(out));
+    scope.then(written, (count, failure) -> snapshot.release());
+    return run(transfer, written.thenCompose(count -> out.end().thenApply(taken -> items(count))));
+  }
+
+  private CompletableFuture<Report> read(
+      NodeId operator, Function<InputStream, CompletableFuture<Report>> reader) {
+    requireThread();
     Transfer transfer = open(operator);
     Pipe.Input in = transfer.pipe.new Input();
-    return run(
-        transfer,
-        () ->
-            Waits.areAllowed(environment)
-                ? component.restore(in, arguments)
-                : in.gather()
-                    .thenComposeAsync(
-                        all -> component.restore(in, arguments), environment.callbackExecutor()));
+    CompletableFuture<Report> result =
+        call(
+            () ->
+                Waits.areAllowed(environment)
+                    ? reader.apply(in)
+                    : in.gather()
+                        .thenComposeAsync(all -> reader.apply(in), environment.callbackExecutor()));
+    return CompletableFuture.completedFuture(run(transfer, result));
+  }
+
+  private void requireThread() {
+    if (open.values().stream().filter(each -> each.secured == null).count() >= MAX_RUNNING) {
+      throw new RefusedException(MAX_RUNNING + " backups or restores are in progress on this node");
+    }
   }
 
   private Transfer open(NodeId operator) {
@@ -110,9 +182,7 @@ final class Transfers {
       ids = environment.random("admin");
       ClosingStage.COMPONENTS.add(environment, () -> scope.call(this::cancelAll));
     }
-    if (open.size() >= MAX_OPEN) {
-      throw new RefusedException(MAX_OPEN + " backups or restores are in progress on this node");
-    }
+
     Transfer transfer = new Transfer(operator);
     open.put(transfer.id, transfer);
     transfer.expire();
@@ -124,19 +194,19 @@ final class Transfers {
     return CompletableFuture.completedFuture(null);
   }
 
-  private CompletableFuture<Report> run(Transfer transfer, Supplier<CompletableFuture<Long>> work) {
+  private Report run(Transfer transfer, CompletableFuture<Report> work) {
     scope.then(
-        scope.blocking(environment.callbackExecutor(), work::get).thenCompose(next -> next),
-        (items, failure) -> {
+        work,
+        (result, failure) -> {
           if (failure == null) {
-            transfer.items.complete(items);
+            transfer.result.complete(result);
             transfer.pipe.fail(new IOException("the component has reached the end of its data"));
           } else {
-            transfer.items.completeExceptionally(failure);
+            transfer.result.completeExceptionally(failure);
             transfer.pipe.fail(failure);
           }
         });
-    return CompletableFuture.completedFuture(Report.of("transfer", transfer.id));
+    return Report.of("transfer", transfer.id);
   }
 
   CompletableFuture<Report> resume(
@@ -159,6 +229,11 @@ final class Transfers {
   private CompletableFuture<Report> step(Transfer transfer, String action, Report request) {
     switch (action) {
       case "read" -> {
+        if (transfer.secured != null) {
+          requireThread();
+          write(transfer, transfer.secured);
+          transfer.secured = null;
+        }
         return transfer
             .pipe
             .take()

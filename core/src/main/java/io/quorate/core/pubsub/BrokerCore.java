@@ -154,6 +154,32 @@ public final class BrokerCore {
     return machine.read(topic, partition, from, maxBytes);
   }
 
+  /**
+   * Keeps the messages that a backup needs, even if retention drops them. Not part of the state.
+   * Use it where the core is used.
+   *
+   * @hidden
+   */
+  public interface Hold {
+    /**
+     * As {@link BrokerCore#read}; releases the messages before {@code from}.
+     *
+     * @throws io.quorate.core.RefusedException if a restore would lack a message
+     */
+    List<Item> read(String topic, int partition, long from, int maxBytes);
+
+    /** Releases the messages of {@code topic}. Thread-safe. */
+    void release(String topic);
+
+    /** Releases all messages. Thread-safe. */
+    void close();
+  }
+
+  /** Holds the messages that are not settled yet, in up to {@code maxBytes} of heap. */
+  public Hold hold(long maxBytes) {
+    return machine.hold(maxBytes);
+  }
+
   /** The number of messages for later that still wait, for each topic that has had some. */
   public SortedMap<String, Long> scheduledMessages() {
     return machine.scheduledMessages();

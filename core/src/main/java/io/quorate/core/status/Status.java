@@ -25,10 +25,12 @@ public record Status(
    *
    * @param backup true if the component can be saved and restored
    * @param selects true if the component can restore a part of an archive
+   * @param recoverable true if the component can secure, compare and replace its data
    * @param group the Raft group with the component's data; empty if there is none
    * @param spare the number of replicas that a quorum can do without
    */
-  public record Traits(boolean backup, boolean selects, String group, Optional<Long> spare) {}
+  public record Traits(
+      boolean backup, boolean selects, boolean recoverable, String group, Optional<Long> spare) {}
 
   public Status {
     conditions = Collections.unmodifiableSortedMap(new TreeMap<>(conditions));
@@ -41,7 +43,7 @@ public record Status(
     return new Status(
             new TreeMap<>(),
             names(members),
-            new Traits(false, false, "", Optional.empty()),
+            new Traits(false, false, false, "", Optional.empty()),
             detail,
             List.of())
         .with(Aspect.RUNNING, true);
@@ -72,15 +74,15 @@ public record Status(
   }
 
   public Status withBackup() {
-    return with(new Traits(true, selects(), group(), spare()));
+    return with(new Traits(true, selects(), recoverable(), group(), spare()));
   }
 
   public Status withGroup(String group) {
-    return with(new Traits(backup(), selects(), group, spare()));
+    return with(new Traits(backup(), selects(), recoverable(), group, spare()));
   }
 
   public Status withSpare(long spare) {
-    return with(new Traits(backup(), selects(), group(), Optional.of(spare)));
+    return with(new Traits(backup(), selects(), recoverable(), group(), Optional.of(spare)));
   }
 
   public Condition condition(Aspect aspect) {
@@ -129,6 +131,10 @@ public record Status(
 
   public boolean selects() {
     return traits.selects;
+  }
+
+  public boolean recoverable() {
+    return traits.recoverable;
   }
 
   public String group() {

@@ -39,6 +39,7 @@ public final class StatusCodec {
             .put("writable", known(status, Aspect.WRITABLE))
             .put("backup", ifSet(status.backup()))
             .put("selects", ifSet(status.selects()))
+            .put("recoverable", ifSet(status.recoverable()))
             .put("group", unlessEmpty(status.group()))
             .put("spare", status.spare())
             .put("members", status.members());
@@ -285,6 +286,7 @@ public final class StatusCodec {
         new Status.Traits(
             in.isSet("backup"),
             in.isSet("selects"),
+            in.isSet("recoverable"),
             in.text("group").orElse(""),
             in.number("spare"));
     Detail detail = ifValid(() -> detail(id.kind(), in)).orElse(new Detail.None());

@@ -1,13 +1,14 @@
 package io.quorate.replication.checkpoint;
 
 import io.quorate.core.RefusedException;
+import io.quorate.core.admin.Recoverable.Comparison;
+import io.quorate.core.storage.StorageException;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import org.slf4j.Logger;
@@ -37,41 +38,68 @@ final class CheckpointBackup {
 
   private CheckpointBackup() {}
 
-  /** Writes all intact checkpoints, and returns their number. */
-  static long write(CheckpointFiles files, OutputStream stream) throws IOException {
-    DataOutputStream out = new DataOutputStream(stream);
-    out.writeByte(VERSION);
-    List<CheckpointId> ids = new ArrayList<>(files.committed());
-    Collections.reverse(ids);
-    ids.forEach(files.busy()::hold);
-    long count = 0;
+  /** A checkpoint with the holder of its pin. */
+  record Item(CheckpointInfo info, Optional<String> pin) {}
+
+  /** Holds all checkpoints, the oldest first, so that no collection deletes them. */
+  static List<Item> hold(CheckpointFiles files) {
+    List<Item> held = new ArrayList<>();
     try {
-      for (CheckpointId id : ids) {
-        Verdict verdict = files.judge(id);
-        if (verdict.isGood()) {
-          write(files, files.info(id), out);
-          count++;
-        } else if (verdict.state() == Verdict.State.DAMAGED) {
-          log.warn(
-              "damaged checkpoint left out of the backup id={} problem={}", id, verdict.problem());
-        } else if (verdict.state() != Verdict.State.GONE) {
-          throw new RefusedException("checkpoint " + id + " cannot be read: " + verdict.problem());
+      for (CheckpointId id : files.committed()) {
+        files.busy().hold(id);
+        try {
+          held.add(0, new Item(files.info(id), files.pinOf(id)));
+        } catch (StorageException e) {
+          files.busy().release(id);
+          leaveOut(id, files.judge(id), files.pinned(id));
         }
       }
-    } finally {
-      ids.forEach(files.busy()::release);
+    } catch (RuntimeException e) {
+      release(files, held);
+      throw e;
+    }
+    return held;
+  }
+
+  static void release(CheckpointFiles files, List<Item> held) {
+    held.forEach(item -> files.busy().release(item.info().id()));
+  }
+
+  /** A job resumes from an earlier checkpoint, but nothing replaces a pinned one. */
+  private static void leaveOut(CheckpointId id, Verdict verdict, boolean pinned) {
+    if (verdict.state() == Verdict.State.DAMAGED && !pinned) {
+      log.warn("damaged checkpoint left out of the backup id={} problem={}", id, verdict.problem());
+    } else if (verdict.state() != Verdict.State.GONE || pinned) {
+      throw new RefusedException("checkpoint " + id + " cannot be read: " + verdict.problem());
+    }
+  }
+
+  /** Writes the intact ones of {@code items}, and returns their number. */
+  static long write(CheckpointFiles files, List<Item> items, OutputStream stream)
+      throws IOException {
+    DataOutputStream out = new DataOutputStream(stream);
+    out.writeByte(VERSION);
+    long count = 0;
+    for (Item item : items) {
+      Verdict verdict = files.judge(item.info().id());
+      if (verdict.isGood()) {
+        write(files, item.info(), item.pin(), out);
+        count++;
+      } else {
+        leaveOut(item.info().id(), verdict, item.pin().isPresent());
+      }
     }
     out.writeInt(0);
     out.flush();
     return count;
   }
 
-  private static void write(CheckpointFiles files, CheckpointInfo info, DataOutputStream out)
+  private static void write(
+      CheckpointFiles files, CheckpointInfo info, Optional<String> pin, DataOutputStream out)
       throws IOException {
     byte[] manifest = ManifestCodec.INSTANCE.encode(info);
     out.writeInt(manifest.length);
     out.write(manifest);
-    Optional<String> pin = files.pinOf(info.id());
     out.writeBoolean(pin.isPresent());
     if (pin.isPresent()) {
       out.writeUTF(pin.get());
@@ -81,21 +109,55 @@ final class CheckpointBackup {
     }
   }
 
-  /** Stores all checkpoints of the stream under their ids, in the place of any others. */
-  static Restored read(CheckpointFiles files, InputStream stream) throws IOException {
+  private static DataInputStream open(InputStream stream) throws IOException {
     DataInputStream in = new DataInputStream(stream);
     int version = in.readUnsignedByte();
     if (version != VERSION) {
       throw new RefusedException(
           "the backup has version " + version + ", this release reads " + VERSION);
     }
-    Restored restored = new Restored(new ArrayList<>(), new ArrayList<>());
-    for (int length = in.readInt(); length != 0; length = in.readInt()) {
-      if (length < 0 || length > MAX_MANIFEST_BYTES) {
-        throw new RefusedException("the backup is damaged: a manifest has " + length + " bytes");
+    return in;
+  }
+
+  /** Reads the next checkpoint up to its shards; empty at the end. */
+  private static Optional<Item> next(DataInputStream in) throws IOException {
+    int length = in.readInt();
+    if (length == 0) {
+      return Optional.empty();
+    } else if (length < 0 || length > MAX_MANIFEST_BYTES) {
+      throw new RefusedException("the backup is damaged: a manifest has " + length + " bytes");
+    }
+    CheckpointInfo info = ManifestCodec.INSTANCE.decode(in.readNBytes(length));
+    return Optional.of(
+        new Item(info, in.readBoolean() ? Optional.of(in.readUTF()) : Optional.empty()));
+  }
+
+  /** Compares the manifests. Checkpoints without a pin expire. */
+  static Comparison compare(CheckpointFiles files, InputStream stream) throws IOException {
+    DataInputStream in = open(stream);
+    Comparison sum = Comparison.NONE;
+    for (Optional<Item> item = next(in); item.isPresent(); item = next(in)) {
+      CheckpointInfo info = item.get().info();
+      sum =
+          sum.plus(
+              files.isCommitted(info.id())
+                  ? Comparison.ofPresent(
+                      !files.judge(info.id()).isGood() || files.info(info.id()).equals(info))
+                  : Comparison.ofAbsent(item.get().pin().isEmpty()));
+      for (ShardInfo shard : info.shards()) {
+        in.skipNBytes(shard.bytes());
       }
-      CheckpointInfo info = ManifestCodec.INSTANCE.decode(in.readNBytes(length));
-      Optional<String> pin = in.readBoolean() ? Optional.of(in.readUTF()) : Optional.empty();
+    }
+    return sum;
+  }
+
+  /** Stores all checkpoints of the stream under their ids, in the place of any others. */
+  static Restored read(CheckpointFiles files, InputStream stream) throws IOException {
+    DataInputStream in = open(stream);
+    Restored restored = new Restored(new ArrayList<>(), new ArrayList<>());
+    for (Optional<Item> item = next(in); item.isPresent(); item = next(in)) {
+      CheckpointInfo info = item.get().info();
+      Optional<String> pin = item.get().pin();
       if (files.judge(info.id()).isGood() && !files.info(info.id()).equals(info)) {
         log.warn("checkpoint replaced by the backup's id={}", info.id());
         restored.replaced().add(info.id());

@@ -5,6 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Operable;
+import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
@@ -201,34 +202,21 @@ final class CheckpointOperations implements Operable.Movable {
 
   @Override
   public CompletableFuture<Long> backup(OutputStream out, Report arguments) {
-    return store.whenFormed(
-        () ->
-            copies
-                .upkeep()
-                .map(Upkeep::fetchAll)
-                .orElse(CompletableFuture.completedFuture(null))
-                .thenCompose(fetched -> store.onLane(() -> CheckpointBackup.write(files, out))));
+    return recovery().secure(arguments).thenCompose(held -> held.writeAndRelease(out));
   }
 
   @Override
   public CompletableFuture<Long> restore(InputStream in) {
-    return store.whenFormed(
-        () -> store.onLane(() -> CheckpointBackup.read(files, in)).thenCompose(this::replicate));
+    return recovery().restore(in).thenApply(ids -> (long) ids.size());
   }
 
-  private CompletableFuture<Long> replicate(CheckpointBackup.Restored restored) {
-    CompletableFuture<?> all = scope.call(() -> copies.makeRoomFor(restored));
-    for (CheckpointInfo info : restored.checkpoints()) {
-      all =
-          all.thenComposeAsync(
-              earlier -> {
-                CompletableFuture<CheckpointInfo> copied = new CompletableFuture<>();
-                copies.replicate(info, SaveProgress.NONE, copied);
-                return copied;
-              },
-              scope);
-    }
-    return all.thenApply(done -> (long) restored.checkpoints().size());
+  @Override
+  public Optional<Recoverable> recoverable() {
+    return Optional.of(recovery());
+  }
+
+  private CheckpointRecovery recovery() {
+    return new CheckpointRecovery(scope, store, copies, files);
   }
 
   void close() {

@@ -1,8 +1,10 @@
 package io.quorate.replication.checkpoint;
 
+import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
 import io.quorate.replication.cluster.Background;
 import java.util.ArrayDeque;
@@ -29,6 +31,7 @@ final class Upkeep {
   private static final Logger log = LoggerFactory.getLogger(Upkeep.class);
 
   private static final long ROUND_NANOS = 30_000_000_000L;
+  private static final int DELETION_ROUNDS = 3;
   private static final CompletableFuture<Void> DONE = CompletableFuture.completedFuture(null);
 
   private final NodeId self;
@@ -116,6 +119,41 @@ final class Upkeep {
                     return fetchCurrent(holders, holders.byId().keySet());
                   });
         });
+  }
+
+  /**
+   * Deletes all checkpoints except {@code kept} on all nodes, even pinned ones. Repeats that until
+   * a survey finds none, since a peer may have been copying one.
+   */
+  CompletableFuture<Void> deleteExcept(List<CheckpointId> kept) {
+    return round(holders -> deleteExcept(kept, holders, DELETION_ROUNDS));
+  }
+
+  private CompletableFuture<Void> deleteExcept(
+      List<CheckpointId> kept, Holders holders, int rounds) {
+    List<CheckpointId> others =
+        holders.byId().keySet().stream().filter(id -> !kept.contains(id)).toList();
+    if (!holders.answered().containsAll(keepers.get().peers())) {
+      throw new IndeterminateException(
+          "only " + holders.answered() + " have listed their checkpoints");
+    } else if (others.isEmpty()) {
+      return DONE;
+    } else if (rounds == 0) {
+      throw new IndeterminateException("checkpoints " + others + " keep appearing; stop their job");
+    }
+    return Futures.each(others, id -> Futures.each(holders.of(id), node -> deleteOn(node, id)))
+        .thenComposeAsync(deleted -> survey(), scope)
+        .thenCompose(later -> deleteExcept(kept, later, rounds - 1));
+  }
+
+  private CompletableFuture<Void> deleteOn(NodeId node, CheckpointId id) {
+    return node.equals(self)
+        ? peers.onDisk(
+            () -> {
+              files.delete(id);
+              return null;
+            })
+        : peers.describe(node, id).thenCompose(info -> peers.delete(node, info));
   }
 
   /** Reads all checkpoints of this node. Blocks. */

@@ -2,12 +2,16 @@ package io.quorate.replication.eventual;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Operable;
+import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.codec.Codec;
+import io.quorate.replication.scan.KeyRecovery;
 import io.quorate.replication.scan.KeyValueActions;
+import io.quorate.replication.scan.Scan;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.util.List;
+import java.util.Optional;
 import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
 
@@ -20,8 +24,13 @@ final class EventualOperations {
     private final LastWriterStore<K, V> store;
 
     LastWriter(LastWriterStore<K, V> store, Codec<K> keys, Codec<V> values) {
-      super(store, keys, values);
+      super(store, keys, values, store.callbacks());
       this.store = store;
+    }
+
+    @Override
+    protected CompletableFuture<Scan> scan(boolean complete) {
+      return store.scanWhenOpen(complete);
     }
 
     @Override
@@ -46,7 +55,34 @@ final class EventualOperations {
   }
 
   /** The operations of a store that merges values, which therefore cannot be overwritten. */
-  record Merging(JoiningStore<?, ?> store) implements Operable.Movable {
+  record Merging<K, V>(JoiningStore<K, V> store, Codec<K> keys, Codec<V> values)
+      implements Operable.Movable {
+    @Override
+    public Optional<Recoverable> recoverable() {
+      return Optional.of(
+          new KeyRecovery<K, V>(store.callbacks(), this, keys, values) {
+            @Override
+            protected CompletableFuture<Scan> scan(boolean complete) {
+              return store.scanWhenOpen(complete);
+            }
+
+            @Override
+            protected CompletableFuture<Optional<V>> get(K key) {
+              return store.find(key);
+            }
+
+            @Override
+            protected CompletableFuture<?> delete(K key) {
+              return store.delete(key);
+            }
+
+            @Override
+            protected boolean overwrites() {
+              return false;
+            }
+          });
+    }
+
     @Override
     public CompletableFuture<Report> report() {
       return store.report();

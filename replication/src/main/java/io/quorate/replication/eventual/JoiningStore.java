@@ -10,7 +10,6 @@ import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.replication.calls.Calls;
-import io.quorate.replication.calls.Values;
 import io.quorate.replication.crdt.Actor;
 import io.quorate.replication.crdt.Merge;
 import io.quorate.replication.local.Cell;
@@ -67,7 +66,7 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
       EventualOptions options) {
     Environment environment = required("cluster", cluster).environment();
     JoiningStore<K, V> store = new JoiningStore<>(environment, keys, values, empty, merge, options);
-    store.serve(cluster, new EventualOperations.Merging(store));
+    store.serve(cluster, new EventualOperations.Merging<>(store, keys, values));
     return store;
   }
 
@@ -88,7 +87,7 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
             node -> {
               JoiningStore<K, V> store =
                   new JoiningStore<>(environment, keys, values, empty, merge, options);
-              store.serve(node, new EventualOperations.Merging(store));
+              store.serve(node, new EventualOperations.Merging<>(store, keys, values));
               return store;
             });
   }
@@ -121,6 +120,20 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
                 result,
                 cell ->
                     Futures.pipe(aside(EventualNode.TIMEOUT, () -> valueOf(its, cell)), result)));
+  }
+
+  /** As {@link #get}, but tells an absent key from one with the empty value. */
+  CompletableFuture<Optional<V>> find(K key) {
+    Key its = values.keyOf(key);
+    return this.<Boolean>begin(
+            EventualNode.TIMEOUT,
+            0,
+            result ->
+                whenRead(
+                    node.table().read(its),
+                    result,
+                    cell -> result.complete(present(cell).isPresent())))
+        .thenCompose(isThere -> get(key).thenApply(it -> Optional.of(it).filter(any -> isThere)));
   }
 
   private <T> CompletableFuture<T> aside(Duration timeout, Callable<T> work) {

@@ -35,6 +35,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
@@ -168,6 +169,16 @@ abstract class MemberStore<K, V> implements Lifecycle {
   /** Scans all keys of this member. */
   Scan scan() {
     return node.scan(page -> {});
+  }
+
+  /** A scan once the node is open and, if {@code complete}, has the writes of all members. */
+  final CompletableFuture<Scan> scanWhenOpen(boolean complete) {
+    return whenOpen(() -> complete ? node.repair() : CompletableFuture.completedFuture(0))
+        .thenApply(cells -> scan());
+  }
+
+  final Executor callbacks() {
+    return environment.callbackExecutor();
   }
 
   public CompletableFuture<Long> count() {

@@ -1,5 +1,6 @@
 package io.quorate.replication.scan;
 
+import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.admin.keys.KeyActions;
 import io.quorate.core.codec.Codec;
@@ -8,16 +9,49 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.function.BiConsumer;
 
 /** The actions and the backup of a {@link KeyValue} store, for operators. */
 public abstract class KeyValueActions<K, V> extends KeyActions<K, V> {
   private final KeyValue<K, V> store;
 
-  protected KeyValueActions(KeyValue<K, V> store, Codec<K> keys, Codec<V> values) {
+  private final Codec<K> keys;
+  private final Codec<V> values;
+  private final Executor callbacks;
+
+  protected KeyValueActions(
+      KeyValue<K, V> store, Codec<K> keys, Codec<V> values, Executor callbacks) {
     super(keys, values);
     this.store = store;
+    this.keys = keys;
+    this.values = values;
+    this.callbacks = callbacks;
   }
+
+  @Override
+  public Optional<Recoverable> recoverable() {
+    return Optional.of(
+        new KeyRecovery<K, V>(callbacks, this, keys, values) {
+          @Override
+          protected CompletableFuture<Scan> scan(boolean complete) {
+            return KeyValueActions.this.scan(complete);
+          }
+
+          @Override
+          protected CompletableFuture<Optional<V>> get(K key) {
+            return KeyValueActions.this.get(key);
+          }
+
+          @Override
+          protected CompletableFuture<?> delete(K key) {
+            return KeyValueActions.this.delete(key);
+          }
+        });
+  }
+
+  /** See {@link KeyRecovery#scan}. */
+  protected abstract CompletableFuture<Scan> scan(boolean complete);
 
   @Override
   protected CompletableFuture<Optional<V>> get(K key) {

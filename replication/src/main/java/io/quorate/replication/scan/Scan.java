@@ -3,6 +3,7 @@ package io.quorate.replication.scan;
 import io.quorate.core.Clock;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.Steps;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.merkle.MerkleTree;
@@ -10,10 +11,13 @@ import java.io.OutputStream;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import java.util.function.Function;
 
 /**
  * Visits all keys of a store. The next page is fetched after the previous one has been processed,
@@ -149,6 +153,25 @@ public final class Scan {
       }
     }
     return present;
+  }
+
+  /** Passes the keys of each page to {@code visitor}, and waits for it before the next page. */
+  CompletableFuture<Void> forEachPage(
+      Executor executor, Function<List<Key>, CompletableFuture<Void>> visitor) {
+    return Steps.repeat(
+        executor,
+        0,
+        leaf ->
+            calls
+                .<Page>begin(Calls.NO_LIMIT, result -> next(leaf, false, result, result::complete))
+                .thenCompose(
+                    page ->
+                        visitor
+                            .apply(present(page).stream().map(Page.Found::key).toList())
+                            .thenApply(
+                                done ->
+                                    Optional.of(page.nextLeaf())
+                                        .filter(next -> next < MerkleTree.LEAVES))));
   }
 
   /** Counts the keys that have a value. */

@@ -12,9 +12,11 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
 
 /**
- * The file with the backup of a cluster: a {@link BlockStream} of magic "QRA2". Each block begins
+ * The file with the backup of a cluster: a {@link BlockStream} of magic "QRA3". Each block begins
  * with its number, so that a missing or repeated block is noticed.
  *
  * <pre>
@@ -23,11 +25,13 @@ import java.util.Optional;
  * varint number | 1 | text title                     a section begins
  * varint number | 2 | bytes                          a chunk of the component's own format
  * varint number | 3 | varint items                   the section ends
- * varint number | 4                                  the archive ends
+ * varint number | 4                                  the archive ends; "QRA2" has no more fields
+ *   | varint unsaved | (text title | text reason)*
+ *   | varint logs | (text title | varint index)*
  * </pre>
  */
 final class Archive {
-  private static final int MAGIC = 0x51524132;
+  private static final int MAGIC = 0x51524133;
   private static final int MAX_BLOCK_BYTES = 1 << 20;
   private static final int HEADER = 0;
   private static final int SECTION = 1;
@@ -46,6 +50,30 @@ final class Archive {
   record Header(String cluster, long millis, String identity, List<String> omissions) {
     String origin() {
       return "cluster " + cluster + (identity.isEmpty() ? "" : " (" + identity + ")");
+    }
+  }
+
+  /**
+   * The facts that are known at the end of a backup, by the titles of components.
+   *
+   * @param unsaved the reason why a component is missing; its sections are incomplete, and must be
+   *     ignored. The reason is empty for a component that has no backup function
+   * @param indexes the log index that bounds the versions of a component's keys
+   */
+  record Trailer(SortedMap<String, String> unsaved, SortedMap<String, Long> indexes) {
+    static Trailer empty() {
+      return new Trailer(new TreeMap<>(), new TreeMap<>());
+    }
+
+    /** The components that a backup with {@code --partial} has failed to save. */
+    List<String> failed() {
+      return unsaved.keySet().stream().filter(title -> !unsaved.get(title).isEmpty()).toList();
+    }
+
+    List<String> sentences() {
+      return failed().stream()
+          .map(title -> "The archive lacks " + title + ": " + unsaved.get(title) + ".")
+          .toList();
     }
   }
 
@@ -83,8 +111,12 @@ final class Archive {
       blocks.write(block(SECTION_END).varint(items));
     }
 
-    void end() throws IOException {
-      blocks.write(block(END));
+    void end(Trailer trailer) throws IOException {
+      ByteWriter last = block(END).varint(trailer.unsaved.size());
+      trailer.unsaved.forEach((title, reason) -> last.text(title).text(reason));
+      last.varint(trailer.indexes.size());
+      trailer.indexes.forEach((title, index) -> last.text(title).varint(index));
+      blocks.write(last);
     }
 
     private ByteWriter block(int type) {
@@ -98,6 +130,7 @@ final class Archive {
     private final BlockStream.Reader blocks;
     private long number;
     private Header header;
+    private Optional<Trailer> trailer = Optional.empty();
     private String title;
     private byte[] chunk;
     private long items;
@@ -111,6 +144,22 @@ final class Archive {
 
     Header header() {
       return header;
+    }
+
+    /** Known after the last section; empty for the archives of releases up to 0f55ed9e. */
+    Optional<Trailer> trailer() {
+      return trailer;
+    }
+
+    private static Trailer readTrailer(ByteReader block) {
+      Trailer read = Trailer.empty();
+      for (int left = block.count(2, "unsaved components"); left > 0; left--) {
+        read.unsaved.put(block.text(), block.text());
+      }
+      for (int left = block.count(2, "logs"); left > 0; left--) {
+        read.indexes.put(block.text(), block.varint());
+      }
+      return read;
     }
 
     private static Header readHeader(ByteReader block) {
@@ -159,7 +208,8 @@ final class Archive {
           case SECTION -> title = block.text();
           case CHUNK -> chunk = block.bytes(block.remaining());
           case SECTION_END -> items = block.varint();
-          default -> {}
+          default ->
+              trailer = block.remaining() == 0 ? Optional.empty() : Optional.of(readTrailer(block));
         }
         block.expectEnd();
         return type;

@@ -1,14 +1,9 @@
 package io.quorate.cli;
 
-import io.quorate.core.IndeterminateException;
-import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
-import io.quorate.core.admin.Report;
 import io.quorate.core.status.Part;
 import io.quorate.core.status.Survey;
-import java.io.BufferedInputStream;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -40,8 +35,26 @@ final class Restore extends Operation.Planned {
       description = "Accept the archive of another cluster, which has this name or identity.")
   private String origin = "";
 
-  /** The component that was written last; empty before the first write. */
-  private String reached = "";
+  @Option(
+      names = "--replace",
+      description = "Leave exactly the archive's state: delete all newer data.")
+  private boolean replace;
+
+  @Option(
+      names = "--merge",
+      description =
+          "Overwrite the archive's keys and keep all others, even if that mixes two states.")
+  private boolean merge;
+
+  @Option(
+      names = "--partial",
+      description = "Accept an archive that lacks components, and leave these unchanged.")
+  private boolean partial;
+
+  @Option(
+      names = "--reset-versions",
+      description = "Save time: let the versions of keys begin again in a new cluster.")
+  private boolean resetVersions;
 
   Restore(Context context) {
     super(context);
@@ -49,6 +62,9 @@ final class Restore extends Operation.Planned {
 
   @Override
   public Integer call() throws IOException {
+    if (replace && merge) {
+      throw new IllegalArgumentException("only one of --replace and --merge may be given");
+    }
     if (!Archive.isStream(file)) {
       if (!Files.isRegularFile(file)) {
         throw new IllegalArgumentException("FILE must be a file, was " + file);
@@ -69,16 +85,29 @@ final class Restore extends Operation.Planned {
   }
 
   private int restore(Path source) throws IOException {
-    Tally contents = new Tally(out, session(), "checking");
-    Archive.Header header = check(source, contents);
+    ArchiveFile archive = check(source);
+    Archive.Header header = archive.header();
+    if (!archive.end().failed().isEmpty() && only.isEmpty() && !partial) {
+      throw new RefusedException(
+          "the archive lacks "
+              + Units.names(archive.end().failed())
+              + ". To restore the other components, add --partial");
+    }
     Survey survey = session().survey();
-    RestoreTargets targets = new RestoreTargets(survey, contents, only);
-    requireOrigin(header, survey, targets);
-    contents.print(targets.titles());
+    RestoreTargets targets = new RestoreTargets(survey, archive.contents(), only);
+    RestoreChecks checks = new RestoreChecks(session(), out, archive, targets);
+    requireOrigin(header, survey, checks);
+    checks.requireTablesUsable(replace);
+    List<Part> emptied = replace ? checks.requireReplaceable() : List.of();
+    if (!replace && !merge) {
+      checks.requireOneState();
+    }
+    archive.contents().print(targets.titles());
     out.field("cluster", header.cluster());
     out.field("identity", header.identity());
     out.field("millis", header.millis());
     header.omissions().forEach(out::say);
+    archive.end().sentences().forEach(out::say);
     if (confirm(
         "Restore "
             + (only.isEmpty() ? "" : Units.names(only) + " from ")
@@ -86,34 +115,43 @@ final class Restore extends Operation.Planned {
             + header.origin()
             + " of "
             + Instant.ofEpochMilli(header.millis()).truncatedTo(ChronoUnit.SECONDS)
-            + ". Its keys overwrite present ones, and other keys stay."
-            + (targets.have(Layer.TOPICS)
-                ? " Topics get the messages that they lack, and groups repeat the work since then."
-                : ""))) {
-      write(source, targets);
+            + ". "
+            + effects(targets, emptied))) {
+      RestoreRun run = new RestoreRun(session(), out, archive, targets);
+      if (!resetVersions) {
+        run.continueVersions();
+      }
+      run.write(replace, emptied);
       out.say("Done.");
     }
     return Main.DONE;
   }
 
-  /** Reads the whole archive. */
-  private Archive.Header check(Path source, Tally contents) {
-    try (InputStream in = new BufferedInputStream(Files.newInputStream(source))) {
-      Archive.Reader archive = new Archive.Reader(in);
-      for (var title = archive.nextSection(); title.isPresent(); title = archive.nextSection()) {
-        for (var chunk = archive.nextChunk(); chunk.isPresent(); chunk = archive.nextChunk()) {
-          contents.add(title.get(), 0, chunk.get().length);
-        }
-        contents.add(title.get(), archive.items(), 0);
-      }
-      return archive.header();
+  private String effects(RestoreTargets targets, List<Part> emptied) {
+    if (replace) {
+      return "All newer keys, topics, messages and checkpoints of these components are deleted."
+          + (emptied.isEmpty()
+              ? ""
+              : " So is all data of "
+                  + Units.names(emptied.stream().map(Part::title).toList())
+                  + ".");
+    }
+    return "Its keys overwrite present ones, and other keys stay."
+        + (targets.in(Layer.TOPICS).isEmpty()
+            ? ""
+            : " Topics get the messages that they lack, and groups repeat the work since then.");
+  }
+
+  private ArchiveFile check(Path source) {
+    try {
+      return ArchiveFile.check(source, new Tally(out, session(), "checking"));
     } catch (IOException e) {
       throw new RefusedException(file + ": " + Main.reason(e) + "; nothing was restored", e);
     }
   }
 
   /** Archives and clusters of 4aa5a810 have no identity, and are compared by name. */
-  private void requireOrigin(Archive.Header header, Survey survey, RestoreTargets targets) {
+  private void requireOrigin(Archive.Header header, Survey survey, RestoreChecks checks) {
     String identity = Archive.identityOf(survey);
     boolean own =
         header.cluster().equals(session().cluster())
@@ -126,7 +164,7 @@ final class Restore extends Operation.Planned {
       throw new RefusedException(
           file + " is from " + header.origin() + ", but --from-cluster names " + origin);
     } else if (!own && !named) {
-      Optional<String> used = targets.firstWithData(session());
+      Optional<String> used = checks.firstWithData();
       if (used.isPresent()) {
         throw new RefusedException(
             file
@@ -138,57 +176,5 @@ final class Restore extends Operation.Planned {
                 + header.cluster());
       }
     }
-  }
-
-  private void write(Path source, RestoreTargets targets) throws IOException {
-    try {
-      for (Layer layer : Layer.values()) {
-        if (targets.have(layer)) {
-          write(source, targets, layer);
-        }
-      }
-    } catch (OperationException | IOException | IllegalArgumentException e) {
-      if (reached.isEmpty()) {
-        throw e;
-      }
-      throw new IndeterminateException(
-          "the restore has stopped in " + reached + ": " + e.getMessage() + ". It may be repeated",
-          e);
-    }
-  }
-
-  private void write(Path source, RestoreTargets targets, Layer layer) throws IOException {
-    Tally progress = new Tally(out, session(), "restoring");
-    try (InputStream in = new BufferedInputStream(Files.newInputStream(source))) {
-      Archive.Reader archive = new Archive.Reader(in);
-      for (var title = archive.nextSection(); title.isPresent(); title = archive.nextSection()) {
-        Optional<Part> part = targets.of(title.get()).filter(layer::includes);
-        if (part.isEmpty()) {
-          skip(archive);
-          continue;
-        }
-        Report id = session().act(part.get(), "restore", targets.arguments(title.get()));
-        try (Transfer transfer = new Transfer(session(), part.get(), id)) {
-          reached = title.get();
-          send(archive, transfer, progress);
-        }
-      }
-    }
-  }
-
-  private static void skip(Archive.Reader archive) throws IOException {
-    Optional<byte[]> chunk;
-    do {
-      chunk = archive.nextChunk();
-    } while (chunk.isPresent());
-  }
-
-  private static void send(Archive.Reader archive, Transfer transfer, Tally progress)
-      throws IOException {
-    for (var chunk = archive.nextChunk(); chunk.isPresent(); chunk = archive.nextChunk()) {
-      progress.add(transfer.part().title(), 0, chunk.get().length);
-      transfer.write(chunk.get());
-    }
-    transfer.finish();
   }
 }

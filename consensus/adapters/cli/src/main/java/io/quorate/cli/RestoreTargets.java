@@ -18,9 +18,9 @@ import java.util.TreeSet;
 final class RestoreTargets {
   private static final String TOPIC = "topic/";
 
-  private static final long MAX_FRAMING_BYTES = 1 << 20;
-
   private final Survey survey;
+  private final Inventory inventory;
+  private final boolean isWhole;
   private final Map<String, Part> parts = new LinkedHashMap<>();
 
   /** The stores or topics to restore, for each section that is not restored whole. */
@@ -33,14 +33,18 @@ final class RestoreTargets {
    */
   RestoreTargets(Survey survey, Tally contents, List<String> only) {
     this.survey = survey;
+    this.inventory = new Inventory(survey);
+    this.isWhole = only.isEmpty();
     Set<String> whole = new TreeSet<>(only.isEmpty() ? contents.titles() : List.of());
     only.forEach(name -> choose(name, contents.titles(), whole));
     selected.keySet().removeAll(whole);
     List<String> missing = new ArrayList<>();
     for (String title : contents.titles()) {
       if (whole.contains(title) || selected.containsKey(title)) {
-        List<List<Part>> found = survey.components(part -> part.title().equals(title));
-        found.forEach(all -> parts.put(title, survey.best(all)));
+        List<Part> found = replicasOf(title);
+        if (!found.isEmpty()) {
+          parts.put(title, inventory.best(found));
+        }
         if (found.isEmpty() && !contents.isEmpty(title)) {
           missing.add(title);
         }
@@ -97,6 +101,12 @@ final class RestoreTargets {
             .forEach(part -> older.add(part.node()));
       }
     }
+    // 0f55ed9e cannot read the entries that replace the state of a machine.
+    parts.values().stream()
+        .filter(part -> part.kind().equals("group"))
+        .flatMap(part -> survey.parts(part.id()).stream())
+        .filter(replica -> !replica.status().recoverable())
+        .forEach(replica -> older.add(replica.node()));
     if (!older.isEmpty()) {
       throw new RefusedException("a restore needs this release on " + older);
     } else if (survey.groups().stream().anyMatch(group -> group.leaderName().isEmpty())) {
@@ -108,8 +118,33 @@ final class RestoreTargets {
     return List.copyOf(parts.keySet());
   }
 
-  boolean have(Layer layer) {
-    return parts.values().stream().anyMatch(layer::includes);
+  Inventory inventory() {
+    return inventory;
+  }
+
+  /** Returns false if {@code --only} has chosen the targets. */
+  boolean isWhole() {
+    return isWhole;
+  }
+
+  List<Part> parts() {
+    return List.copyOf(parts.values());
+  }
+
+  List<Part> in(Layer layer) {
+    return parts.values().stream().filter(layer::includes).toList();
+  }
+
+  /** The parts of {@code component} on all nodes that can restore it. */
+  List<Part> replicasOf(Part component) {
+    return replicasOf(component.title());
+  }
+
+  private List<Part> replicasOf(String title) {
+    return inventory.saved().stream()
+        .flatMap(List::stream)
+        .filter(part -> part.title().equals(title))
+        .toList();
   }
 
   /** The component for the section {@code title}; empty if the section is not restored. */
@@ -120,31 +155,5 @@ final class RestoreTargets {
   /** The arguments of the action {@code restore} for the section {@code title}. */
   Report arguments(String title) {
     return Report.of("only", selected.getOrDefault(title, List.of()));
-  }
-
-  /** The title of a component that is not empty. */
-  Optional<String> firstWithData(Session session) {
-    return parts.values().stream()
-        .filter(part -> hasData(session, part))
-        .map(Part::title)
-        .findFirst();
-  }
-
-  private static boolean hasData(Session session, Part part) {
-    if (List.of("sharded", "quorum", "eventual").contains(part.kind())) {
-      return !session.act(part, "scan", Report.of("limit", 1)).reports("items").isEmpty();
-    }
-    try (Transfer transfer =
-        new Transfer(session, part, session.act(part, "backup", Report.EMPTY))) {
-      // An empty component writes only its framing.
-      long bytes = 0;
-      Report next = session.await(transfer.read());
-      for (;
-          next.has("chunk") && bytes < MAX_FRAMING_BYTES;
-          next = session.await(transfer.read())) {
-        bytes += next.bytes("chunk").length;
-      }
-      return next.has("chunk") || next.number("items") > 0;
-    }
   }
 }

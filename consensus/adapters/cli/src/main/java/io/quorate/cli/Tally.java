@@ -23,17 +23,20 @@ final class Tally {
     this.verb = verb;
   }
 
-  /** Adds to a component; returns true every few seconds, after showing the progress. */
-  boolean add(String title, long items, long bytes) {
+  /** Adds to a component, and shows the progress every few seconds. */
+  void add(String title, long items, long bytes) {
     Report before = rows.getOrDefault(title, Report.of("component", title));
     long total = before.number("bytes") + bytes;
     rows.put(title, before.with("items", before.number("items") + items).with("bytes", total));
     if (clock.monotonicNanos() - shownNanos < PROGRESS_NANOS) {
-      return false;
+      return;
     }
     shownNanos = clock.monotonicNanos();
     out.progress(verb + " " + title + ": " + Units.bytes(total));
-    return true;
+  }
+
+  void remove(String title) {
+    rows.remove(title);
   }
 
   boolean isEmpty(String title) {

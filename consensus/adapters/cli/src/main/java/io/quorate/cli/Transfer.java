@@ -1,51 +1,83 @@
 package io.quorate.cli;
 
 import io.quorate.core.admin.Report;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.status.Part;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
-/** The stream of one backup or restore on a node. Closing it cancels what is left. */
+/**
+ * The stream of one backup or restore on a node. The node keeps it, with the data that it has
+ * secured, under a lease that is renewed in the background. Closing it cancels what is left.
+ */
 final class Transfer implements AutoCloseable {
   /** A store may repair itself before its first chunk. The transport notices a dead node. */
-  private static final Duration PATIENCE = Duration.ofHours(6);
+  static final Duration PATIENCE = Duration.ofHours(6);
+
+  /** A sixth of the lease. */
+  private static final long RENEWAL_NANOS = 20_000_000_000L;
 
   private final Session session;
   private final Part part;
   private final Report id;
-  private boolean ended;
+  private final Report description;
+  private final Scope scope;
+  private Optional<CompletableFuture<Report>> prefetched = Optional.empty();
+  private volatile boolean ended;
 
-  Transfer(Session session, Part part, Report id) {
+  /** Continues the transfer that {@code part} has begun with {@code answer}. */
+  Transfer(Session session, Part part, Report answer) {
     this.session = session;
     this.part = part;
-    this.id = id;
+    this.id = Report.of("transfer", answer.number("transfer"));
+    this.description = answer.report("description");
+    this.scope =
+        new Scope(
+            session.environment().eventLoop("admin"), session.environment().clock(), "transfer");
+    scope.execute(() -> scope.later(RENEWAL_NANOS, this::renew));
+  }
+
+  /** A failed renewal is repeated. If the lease has ended, the next read fails. */
+  private void renew() {
+    if (!ended) {
+      scope.then(
+          session.begin(part, "touch", id, Session.TIMEOUT),
+          (renewed, failure) -> scope.later(RENEWAL_NANOS, this::renew));
+    }
   }
 
   Part part() {
     return part;
   }
 
+  /** See {@link io.quorate.core.admin.Recoverable.Snapshot#description}. */
+  Report description() {
+    return description;
+  }
+
   /** Completes with the next {@code chunk}, or with the number of {@code items} at the end. */
   CompletableFuture<Report> read() {
-    return session.begin(part, "read", id, PATIENCE);
+    CompletableFuture<Report> next = prefetch();
+    prefetched = Optional.empty();
+    return next;
+  }
+
+  /** Requests the result of the next {@link #read} now. */
+  CompletableFuture<Report> prefetch() {
+    prefetched = prefetched.or(() -> Optional.of(session.begin(part, "read", id, PATIENCE)));
+    return prefetched.get();
   }
 
   void write(byte[] chunk) {
     session.await(session.begin(part, "write", id.with("chunk", chunk), PATIENCE));
   }
 
-  /** Ends a restore; returns the number of items. */
-  long finish() {
-    long items = session.await(session.begin(part, "finish", id, PATIENCE)).number("items");
+  /** Ends a stream to the node, and returns the result. */
+  Report finish() {
+    Report result = session.await(session.begin(part, "finish", id, PATIENCE));
     ended = true;
-    return items;
-  }
-
-  /** Keeps the node from cancelling a transfer that has to wait for its turn. */
-  void touch() {
-    if (!ended) {
-      session.act(part, "touch", id);
-    }
+    return result;
   }
 
   /** Notes that a backup has been read to its end. */

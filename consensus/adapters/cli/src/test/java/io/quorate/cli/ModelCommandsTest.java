@@ -179,7 +179,8 @@ class ModelCommandsTest {
       assertThat(cluster.quorate("publish ranker 2 " + folder + " --execute").text())
           .contains("2 files");
       cluster.quorate("release ranker 2 --at-once --execute").text();
-      cluster.quorate("backup -", InputStream.nullInputStream(), archive).text();
+      assertThat(cluster.quorate("backup -", InputStream.nullInputStream(), archive).text())
+          .doesNotContain("Not saved");
     }
     try (Simulated cluster = new Simulated(2, 3, this::open)) {
       assertThat(cluster.quorate("models").text()).contains("no models");

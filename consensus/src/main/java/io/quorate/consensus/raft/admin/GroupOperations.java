@@ -13,6 +13,7 @@ import io.quorate.core.Registration;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Operable;
+import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
@@ -20,6 +21,7 @@ import io.quorate.core.status.Aspect;
 import io.quorate.core.status.Detail;
 import io.quorate.core.status.Status;
 import io.quorate.core.status.StatusCodec;
+import java.io.InputStream;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -185,6 +187,8 @@ public final class GroupOperations implements Operable {
       case "found" -> inspection.found(nodes(arguments, "voters"));
       case "capture" -> capture(arguments.number("index"));
       case "advance" -> inspection.advance(arguments.number("index"));
+      case "skip" ->
+          inspection.skip(arguments.number("index")).thenApply(last -> Report.of("index", last));
       case "checksum" -> checksum.copy();
       default -> throw new RefusedException("a group has no action " + Text.quote(action));
     };
@@ -199,5 +203,19 @@ public final class GroupOperations implements Operable {
 
   private static List<NodeId> nodes(Report arguments, String name) {
     return arguments.texts(name).stream().map(NodeId::of).toList();
+  }
+
+  @Override
+  public Optional<Recoverable> recoverable() {
+    return inspection.isOfUser()
+        ? Optional.of(new MachineRecovery(node, inspection, environment))
+        : Optional.empty();
+  }
+
+  @Override
+  public CompletableFuture<Long> restore(InputStream in, Report arguments) {
+    return recoverable()
+        .map(machine -> machine.replace(in, arguments))
+        .orElseGet(() -> restore(in));
   }
 }

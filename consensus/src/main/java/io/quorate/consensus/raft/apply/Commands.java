@@ -9,6 +9,7 @@ import io.quorate.consensus.raft.core.LogIds;
 import io.quorate.consensus.replica.EncodedCommands;
 import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.core.Metrics;
+import io.quorate.core.RefusedException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
@@ -19,6 +20,7 @@ import java.io.InputStream;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import org.slf4j.Logger;
@@ -57,6 +59,7 @@ public final class Commands<C, R> {
   private final Codec<R> results;
   private final boolean own;
   private final Sessions<R> sessions;
+  private final StateImport imported;
   private final Metrics metrics;
 
   /** Exceptions already logged with a stack trace; one for each origin is enough. */
@@ -76,6 +79,7 @@ public final class Commands<C, R> {
     this.own = group.isOwn();
     this.sessions = new Sessions<>(sessionTimeoutMillis);
     this.metrics = metrics;
+    this.imported = new StateImport(machine);
   }
 
   public String group() {
@@ -129,11 +133,20 @@ public final class Commands<C, R> {
     if (entry.timeMillis > timeMillis) {
       timeMillis = entry.timeMillis;
       sessions.expire(timeMillis);
+      imported.timePassed(timeMillis);
       machine.timePassed(new Applied(index, entry.term, timeMillis));
     }
     if (entry.kind == Entry.COMMAND) {
       applyCommand(index, entry, waiting);
       return;
+    }
+    if (entry.kind == Entry.IMPORT) {
+      Optional<String> refusal =
+          imported.take(entry.payloadReader(), new Applied(index, entry.term, timeMillis));
+      if (refusal.isPresent() && waiting != null) {
+        waiting.ended(new RefusedException(refusal.get()));
+        return;
+      }
     }
     if (entry.kind == Entry.SESSION) {
       sessions.open(index, timeMillis);
@@ -237,6 +250,9 @@ public final class Commands<C, R> {
 
   /** Captures the state, and writes the corresponding sessions to {@code table}. */
   Frozen freeze(ByteWriter table) {
+    if (imported.isInProgress()) {
+      throw new RefusedException("a restore is in progress");
+    }
     sessions.write(table, results);
     Frozen frozen = machine.freeze();
     if (frozen == null) {
@@ -246,6 +262,7 @@ public final class Commands<C, R> {
   }
 
   public void restore(InputStream state, ByteReader table, Applied at) throws IOException {
+    imported.abandon();
     machine.restore(state);
     sessions.read(table, results);
     table.expectEnd();

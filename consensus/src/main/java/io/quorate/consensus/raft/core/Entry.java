@@ -42,6 +42,9 @@ public final class Entry {
    */
   public static final int SESSION = 3;
 
+  /** A piece of a state that replaces the present one. Releases up to 0f55ed9e refuse it. */
+  public static final int IMPORT = 4;
+
   private static final int MIN_BYTES = 4;
   /** The largest size of the fields before the payload. */
   static final int MAX_HEADER_BYTES = 50;
@@ -64,7 +67,7 @@ public final class Entry {
     this.from = from;
     this.length = bodyFrom - from + body;
     this.kind = in.uint8();
-    if (kind > SESSION) {
+    if (kind > IMPORT) {
       throw in.malformed("an entry of kind " + kind);
     }
     this.term = in.varint();

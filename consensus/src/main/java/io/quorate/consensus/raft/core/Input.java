@@ -89,4 +89,7 @@ public sealed interface Input {
 
   /** Gives a node without log and members its initial members, as a restart with them would. */
   record Found(Electorate members, long nowNanos) implements Input {}
+
+  /** Moves the log time of a leader forward to at least {@code timeMillis}, for a restore. */
+  record SkipTime(long timeMillis, long nowNanos) implements Input {}
 }

@@ -34,7 +34,7 @@ public final class Leadership {
   private final Handover handover;
   private final Reconfiguration reconfiguration;
   private final long electedNanos;
-  private final long firstTimeMillis;
+  private long firstTimeMillis;
   private final long firstIndex;
   private long heartbeatDueNanos;
   private long patientUntilNanos;
@@ -404,5 +404,9 @@ public final class Leadership {
 
   private void refuse(Refusal reason) {
     state.out.add(new Refused(reason, Optional.of(state.self)));
+  }
+
+  void skipTo(long millis) {
+    firstTimeMillis += Math.max(0, millis - timeMillis());
   }
 }

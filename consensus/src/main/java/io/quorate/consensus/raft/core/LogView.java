@@ -83,7 +83,7 @@ public final class LogView {
   }
 
   /** Returns whether the log or its snapshot may contain a command. */
-  boolean hasCommands() {
+  public boolean hasCommands() {
     return firstCommandIndex > 0 || baseIndex > 0;
   }
 
@@ -131,7 +131,7 @@ public final class LogView {
       enforceLast();
     }
     latest.add(entry);
-    if (entry.kind == Entry.COMMAND && firstCommandIndex == 0) {
+    if (firstCommandIndex == 0 && (entry.kind == Entry.COMMAND || entry.kind == Entry.IMPORT)) {
       firstCommandIndex = lastIndex;
     }
     if (entry.kind == Entry.CONFIGURATION) {

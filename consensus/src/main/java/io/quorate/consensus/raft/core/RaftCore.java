@@ -283,6 +283,10 @@ public final class RaftCore {
       following.received(i.id(), i.mark());
     } else if (input instanceof Input.ForceConfiguration i) {
       force(i.target(), LogIds.firstTerm(i.wallMillis()));
+    } else if (input instanceof Input.SkipTime i) {
+      if (leadership != null) {
+        leadership.skipTo(i.timeMillis());
+      }
     } else if (input instanceof Input.Found i) {
       found(i.members());
     } else if (input instanceof Input.Rest i) {

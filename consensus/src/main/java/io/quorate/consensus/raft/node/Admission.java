@@ -71,7 +71,7 @@ final class Admission<C, R> {
   private boolean frees(Proposal proposal) {
     if (proposal.kind() != Entry.COMMAND) {
       // A client needs a session before it can delete data.
-      return true;
+      return proposal.kind() == Entry.SESSION;
     }
     try {
       return group.isShrinkable()

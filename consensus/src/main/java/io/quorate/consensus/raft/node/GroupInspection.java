@@ -1,5 +1,6 @@
 package io.quorate.consensus.raft.node;
 
+import io.quorate.consensus.raft.Applied;
 import io.quorate.consensus.raft.Frozen;
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.apply.Applier;
@@ -12,11 +13,13 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.callback.Steps;
 import io.quorate.core.status.Detail;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
@@ -27,14 +30,22 @@ import java.util.zip.CheckedOutputStream;
 public final class GroupInspection {
   private static final int MAX_EMPTY_ENTRIES = 4_096;
 
+  /** The time after which {@link #skip} reports its progress. */
+  private static final long SKIP_NANOS = 3_000_000_000L;
+
   private final GroupState<?, ?> state;
   private final NodeResources node;
   private final Eligibility eligibility;
+  private final Proposals<?, ?> proposals;
   private final CompletableFuture<Void> started;
   private final Scope scope;
 
   GroupInspection(
-      GroupState<?, ?> state, Eligibility eligibility, CompletableFuture<Void> started) {
+      GroupState<?, ?> state,
+      Eligibility eligibility,
+      Proposals<?, ?> proposals,
+      CompletableFuture<Void> started) {
+    this.proposals = proposals;
     this.state = state;
     this.node = state.node();
     this.eligibility = eligibility;
@@ -92,6 +103,67 @@ public final class GroupInspection {
         });
   }
 
+  /** Returns whether the state machine belongs to the application. */
+  public boolean isOfUser() {
+    return !state.group().isOwn();
+  }
+
+  /** The position of the last entry. */
+  public CompletableFuture<Applied> logEnd() {
+    return asLeader(
+        () ->
+            CompletableFuture.completedFuture(
+                new Applied(
+                    state.log().lastIndex(),
+                    state.log().lastTerm(),
+                    state.log().lastTimeMillis())));
+  }
+
+  /** Returns whether the state may differ from the initial one. */
+  public CompletableFuture<Boolean> hasCommands() {
+    return asLeader(() -> CompletableFuture.completedFuture(state.log().hasCommands()));
+  }
+
+  /** Commits empty entries for a few seconds, up to {@code index}; returns the last index. */
+  public CompletableFuture<Long> skip(long index) {
+    long endNanos = scope.nowNanos() + SKIP_NANOS;
+    return Steps.repeat(
+            scope,
+            1,
+            count ->
+                append(Collections.nCopies(count, Proposal.noop()))
+                    .thenApply(
+                        last ->
+                            last >= index || scope.nowNanos() - endNanos > 0
+                                ? Optional.<Integer>empty()
+                                : Optional.of((int) Math.min(MAX_EMPTY_ENTRIES, index - last))))
+        .thenApply(done -> state.applier().appliedIndex());
+  }
+
+  /** Commits an entry with a log time of at least {@code timeMillis}, and returns its index. */
+  public CompletableFuture<Long> skipTime(long timeMillis) {
+    return asLeader(
+        () -> {
+          state.step(new Input.SkipTime(timeMillis, state.nowNanos()));
+          return proposals.commit(List.of(Proposal.noop()));
+        });
+  }
+
+  /** Commits entries that are no commands, and returns the index of the last one. */
+  public CompletableFuture<Long> append(List<Proposal> entries) {
+    return asLeader(() -> proposals.commit(entries));
+  }
+
+  private <T> CompletableFuture<T> asLeader(Supplier<CompletableFuture<T>> work) {
+    return scope.call(
+        () -> {
+          if (!state.leads()) {
+            throw new RefusedException(state.self() + " does not lead group " + state.name());
+          }
+          return work.get();
+        });
+  }
+
   /** The checksum of the state at exactly {@code index}; refused if this node is beyond it. */
   public CompletableFuture<Long> checksumAt(long index) {
     CompletableFuture<Frozen> captured = new CompletableFuture<>();
@@ -101,7 +173,8 @@ public final class GroupInspection {
             scope.blocking(node.environment().blockingExecutor("raft-verify"), () -> sum(frozen)));
   }
 
-  private static long sum(Frozen frozen) throws IOException {
+  /** The checksum of a state. Blocks. */
+  public static long sum(Frozen frozen) throws IOException {
     try (CheckedOutputStream out =
         new CheckedOutputStream(OutputStream.nullOutputStream(), new CRC32C())) {
       frozen.writeTo(out);

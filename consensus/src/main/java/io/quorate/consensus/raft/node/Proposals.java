@@ -10,9 +10,13 @@ import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.consensus.raft.storage.JournalKeeper;
 import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.core.IndeterminateException;
+import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * The commands that this node puts into the log as a leader, from their admission until the applier
@@ -104,6 +108,28 @@ final class Proposals<C, R> {
       findAbleLeader();
     }
     admission.admit(batch, completions, this::append);
+  }
+
+  /** Proposes {@code batch} once; completes with its last index when all entries are applied. */
+  CompletableFuture<Long> commit(List<Proposal> batch) {
+    CompletableFuture<Long> result = new CompletableFuture<>();
+    AtomicInteger left = new AtomicInteger(batch.size());
+    Completion<R> counting =
+        new Completion<>() {
+          @Override
+          public void applied(long index, R none) {
+            if (left.decrementAndGet() == 0) {
+              result.complete(index);
+            }
+          }
+
+          @Override
+          public void failed(OperationException cause) {
+            result.completeExceptionally(cause);
+          }
+        };
+    propose(batch, Collections.nCopies(batch.size(), counting));
+    return result;
   }
 
   private void append(List<Proposal> batch, List<? extends Completion<R>> completions) {

@@ -152,7 +152,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
 
   /** The access of operators to this group. */
   public GroupInspection inspection() {
-    return new GroupInspection(state, eligibility, started);
+    return new GroupInspection(state, eligibility, proposals, started);
   }
 
   public StatusBoard<C, R> board() {

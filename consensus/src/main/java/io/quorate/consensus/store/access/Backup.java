@@ -7,6 +7,8 @@ import io.quorate.consensus.store.state.StoreCommand;
 import io.quorate.core.Environment;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
+import io.quorate.core.admin.Recoverable;
+import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.codec.BlockStream;
@@ -67,12 +69,20 @@ public final class Backup {
   /** As above, for several stores of this node in one stream; closes the captures. */
   public CompletableFuture<Long> write(
       List<Capture> captures, UnaryOperator<byte[]> keys, OutputStream out) {
-    return threads
-        .use(
-            blocking ->
-                CompletableFuture.completedFuture(captures)
-                    .thenApplyAsync(contained(all -> writeAll(all, keys, out)), blocking))
-        .whenComplete((count, failure) -> captures.forEach(each -> each.moment().close()));
+    return snapshot(captures, keys).writeAndRelease(out);
+  }
+
+  /** Keeps {@code captures} for a backup. No key has a version above the described index. */
+  public Recoverable.Snapshot snapshot(List<Capture> captures, UnaryOperator<byte[]> keys) {
+    long index = captures.stream().mapToLong(each -> each.moment().index()).max().orElse(0);
+    return Recoverable.Snapshot.of(
+        Report.of("index", index),
+        out ->
+            threads.use(
+                blocking ->
+                    CompletableFuture.completedFuture(captures)
+                        .thenApplyAsync(contained(all -> writeAll(all, keys, out)), blocking)),
+        () -> captures.forEach(each -> each.moment().close()));
   }
 
   /** The store as it is now. Write the result, or close its moment. */
@@ -242,7 +252,7 @@ public final class Backup {
   }
 
   /** Writes all items together if possible: the store may accept only smaller commands. */
-  private CompletableFuture<Void> put(List<Change> changes) {
+  CompletableFuture<Void> put(List<Change> changes) {
     try {
       return access
           .submitInternally(new StoreCommand(List.of(), changes, List.of()))

@@ -5,6 +5,7 @@ import io.quorate.consensus.store.state.Change;
 import io.quorate.consensus.store.state.Found;
 import io.quorate.consensus.store.state.Range;
 import io.quorate.consensus.store.state.StoreCommand;
+import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.admin.keys.KeyActions;
 import io.quorate.core.codec.Codec;
@@ -88,5 +89,12 @@ public final class StoreOperations<K, V> extends KeyActions<K, V> {
   @Override
   public CompletableFuture<Long> restore(InputStream in) {
     return new Backup(access).read(in);
+  }
+
+  @Override
+  public Optional<Recoverable> recoverable() {
+    return access instanceof LocalAccess own
+        ? Optional.of(new StoreRecovery(own, arguments -> key -> !own.isAgreed(key)))
+        : Optional.empty();
   }
 }

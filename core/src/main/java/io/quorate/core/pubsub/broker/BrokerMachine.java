@@ -127,6 +127,10 @@ public final class BrokerMachine {
     return new TopicRepairs(turn).read(topic, partition, from, maxBytes);
   }
 
+  public BrokerCore.Hold hold(long maxBytes) {
+    return new MessageHold(() -> turn, maxBytes);
+  }
+
   public SortedMap<String, Long> scheduledMessages() {
     SortedMap<String, Long> counts = new TreeMap<>();
     turn.topics.values().stream()

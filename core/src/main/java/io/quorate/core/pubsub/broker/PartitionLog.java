@@ -48,6 +48,9 @@ final class PartitionLog {
   private final MessageMemory memory;
   private final TreeMap<Long, Chunk> chunks = new TreeMap<>();
 
+  /** Receive each entry that retention drops, for backups. Not part of the state. */
+  final List<MessageHold.Held> holds = new ArrayList<>();
+
   /** The ends of {@link #chunks}, which every message needs; null if there are no chunks. */
   private Chunk oldest;
 
@@ -227,6 +230,10 @@ final class PartitionLog {
 
   /** Drops the oldest entry, which somebody may miss. */
   void dropOldest() {
+    if (!holds.isEmpty()) {
+      holds.removeIf(MessageHold.Held::isClosed);
+      holds.forEach(hold -> hold.keep(entryAt(oldest, oldest.from)));
+    }
     if (oldest.isInHeap()) {
       Entry entry = oldest.entries[oldest.from];
       forget(entry);

@@ -6,6 +6,7 @@ import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Operable;
+import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
@@ -16,6 +17,7 @@ import io.quorate.core.cluster.Reconfiguration;
 import io.quorate.replication.cluster.HandOver;
 import io.quorate.replication.cluster.NodeLists;
 import io.quorate.replication.cluster.StoreComponent;
+import java.io.InputStream;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
@@ -37,6 +39,7 @@ final class TableOperations implements Operable {
   private final PlanLookup plans;
   private final Optional<RowHost> host;
   private final Optional<CutHandOver> cuts;
+  private final Optional<TableRecovery> recovery;
   private final HandOver handOver;
 
   /** The list of the cluster; empty for tables that were opened without one. */
@@ -56,6 +59,7 @@ final class TableOperations implements Operable {
     this.scope = scope;
     this.plans = plans;
     this.host = host;
+    this.recovery = host.map(rows -> new TableRecovery(environment, job, scope, rows));
     this.cuts = host.map(rows -> new CutHandOver(environment, job, loop, scope, rows));
     this.handOver = new HandOver(environment, "tables-handover." + job, loop, this::finish);
   }
@@ -146,5 +150,15 @@ final class TableOperations implements Operable {
   void close() {
     handOver.close();
     cuts.ifPresent(CutHandOver::close);
+  }
+
+  @Override
+  public Optional<Recoverable> recoverable() {
+    return recovery.map(Recoverable.class::cast);
+  }
+
+  @Override
+  public CompletableFuture<Long> restore(InputStream in) {
+    return recovery.orElseThrow(() -> new RefusedException(self + " keeps no rows")).restore(in);
   }
 }

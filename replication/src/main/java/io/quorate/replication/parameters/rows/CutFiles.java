@@ -396,6 +396,22 @@ final class CutFiles {
     }
   }
 
+  /** Deletes the cuts in the directory of this job, the newest first, and returns their number. */
+  int deleteAll() {
+    List<Cut> own =
+        cuts.descendingMap().values().stream()
+            .filter(cut -> cut.path().equals(path(cut.id())))
+            .toList();
+    for (Cut cut : own) {
+      cuts.remove(cut.id());
+      storage.delete(cut.path());
+    }
+    runs.forEach((id, itsRun) -> storage.delete(note(itsRun, id)));
+    runs.clear();
+    storage.syncDirectory(directory);
+    return own.size();
+  }
+
   private void note(CutId id) {
     if (runs.putIfAbsent(id, run) == null) {
       try {

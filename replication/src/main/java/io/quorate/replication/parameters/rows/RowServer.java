@@ -425,6 +425,17 @@ public final class RowServer {
     return paths;
   }
 
+  /** The number of slots of the job. */
+  public int slotCount() {
+    return job.slots;
+  }
+
+  /** Drops all rows and deletes all usable cuts, for a restore. Returns the number of cuts. */
+  public int deleteCuts() {
+    giveUp();
+    return files.deleteAll();
+  }
+
   /** The slots of {@code cut} on this node's disk. */
   public BitSet slotsOf(CutId cut) {
     return (BitSet) files.slots(cut).clone();

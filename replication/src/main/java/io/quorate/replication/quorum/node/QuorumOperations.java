@@ -13,6 +13,7 @@ import io.quorate.replication.quorum.PlacementState;
 import io.quorate.replication.quorum.ReplicaStatus;
 import io.quorate.replication.quorum.core.QuorumSizes;
 import io.quorate.replication.scan.KeyValueActions;
+import io.quorate.replication.scan.Scan;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedSet;
@@ -34,7 +35,7 @@ final class QuorumOperations<K, V> extends KeyValueActions<K, V> implements Oper
   private final Nodes nodes;
 
   QuorumOperations(TypedQuorumStore<K, V> store, Codec<K> keys, Codec<V> values, Nodes nodes) {
-    super(store, keys, values);
+    super(store, keys, values, store.callbacks());
     this.store = store;
     this.self = store.self();
     this.quorums = store.quorums();
@@ -98,5 +99,10 @@ final class QuorumOperations<K, V> extends KeyValueActions<K, V> implements Oper
             .acceptLoss(arguments.texts("nodes").stream().map(NodeId::of).toList())
             .thenApply(done -> Report.EMPTY)
         : super.act(action, arguments);
+  }
+
+  @Override
+  protected CompletableFuture<Scan> scan(boolean complete) {
+    return store.scanWhenOpen();
   }
 }

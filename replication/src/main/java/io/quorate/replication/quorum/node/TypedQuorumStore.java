@@ -64,6 +64,7 @@ import java.util.OptionalLong;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -403,6 +404,14 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   public Session<K, V> session(int maxKeys) {
     return new MonotonicSession<>(
         this, () -> (gate.isOpen() ? node.clock() : environment.clock()).wallMillis(), maxKeys);
+  }
+
+  Executor callbacks() {
+    return environment.callbackExecutor();
+  }
+
+  CompletableFuture<Scan> scanWhenOpen() {
+    return gate.pass(TIMEOUT, left -> CompletableFuture.completedFuture(scan()));
   }
 
   private Scan scan() {

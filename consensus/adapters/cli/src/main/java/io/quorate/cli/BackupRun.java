@@ -1,0 +1,369 @@
+package io.quorate.cli;
+
+import io.quorate.core.OperationException;
+import io.quorate.core.RefusedException;
+import io.quorate.core.Text;
+import io.quorate.core.admin.Report;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
+import io.quorate.core.status.Group;
+import io.quorate.core.status.Part;
+import io.quorate.core.status.Survey;
+import java.io.BufferedOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * One backup of a cluster. The order of its steps makes the archive a state from which the
+ * application can continue: positions are older than all stores, and everything that a store may
+ * name is newer than that store.
+ *
+ * <ol>
+ *   <li>Hold the checkpoints. Note the positions of consumer groups, and hold their messages.
+ *   <li>Capture the stores in Raft groups.
+ *   <li>Read the stores that have no snapshots.
+ *   <li>Hold the checkpoints that were added meanwhile, and the tables that they name.
+ *   <li>Read the messages, and then all other secured data.
+ * </ol>
+ *
+ * <p>Nodes up to 0f55ed9e secure nothing, so their components are read at once.
+ */
+final class BackupRun implements AutoCloseable {
+  private static final Duration PROGRESS = Duration.ofSeconds(10);
+  private static final int MAX_REASON_LENGTH = 500;
+
+  private final Session session;
+  private final Terminal out;
+  private final Survey survey;
+  private final Inventory inventory;
+  private final boolean partial;
+  private final Tally tally;
+  private final Archive.Trailer trailer = Archive.Trailer.empty();
+  private final List<Transfer> transfers = new ArrayList<>();
+
+  /** The positions of the topics on nodes that cannot secure them, by title. */
+  private final Map<String, Report> positions = new TreeMap<>();
+
+  private Archive.Writer archive;
+
+  private interface Step {
+    void take(Part best, List<Part> parts) throws IOException;
+  }
+
+  /** Prepares a backup, which continues after the failure of a component if {@code partial}. */
+  BackupRun(Session session, Terminal out, boolean partial) {
+    this.session = session;
+    this.out = out;
+    this.partial = partial;
+    this.survey = session.survey();
+    this.inventory = new Inventory(survey);
+    this.tally = new Tally(out, session, "saving");
+  }
+
+  void write(OutputStream target) throws IOException {
+    inventory.withoutBackup().forEach(title -> trailer.unsaved().put(title, ""));
+    for (String title : inventory.unopened()) {
+      failed(title, new RefusedException("no reachable node has it open; open it, or drop it"));
+    }
+    OutputStream bytes = new BufferedOutputStream(target);
+    archive =
+        new Archive.Writer(
+            bytes,
+            new Archive.Header(
+                session.cluster(), session.nowMillis(), Archive.identityOf(survey), omissions()));
+    forEach(Layer.CHECKPOINTS, (part, parts) -> secureIfAble(part));
+    forEach(Layer.TOPICS, (part, parts) -> securePositions(part));
+    forEach(Layer.CAPTURED, (part, parts) -> capture(part));
+    forEach(Layer.SCANNED, (part, parts) -> secureIfAble(part));
+    forEach(Layer.SCANNED, (part, parts) -> saveSecuredOrPresent(part));
+    forEach(Layer.CHECKPOINTS, (part, parts) -> secureLaterCheckpoints(part));
+    forEach(Layer.TABLES, (part, parts) -> secureTables(parts));
+    forEach(Layer.TOPICS, (part, parts) -> saveMessages(part));
+    for (Layer layer : List.of(Layer.CAPTURED, Layer.CHECKPOINTS, Layer.TABLES)) {
+      forEach(layer, (part, parts) -> saveSecured(part));
+    }
+    if (tally.titles().isEmpty() && !isComplete()) {
+      throw new RefusedException(
+          "no component was saved. " + String.join(" ", trailer.sentences()));
+    }
+    archive.end(trailer);
+    bytes.flush();
+  }
+
+  /** Prints the contents of the archive, and all that it lacks. */
+  void print() {
+    inventory.saved().stream()
+        .map(parts -> parts.get(0))
+        .filter(inventory::isPending)
+        .map(Part::title)
+        .forEach(title -> out.say(title + " has not begun, and has no data."));
+    tally.print(tally.titles());
+    omissions().forEach(out::say);
+    trailer.sentences().forEach(out::say);
+    if (partial) {
+      out.field("unsaved", trailer.failed());
+    }
+  }
+
+  boolean isComplete() {
+    return trailer.failed().isEmpty();
+  }
+
+  private void forEach(Layer layer, Step step) throws IOException {
+    for (List<Part> parts : inventory.saved()) {
+      String title = parts.get(0).title();
+      if (layer.includes(parts.get(0))
+          && !trailer.unsaved().containsKey(title)
+          && !inventory.isPending(parts.get(0))) {
+        try {
+          if (parts.stream().allMatch(part -> part.status().unreported().isPresent())) {
+            throw new RefusedException(parts.get(0).status().unreported().orElseThrow());
+          }
+          step.take(inventory.best(parts), parts);
+        } catch (OperationException e) {
+          failed(title, e);
+        }
+      }
+    }
+  }
+
+  private void failed(String title, OperationException cause) {
+    if (!partial) {
+      throw new RefusedException(
+          title + ": " + cause.getMessage() + ". To save the other components, add --partial",
+          cause);
+    }
+    trailer.unsaved().put(title, Text.excerpt(Failures.reason(cause), MAX_REASON_LENGTH));
+    tally.remove(title);
+    transfersOf(title).forEach(Transfer::close);
+  }
+
+  private List<Transfer> transfersOf(String title) {
+    return transfers.stream().filter(each -> each.part().title().equals(title)).toList();
+  }
+
+  private CompletableFuture<Report> begin(Part part, Report arguments) {
+    return session.begin(
+        part, part.status().recoverable() ? "secure" : "backup", arguments, Transfer.PATIENCE);
+  }
+
+  private Transfer open(Part part, CompletableFuture<Report> begun) {
+    Transfer transfer = new Transfer(session, part, await(part, begun));
+    transfers.add(transfer);
+    if (Layer.CAPTURED.includes(part)) {
+      trailer.indexes().merge(part.title(), indexOf(transfer), Math::max);
+    }
+    return transfer;
+  }
+
+  /** Nodes up to 0f55ed9e do not describe their data, so their last report has to do. */
+  private long indexOf(Transfer transfer) {
+    return inventory.groupsOf(transfer.part()).stream()
+        .flatMap(group -> survey.group(group).stream())
+        .mapToLong(Group::commitIndex)
+        .reduce(transfer.description().number("index"), Math::max);
+  }
+
+  private boolean secureIfAble(Part part) {
+    if (part.status().recoverable()) {
+      open(part, begin(part, Report.EMPTY));
+    }
+    return part.status().recoverable();
+  }
+
+  private void securePositions(Part part) throws IOException {
+    if (!part.status().selects()) {
+      // 4aa5a810 saves the positions with the messages.
+      savePresent(part, Report.EMPTY);
+    } else if (!secureIfAble(part)) {
+      positions.put(part.title(), session.act(part, "positions", Report.EMPTY));
+    }
+  }
+
+  private void saveMessages(Part part) throws IOException {
+    if (positions.containsKey(part.title())) {
+      savePresent(part, positions.get(part.title()));
+    }
+    saveSecured(part);
+  }
+
+  private void capture(Part part) throws IOException {
+    if (part.kind().equals("sharded")) {
+      captureShards(part);
+    } else if (!secureIfAble(part)) {
+      savePresent(part, Report.EMPTY);
+    }
+  }
+
+  /** Pauses the commits across shards until each leader has captured its shards. */
+  private void captureShards(Part store) throws IOException {
+    SortedMap<String, List<String>> shards = shardsByLeader(store);
+    if (shards.isEmpty()) {
+      out.say(store.title() + " is not formed, and has no data.");
+      return;
+    }
+    List<Part> leaders =
+        shards.keySet().stream()
+            .map(node -> survey.node(node).part(store.id()).orElse(store.on(node)))
+            .toList();
+    Report paused = session.act(store, "pause", Report.EMPTY);
+    List<Transfer> running = new ArrayList<>();
+    try {
+      List<CompletableFuture<Report>> begun =
+          leaders.stream()
+              .map(part -> begin(part, Report.of("groups", shards.get(part.node()))))
+              .toList();
+      for (int i = 0; i < leaders.size(); i++) {
+        Transfer transfer = open(leaders.get(i), begun.get(i));
+        if (!transfer.part().status().recoverable()) {
+          running.add(transfer);
+        }
+      }
+      session.await(Futures.each(running, Transfer::prefetch));
+    } finally {
+      session.act(store, "resume", paused);
+    }
+    for (Transfer transfer : running) {
+      save(transfer);
+    }
+  }
+
+  private SortedMap<String, List<String>> shardsByLeader(Part store) {
+    if (!survey.older().isEmpty()) {
+      throw new RefusedException(
+          "a backup of " + store.name() + " needs this release on " + survey.older());
+    }
+    SortedMap<String, List<String>> shards = new TreeMap<>();
+    for (String group : inventory.groupsOf(store)) {
+      shards
+          .computeIfAbsent(inventory.leaderOf(group).node(), first -> new ArrayList<>())
+          .add(group);
+    }
+    if (shards.isEmpty()
+        && (!survey.ofKind("cluster").isEmpty() || survey.group(store.name() + ".0").isPresent())) {
+      // Nodes that have just started look like those of a store without data.
+      throw new RefusedException("no node knows the shards of " + store.name() + " yet; try again");
+    }
+    return shards;
+  }
+
+  private void secureLaterCheckpoints(Part part) throws IOException {
+    if (part.status().recoverable()) {
+      open(part, begin(part, transfersOf(part.title()).get(0).description()));
+    } else {
+      savePresent(part, Report.EMPTY);
+    }
+  }
+
+  /** Secures the cuts on all nodes, which must have every row of the job's newest checkpoint. */
+  private void secureTables(List<Part> parts) {
+    parts.forEach(this::secureIfAble);
+    Map<String, String> newestCuts = new TreeMap<>();
+    for (Transfer each : transfers) {
+      Report rows = each.description().report("rows");
+      if (Layer.CHECKPOINTS.includes(each.part()) && rows.has(parts.get(0).name())) {
+        newestCuts.put(each.part().title(), rows.text(parts.get(0).name()));
+      }
+    }
+    List<Report> nodes =
+        transfersOf(parts.get(0).title()).stream().map(Transfer::description).toList();
+    for (String cut : newestCuts.values()) {
+      BitSet slots = new BitSet();
+      nodes.forEach(node -> slots.or(BitSet.valueOf(node.report("cuts").bytes(cut))));
+      if (nodes.isEmpty() || slots.cardinality() < nodes.get(0).number("slots")) {
+        throw new RefusedException(
+            "the reachable nodes lack rows of the newest checkpoint, cut " + cut);
+      }
+    }
+  }
+
+  private void saveSecuredOrPresent(Part part) throws IOException {
+    if (part.status().recoverable()) {
+      saveSecured(part);
+    } else {
+      savePresent(part, Report.EMPTY);
+    }
+  }
+
+  private void savePresent(Part part, Report arguments) throws IOException {
+    save(open(part, begin(part, arguments)));
+  }
+
+  private void saveSecured(Part part) throws IOException {
+    for (Transfer transfer : transfersOf(part.title())) {
+      save(transfer);
+    }
+  }
+
+  private void save(Transfer transfer) throws IOException {
+    Part part = transfer.part();
+    archive.beginSection(part.title());
+    Report next;
+    try {
+      for (next = await(part, transfer.read());
+          next.has("chunk");
+          next = await(part, transfer.read())) {
+        transfer.prefetch();
+        byte[] chunk = next.bytes("chunk");
+        archive.chunk(chunk);
+        tally.add(part.title(), 0, chunk.length);
+      }
+    } catch (OperationException e) {
+      // The trailer of a partial archive marks this section as incomplete.
+      archive.endSection(0);
+      throw e;
+    }
+    transfer.markEnded();
+    transfers.remove(transfer);
+    archive.endSection(next.number("items"));
+    tally.add(part.title(), next.number("items"), 0);
+  }
+
+  private Report await(Part part, CompletableFuture<Report> answer) {
+    while (!session.awaitFor(answer, PROGRESS)) {
+      out.progress("waiting for " + part.title() + " on " + part.node());
+    }
+    return session.await(answer);
+  }
+
+  private List<String> omissions() {
+    List<String> unheard = new ArrayList<>(survey.silent());
+    unheard.addAll(survey.older());
+    List<String> sentences = new ArrayList<>();
+    if (!unheard.isEmpty()) {
+      sentences.add(
+          "No report from "
+              + Units.names(unheard)
+              + ". The archive lacks stores, and writes at weak levels, that no other node has.");
+    }
+    if (!inventory.withoutBackup().isEmpty()) {
+      sentences.add(
+          "Not saved, for lack of a backup function: "
+              + String.join(", ", inventory.withoutBackup())
+              + ".");
+    }
+    for (List<Part> parts : survey.ofKind("topics")) {
+      Part part = survey.best(parts);
+      if (!part.status().recoverable()) {
+        sentences.add(
+            part.node()
+                + " runs an older release, so messages that expired during the backup may be"
+                + " missing.");
+      }
+    }
+    return sentences;
+  }
+
+  @Override
+  public void close() {
+    transfers.forEach(Transfer::close);
+  }
+}

@@ -1,0 +1,95 @@
+package io.quorate.cli;
+
+import io.quorate.core.RefusedException;
+import io.quorate.core.catalog.ComponentId;
+import io.quorate.core.status.Detail;
+import io.quorate.core.status.Group;
+import io.quorate.core.status.Part;
+import io.quorate.core.status.Survey;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+
+/** The data of a cluster as backups and restores see it: the catalog, and all open components. */
+record Inventory(Survey survey) {
+  /** The kinds of components whose data, if they have any, is in other components. */
+  private static final List<String> WITHOUT_DATA =
+      List.of("node", "cluster", "list", "view", "group", "models", "training");
+
+  /** The parts of each component that can be saved. Parts without a report count too. */
+  List<List<Part>> saved() {
+    return survey.components(part -> true).stream()
+        .map(parts -> parts.stream().filter(Inventory::mayHaveBackup).toList())
+        .filter(parts -> !parts.isEmpty())
+        .toList();
+  }
+
+  private static boolean mayHaveBackup(Part part) {
+    return part.status().backup()
+        || part.status().recoverable()
+        || part.status().unreported().isPresent() && !WITHOUT_DATA.contains(part.kind());
+  }
+
+  /** Returns whether the component waits to be bootstrapped, and so has no data. */
+  boolean isPending(Part component) {
+    return survey.isPending(component.title())
+        || component.kind().equals("group")
+            && survey.silent().isEmpty()
+            && survey.parts(component.id()).stream()
+                .allMatch(part -> part.replica().driver().isPresent())
+            && !survey.requireGroup(component.name()).hasLog();
+  }
+
+  /** The entries of the catalog with data that no reachable node can read. */
+  List<String> unopened() {
+    return survey.unopened().stream()
+        .filter(id -> !id.kind().equals("view"))
+        .map(ComponentId::toString)
+        .toList();
+  }
+
+  /** The open components that may have data, but have no backup function. */
+  List<String> withoutBackup() {
+    Set<String> covered = new TreeSet<>();
+    saved().stream()
+        .flatMap(List::stream)
+        .forEach(part -> covered.addAll(List.of(part.title(), "group/" + part.status().group())));
+    return Stream.concat(
+            survey.groups().stream()
+                .filter(group -> survey.storeOf(group).isEmpty())
+                .map(group -> "group/" + group.name()),
+            survey.components(part -> !WITHOUT_DATA.contains(part.kind())).stream()
+                .map(parts -> parts.get(0).title()))
+        .filter(title -> !covered.contains(title))
+        .toList();
+  }
+
+  /** The part through which to save or restore a component. */
+  Part best(List<Part> parts) {
+    return parts.get(0).kind().equals("group") ? leaderOf(parts.get(0).name()) : survey.best(parts);
+  }
+
+  Part leaderOf(String group) {
+    return survey
+        .group(group)
+        .flatMap(Group::leader)
+        .orElseThrow(() -> new RefusedException("group " + group + " has no leader"));
+  }
+
+  /** The Raft groups with the data of a component in {@link Layer#CAPTURED}. */
+  List<String> groupsOf(Part component) {
+    if (!component.kind().equals("sharded")) {
+      return List.of(
+          component.kind().equals("group") ? component.name() : component.status().group());
+    }
+    long shards =
+        survey.parts(component.id()).stream()
+            .flatMap(part -> part.detail(Detail.Shards.class).stream())
+            .mapToLong(Detail.Shards::shards)
+            .max()
+            .orElse(0);
+    return LongStream.range(0, shards).mapToObj(shard -> component.name() + "." + shard).toList();
+  }
+}

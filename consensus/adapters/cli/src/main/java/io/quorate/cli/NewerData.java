@@ -1,0 +1,40 @@
+package io.quorate.cli;
+
+import io.quorate.core.admin.Recoverable.Comparison;
+import java.util.List;
+import java.util.Optional;
+import java.util.SortedSet;
+import java.util.TreeSet;
+
+/** The effects that a merging restore would have on data that is newer than its archive. Pure. */
+final class NewerData {
+  private final boolean sameCluster;
+  private final SortedSet<String> reverted = new TreeSet<>();
+  private final SortedSet<String> kept = new TreeSet<>();
+
+  /** Only in the archive's own cluster is a missing key a deletion that a restore would undo. */
+  NewerData(boolean sameCluster) {
+    this.sameCluster = sameCluster;
+  }
+
+  /** Adds a component with {@code present} items, and its comparison with the archive. */
+  void add(String title, long present, Comparison comparison) {
+    if (comparison.changed() > 0 || sameCluster && comparison.missing() > 0) {
+      reverted.add(title);
+    }
+    if (present > comparison.equal() + comparison.changed()) {
+      kept.add(title);
+    }
+  }
+
+  /** Describes the mix of two states that the restore would produce; empty if there is none. */
+  Optional<String> mix() {
+    return reverted.isEmpty() || kept.isEmpty()
+        ? Optional.empty()
+        : Optional.of(
+            "the restore would mix two states: it would revert newer data in "
+                + Units.names(List.copyOf(reverted))
+                + ", but keep newer data in "
+                + Units.names(List.copyOf(kept)));
+  }
+}

@@ -1,0 +1,238 @@
+package io.quorate.cli;
+
+import io.quorate.core.RefusedException;
+import io.quorate.core.admin.Recoverable.Comparison;
+import io.quorate.core.admin.Report;
+import io.quorate.core.status.Part;
+import io.quorate.core.status.Survey;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/** Refuses a restore after which the application could not continue. Changes nothing. */
+final class RestoreChecks {
+  static final String FLAGS =
+      ". Add --replace for exactly the archive's state, or --merge to overwrite the archive's keys"
+          + " and keep all others";
+
+  /** The kinds of components of which a returning node would bring newer data back. */
+  private static final List<String> NEED_ALL_NODES =
+      List.of("eventual", "merging", "checkpoints", "tables");
+
+  /** The kinds that are not recoverable only on a node with an older release. */
+  private static final List<String> LEADERLESS = List.of("quorum", "eventual", "merging");
+
+  private static final long MAX_FRAMING_BYTES = 1 << 20;
+
+  private final Session session;
+  private final Terminal out;
+  private final ArchiveFile archive;
+  private final RestoreTargets targets;
+  private final Survey survey;
+  private final Map<String, Long> counts = new TreeMap<>();
+
+  RestoreChecks(Session session, Terminal out, ArchiveFile archive, RestoreTargets targets) {
+    this.session = session;
+    this.out = out;
+    this.archive = archive;
+    this.targets = targets;
+    this.survey = targets.inventory().survey();
+  }
+
+  private boolean isSameCluster() {
+    return !archive.header().identity().isEmpty()
+        && archive.header().identity().equals(Archive.identityOf(survey));
+  }
+
+  /** The title of a target that is not empty. */
+  Optional<String> firstWithData() {
+    return targets.parts().stream().filter(part -> count(part) > 0).map(Part::title).findFirst();
+  }
+
+  /** The number of items; at most 1 for a component that cannot count them. */
+  private long count(Part part) {
+    return counts.computeIfAbsent(
+        part.title(),
+        title ->
+            part.status().recoverable()
+                ? count(part, targets.arguments(title))
+                : hasData(part) ? 1L : 0L);
+  }
+
+  private long count(Part part, Report arguments) {
+    return session
+        .await(session.begin(part, "count", arguments, Transfer.PATIENCE))
+        .number("items");
+  }
+
+  private boolean hasData(Part part) {
+    if (List.of("sharded", "quorum", "eventual").contains(part.kind())) {
+      return !session.act(part, "scan", Report.of("limit", 1)).reports("items").isEmpty();
+    }
+    try (Transfer transfer =
+        new Transfer(session, part, session.act(part, "backup", Report.EMPTY))) {
+      // An empty component writes only its framing.
+      Report next = session.await(transfer.read());
+      for (long bytes = 0; next.has("chunk") && bytes < MAX_FRAMING_BYTES; ) {
+        bytes += next.bytes("chunk").length;
+        next = session.await(transfer.read());
+      }
+      return next.has("chunk") || next.number("items") > 0;
+    }
+  }
+
+  /** Cuts of different clusters may have one id, and a running job would ignore restored ones. */
+  void requireTablesUsable(boolean replace) {
+    if (isSameCluster() && !replace) {
+      return;
+    }
+    for (Part tables : targets.in(Layer.TABLES)) {
+      for (Part part : targets.replicasOf(tables)) {
+        if (count(part, Report.of("idle", true)) > 0 && !replace) {
+          throw new RefusedException(
+              part.title() + " has rows that cannot be merged; add --replace");
+        }
+      }
+    }
+  }
+
+  /** The checks of a restore with neither {@code --replace} nor {@code --merge}. */
+  void requireOneState() throws IOException {
+    List<Part> parts = targets.parts().stream().filter(this::isCompared).toList();
+    List<String> others = new ArrayList<>(unopenedOthers());
+    othersWithData().stream().filter(this::isCompared).forEach(part -> others.add(part.title()));
+    if (others.isEmpty() && parts.stream().allMatch(part -> count(part) == 0)) {
+      return;
+    }
+    for (Part part : parts) {
+      if (isOfOlderRelease(part) && count(part) > 0) {
+        throw new RefusedException(
+            part.node()
+                + " runs an older release, which cannot compare "
+                + part.title()
+                + " with the archive"
+                + FLAGS);
+      }
+    }
+    NewerData newer = new NewerData(isSameCluster());
+    others.forEach(title -> newer.add(title, 1, Comparison.NONE));
+    List<Part> compared =
+        parts.stream()
+            .filter(part -> part.status().recoverable() && (count(part) > 0 || isSameCluster()))
+            .toList();
+    Map<String, List<Report>> answers = compare(compared);
+    for (Part part : compared) {
+      newer.add(
+          part.title(),
+          count(part),
+          answers.get(part.title()).stream()
+              .map(
+                  each ->
+                      new Comparison(
+                          each.number("equal"), each.number("changed"), each.number("missing")))
+              .reduce(Comparison.NONE, Comparison::plus));
+    }
+    Optional<String> mix = newer.mix();
+    if (mix.isPresent()) {
+      throw new RefusedException(mix.get() + FLAGS);
+    }
+  }
+
+  /** A new cluster numbers its messages and checkpoints on its own, so they cannot be matched. */
+  private boolean isCompared(Part part) {
+    return Layer.SCANNED.includes(part)
+        || Layer.CAPTURED.includes(part)
+        || isSameCluster() && !Layer.TABLES.includes(part);
+  }
+
+  private static boolean isOfOlderRelease(Part part) {
+    return !part.status().recoverable()
+        && (!Layer.SCANNED.includes(part) || LEADERLESS.contains(part.kind()));
+  }
+
+  private Map<String, List<Report>> compare(List<Part> parts) throws IOException {
+    return parts.isEmpty()
+        ? Map.of()
+        : archive.send(
+            (title, section) ->
+                targets
+                    .of(title)
+                    .filter(parts::contains)
+                    .map(
+                        part ->
+                            new Transfer(
+                                session,
+                                part,
+                                session.act(part, "compare", targets.arguments(title)))),
+            new Tally(out, session, "comparing"));
+  }
+
+  private boolean isOther(String title) {
+    return targets.isWhole()
+        && !archive.contents().titles().contains(title)
+        && !archive.end().unsaved().containsKey(title);
+  }
+
+  private List<String> unopenedOthers() {
+    return targets.inventory().unopened().stream().filter(this::isOther).toList();
+  }
+
+  /** The components with data that the archive does not mention. Cuts alone have no effect. */
+  private List<Part> othersWithData() {
+    return targets.inventory().saved().stream()
+        .filter(
+            parts -> isOther(parts.get(0).title()) && !targets.inventory().isPending(parts.get(0)))
+        .map(targets.inventory()::best)
+        .filter(part -> !Layer.TABLES.includes(part) && count(part) > 0)
+        .toList();
+  }
+
+  /** The checks of {@code --replace}; returns the components to empty, which the archive lacks. */
+  List<Part> requireReplaceable() throws IOException {
+    List<Part> others = othersWithData();
+    List<String> stuck = new ArrayList<>(unopenedOthers());
+    // An older archive does not tell the components that it omits from those that were added later.
+    others.stream()
+        .filter(
+            part ->
+                archive.trailer().isEmpty()
+                    || part.kind().equals("group")
+                    || !part.status().recoverable())
+        .forEach(part -> stuck.add(part.title()));
+    if (!stuck.isEmpty()) {
+      throw new RefusedException(
+          "the archive lacks "
+              + Units.names(stuck)
+              + ", whose data would stay. Drop that data, or choose the components with --only");
+    }
+    Stream.concat(targets.parts().stream(), others.stream()).forEach(this::requireReplaceable);
+    // Fails if the archive lacks a chosen topic, which must not be deleted then.
+    compare(targets.isWhole() ? List.of() : targets.in(Layer.TOPICS));
+    return others;
+  }
+
+  private void requireReplaceable(Part part) {
+    if (!part.status().recoverable() && count(part) > 0) {
+      throw new RefusedException(
+          part.title()
+              + " has data that it cannot delete: "
+              + (isOfOlderRelease(part) ? "upgrade " + part.node() : "let it implement Recoverable")
+              + ", or choose other components with --only");
+    }
+    List<String> absent =
+        part.status().members().stream()
+            .filter(node -> survey.node(node).part(part.id()).isEmpty())
+            .toList();
+    if (NEED_ALL_NODES.contains(part.kind()) && !absent.isEmpty()) {
+      throw new RefusedException(
+          Units.names(absent)
+              + " would bring newer data of "
+              + part.title()
+              + " back. Run the component on all nodes, or remove the missing nodes");
+    }
+  }
+}

@@ -1,0 +1,144 @@
+package io.quorate.cli;
+
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.OperationException;
+import io.quorate.core.RefusedException;
+import io.quorate.core.admin.Report;
+import io.quorate.core.callback.Futures;
+import io.quorate.core.status.Group;
+import io.quorate.core.status.Part;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+/** Writes a checked archive to its targets. */
+final class RestoreRun {
+  private static final int SKIP_ATTEMPTS = 5;
+
+  private final Session session;
+  private final Terminal out;
+  private final ArchiveFile archive;
+  private final RestoreTargets targets;
+
+  /** The component that was changed last; empty before the first change. */
+  private String reached = "";
+
+  RestoreRun(Session session, Terminal out, ArchiveFile archive, RestoreTargets targets) {
+    this.session = session;
+    this.out = out;
+    this.archive = archive;
+    this.targets = targets;
+  }
+
+  /** Versions are log indexes, so each log first grows to the index that it had in the archive. */
+  void continueVersions() {
+    for (Part part : targets.in(Layer.CAPTURED)) {
+      long index = archive.end().indexes().getOrDefault(part.title(), 0L);
+      Inventory now = targets.inventory();
+      int failures = 0;
+      for (List<String> behind = behind(now, part, index);
+          !behind.isEmpty();
+          behind = behind(now, part, index)) {
+        try {
+          long least = skip(behind.stream().map(now::leaderOf).toList(), index);
+          if (least >= index) {
+            break;
+          }
+          out.progress(
+              "continuing the versions of " + part.title() + ": " + least + " of " + index);
+          failures = 0;
+        } catch (OperationException e) {
+          if (++failures == SKIP_ATTEMPTS) {
+            throw new RefusedException(
+                "the versions of "
+                    + part.title()
+                    + " cannot be continued: "
+                    + e.getMessage()
+                    + "; see --reset-versions",
+                e);
+          }
+          session.pause(Duration.ofSeconds(1));
+          now = new Inventory(session.survey());
+        }
+      }
+    }
+  }
+
+  private List<String> behind(Inventory now, Part part, long index) {
+    return targets.inventory().groupsOf(part).stream()
+        .filter(group -> now.survey().group(group).map(Group::commitIndex).orElse(0L) < index)
+        .toList();
+  }
+
+  /** Returns the lowest index that the groups of {@code leaders} have reached. */
+  private long skip(List<Part> leaders, long index) {
+    List<CompletableFuture<Report>> answers =
+        leaders.stream()
+            .map(
+                leader -> session.begin(leader, "skip", Report.of("index", index), Session.TIMEOUT))
+            .toList();
+    return session.await(Futures.values(answers)).stream()
+        .mapToLong(each -> each.number("index"))
+        .min()
+        .orElseThrow();
+  }
+
+  /**
+   * Restores all targets.
+   *
+   * @param emptied further components whose data is deleted
+   */
+  void write(boolean replace, List<Part> emptied) throws IOException {
+    try {
+      if (replace) {
+        // Without messages, running consumers cannot change the stores during the restore.
+        targets.in(Layer.TOPICS).forEach(this::clear);
+        targets.in(Layer.TABLES).forEach(tables -> targets.replicasOf(tables).forEach(this::clear));
+      }
+      emptied.forEach(this::clear);
+      for (Layer layer : Layer.values()) {
+        if (!targets.in(layer).isEmpty()) {
+          archive.send(
+              (title, section) ->
+                  targets
+                      .of(title)
+                      .filter(layer::includes)
+                      .map(part -> open(part, section, replace)),
+              new Tally(out, session, "restoring"));
+        }
+      }
+    } catch (OperationException | IOException | IllegalArgumentException e) {
+      if (reached.isEmpty()) {
+        throw e;
+      }
+      throw new IndeterminateException(
+          "the restore has stopped in " + reached + ": " + e.getMessage() + ". It may be repeated",
+          e);
+    }
+  }
+
+  private void clear(Part part) {
+    // The checks have found all other components empty.
+    if (part.status().recoverable()) {
+      reached = part.title();
+      session.await(session.begin(part, "clear", targets.arguments(reached), Transfer.PATIENCE));
+    }
+  }
+
+  private Transfer open(Part component, int section, boolean replace) {
+    Part part = component;
+    if (Layer.TABLES.includes(component)) {
+      // Each section has the rows of one node, so rows keep their copies if there are enough nodes.
+      List<Part> replicas = targets.replicasOf(component);
+      part = replicas.get(section % replicas.size());
+    } else if (component.kind().equals("group")) {
+      part = new Inventory(session.survey()).leaderOf(component.name());
+    }
+    String action = replace && section == 0 && part.status().recoverable() ? "replace" : "restore";
+    Transfer transfer =
+        new Transfer(session, part, session.act(part, action, targets.arguments(part.title())));
+    reached = part.title();
+    return transfer;
+  }
+}

@@ -1,0 +1,154 @@
+package io.quorate.consensus.store.access;
+
+import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.store.state.Change;
+import io.quorate.consensus.store.state.Found;
+import io.quorate.consensus.store.state.Range;
+import io.quorate.consensus.store.state.Record;
+import io.quorate.core.Environment;
+import io.quorate.core.admin.Recoverable;
+import io.quorate.core.admin.Report;
+import io.quorate.core.callback.CallbackRoutes;
+import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.Steps;
+import java.io.InputStream;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
+import java.util.function.Predicate;
+
+/** Secures, compares and replaces the users' keys in a store of this node. */
+public final class StoreRecovery implements Recoverable {
+  private static final int PAGE_ITEMS = 256;
+
+  private final Access access;
+  private final Function<Report, Predicate<byte[]>> selection;
+
+  /** Creates the recovery of the keys that {@code selection} chooses for an action's arguments. */
+  public StoreRecovery(Access access, Function<Report, Predicate<byte[]>> selection) {
+    this.access = access;
+    this.selection = selection;
+  }
+
+  @Override
+  public CompletableFuture<Snapshot> secure(Report arguments) {
+    Predicate<byte[]> chosen = selection.apply(arguments);
+    Backup backup = new Backup(access);
+    return backup
+        .capture()
+        .thenApply(now -> backup.snapshot(List.of(now), key -> chosen.test(key) ? key : null));
+  }
+
+  @Override
+  public CompletableFuture<Long> count(Report arguments) {
+    AtomicLong count = new AtomicLong();
+    return forEachPage(
+            arguments, page -> CompletableFuture.completedFuture(count.addAndGet(page.size())))
+        .thenApply(done -> count.get());
+  }
+
+  private CompletableFuture<Void> forEachPage(
+      Report arguments, Function<List<Found>, CompletableFuture<?>> visitor) {
+    Predicate<byte[]> chosen = selection.apply(arguments);
+    return Steps.repeat(
+        CallbackRoutes.of(access.environment()).steps(),
+        new byte[0],
+        from ->
+            access
+                .scan(
+                    new Range(from, null, PAGE_ITEMS, true),
+                    Read.LINEARIZABLE,
+                    Access.Stretch::found)
+                .thenCompose(
+                    page ->
+                        visitor
+                            .apply(page.stream().filter(item -> chosen.test(item.key())).toList())
+                            .thenApply(done -> after(page))));
+  }
+
+  private static Optional<byte[]> after(List<Found> page) {
+    return page.stream()
+        .reduce((earlier, later) -> later)
+        .map(last -> Arrays.copyOf(last.key(), last.key().length + 1));
+  }
+
+  @Override
+  public CompletableFuture<Comparison> compare(InputStream in, Report arguments) {
+    return compare(
+        access.environment(),
+        in,
+        selection.apply(arguments),
+        key ->
+            access.get(
+                key, Read.LINEARIZABLE, found -> Optional.ofNullable(found).map(Record::value)));
+  }
+
+  /**
+   * Compares the {@code chosen} items of a {@link Backup} with the values that {@code get} finds.
+   */
+  public static CompletableFuture<Comparison> compare(
+      Environment environment,
+      InputStream in,
+      Predicate<byte[]> chosen,
+      Function<byte[], CompletableFuture<Optional<byte[]>>> get) {
+    AtomicReference<Comparison> sum = new AtomicReference<>(Comparison.NONE);
+    Function<Change, CompletableFuture<?>> compareItem =
+        item ->
+            get.apply(item.key())
+                .thenAccept(
+                    present -> sum.accumulateAndGet(comparisonOf(item, present), Comparison::plus));
+    return Backup.read(
+            environment,
+            in,
+            block ->
+                Steps.each(
+                    CallbackRoutes.of(environment).steps(),
+                    Steps.batches(
+                        block.stream().filter(item -> chosen.test(item.key())).toList(),
+                        PAGE_ITEMS),
+                    batch -> Futures.each(batch, compareItem)))
+        .thenApply(count -> sum.get());
+  }
+
+  private static Comparison comparisonOf(Change saved, Optional<byte[]> present) {
+    return present
+        .map(value -> Comparison.ofPresent(Arrays.equals(value, saved.value())))
+        .orElse(Comparison.ofAbsent(saved.ttlMillis() != 0));
+  }
+
+  @Override
+  public CompletableFuture<?> clear(Report arguments) {
+    return deleteUpTo(Long.MAX_VALUE, arguments);
+  }
+
+  /** Deletes the other keys last, so that no key of the backup is absent in between. */
+  @Override
+  public CompletableFuture<Long> replace(InputStream in, Report arguments) {
+    return access
+        .scan(new Range(new byte[0], null, 1, true), Read.LINEARIZABLE, Access.Stretch::index)
+        .thenCompose(
+            before ->
+                new Backup(access)
+                    .read(in, selection.apply(arguments))
+                    .thenCompose(count -> deleteUpTo(before, arguments).thenApply(done -> count)));
+  }
+
+  private CompletableFuture<Void> deleteUpTo(long version, Report arguments) {
+    return forEachPage(
+        arguments,
+        page -> {
+          List<Change> deletions =
+              page.stream()
+                  .filter(item -> item.record().version() <= version)
+                  .map(item -> new Change(item.key(), null, 0))
+                  .toList();
+          return deletions.isEmpty()
+              ? CompletableFuture.allOf()
+              : new Backup(access).put(deletions);
+        });
+  }
+}

@@ -1,0 +1,117 @@
+package io.quorate.replication.checkpoint;
+
+import io.quorate.core.admin.Recoverable;
+import io.quorate.core.admin.Report;
+import io.quorate.core.callback.Scope;
+import java.io.InputStream;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+
+/** Saves and restores the checkpoints of all nodes through this one. Thread-safe. */
+record CheckpointRecovery(
+    Scope scope, ReplicatedCheckpointStore store, Copies copies, CheckpointFiles files)
+    implements Recoverable {
+  /** The metadata that names the cut of a job's tables. */
+  private static final String ROWS = "rows";
+
+  /**
+   * Holds all checkpoints. The description lists them as {@code held}, and a later snapshot with
+   * that argument writes only the others. It also has the {@code rows} of each job's newest one.
+   */
+  @Override
+  public CompletableFuture<Snapshot> secure(Report arguments) {
+    return withAll(() -> CheckpointBackup.hold(files))
+        .thenApply(held -> snapshot(held, arguments.texts("held")));
+  }
+
+  private Snapshot snapshot(List<CheckpointBackup.Item> held, List<String> earlier) {
+    Report rows = Report.EMPTY;
+    for (CheckpointBackup.Item item : held) {
+      rows =
+          rows.with(
+              Retention.jobOf(item.info()), Optional.ofNullable(item.info().metadata().get(ROWS)));
+    }
+    List<CheckpointBackup.Item> others =
+        held.stream().filter(item -> !earlier.contains(nameOf(item))).toList();
+    return Snapshot.of(
+        Report.of("held", held.stream().map(CheckpointRecovery::nameOf).toList()).with(ROWS, rows),
+        out -> onLane(() -> CheckpointBackup.write(files, others, out)),
+        () -> CheckpointBackup.release(files, held));
+  }
+
+  private static String nameOf(CheckpointBackup.Item item) {
+    return item.info().id() + (item.pin().isPresent() ? " pinned" : "");
+  }
+
+  private <T> CompletableFuture<T> onLane(Callable<T> work) {
+    return store.whenFormed(() -> store.onLane(work));
+  }
+
+  /** Runs {@code work} once this node has the checkpoints of the others. */
+  private <T> CompletableFuture<T> withAll(Callable<T> work) {
+    return store
+        .whenFormed(() -> copies.upkeep().map(Upkeep::fetchAll).orElse(CompletableFuture.allOf()))
+        .thenCompose(fetched -> onLane(work));
+  }
+
+  @Override
+  public CompletableFuture<Long> count(Report arguments) {
+    return withAll(() -> (long) files.committed().size());
+  }
+
+  @Override
+  public CompletableFuture<Comparison> compare(InputStream in, Report arguments) {
+    return onLane(() -> CheckpointBackup.compare(files, in));
+  }
+
+  @Override
+  public CompletableFuture<?> clear(Report arguments) {
+    return deleteExcept(List.of());
+  }
+
+  /** Deletes the other checkpoints last, so that no restored one is absent in between. */
+  @Override
+  public CompletableFuture<Long> replace(InputStream in, Report arguments) {
+    return restore(in).thenCompose(ids -> deleteExcept(ids).thenApply(done -> (long) ids.size()));
+  }
+
+  private CompletableFuture<Void> deleteExcept(List<CheckpointId> kept) {
+    return store.whenFormed(
+        () ->
+            copies
+                .upkeep()
+                .map(its -> its.deleteExcept(kept))
+                .orElseGet(
+                    () ->
+                        store.onLane(
+                            () -> {
+                              files.committed().stream()
+                                  .filter(id -> !kept.contains(id))
+                                  .forEach(files::delete);
+                              return null;
+                            })));
+  }
+
+  /** Completes with the ids of the checkpoints in the stream, once they have their copies. */
+  CompletableFuture<List<CheckpointId>> restore(InputStream in) {
+    return store.whenFormed(
+        () -> store.onLane(() -> CheckpointBackup.read(files, in)).thenCompose(this::replicate));
+  }
+
+  private CompletableFuture<List<CheckpointId>> replicate(CheckpointBackup.Restored restored) {
+    CompletableFuture<?> all = scope.call(() -> copies.makeRoomFor(restored));
+    for (CheckpointInfo info : restored.checkpoints()) {
+      all =
+          all.thenComposeAsync(
+              earlier -> {
+                CompletableFuture<CheckpointInfo> copied = new CompletableFuture<>();
+                copies.replicate(info, SaveProgress.NONE, copied);
+                return copied;
+              },
+              scope);
+    }
+    return all.thenApply(done -> restored.checkpoints().stream().map(CheckpointInfo::id).toList());
+  }
+}
