@@ -51,7 +51,23 @@ final class AgreedIdentity {
 
   /** Completes when this node has the id. Call this once the node is a member. */
   CompletableFuture<Void> begin() {
-    return agree().thenRun(() -> store.item(KEY).watch(this::changed));
+    return agree()
+        .thenCompose(agreed -> finishFork())
+        .thenRun(() -> store.item(KEY).watch(this::changed));
+  }
+
+  private CompletableFuture<Void> finishFork() {
+    return identity.isNewFork()
+        ? CompletableFuture.runAsync(identity::finishFork, environment.blockingExecutor("identity"))
+        : CompletableFuture.allOf();
+  }
+
+  /**
+   * Returns whether this node has the founders with which the cluster began. Otherwise it may be a
+   * copy, and the addresses in its log may be those of the original.
+   */
+  boolean hasOriginalFounders() {
+    return identity.id().filter(id -> id.founders() == founders).isPresent();
   }
 
   private void changed(ClusterId stored) {

@@ -7,6 +7,7 @@ import io.quorate.consensus.coordination.NodeList;
 import io.quorate.consensus.election.LeaderElection;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.replica.Ends;
 import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.consensus.sharded.ShardedStore;
@@ -45,6 +46,7 @@ import java.util.Collection;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
@@ -133,7 +135,10 @@ public final class Cluster implements ClusterNode, Lifecycle {
     this.joined =
         begun
             .thenCompose(member -> agreedId.begin())
-            .thenCompose(agreed -> CompletableFuture.allOf(entries.begin(), components.begin()));
+            .thenCompose(
+                agreed ->
+                    CompletableFuture.allOf(
+                        entries.begin(agreedId.hasOriginalFounders()), components.begin()));
     components.await(
         Kinds.COORDINATION_GROUP, () -> joined.thenCompose(member -> coordination.ready()));
     Registration calls = FounderCalls.start(context, start);
@@ -182,6 +187,12 @@ public final class Cluster implements ClusterNode, Lifecycle {
     @Override
     public boolean hasLeader() {
       return coordination.node().status().leader().isPresent();
+    }
+
+    @Override
+    public OptionalLong ledLog() {
+      RaftStatus status = coordination.node().status();
+      return status.leader().isPresent() ? OptionalLong.of(status.logId()) : OptionalLong.empty();
     }
 
     @Override

@@ -86,6 +86,8 @@ final class NodeEntries {
   /** The list as last read. Also read by other threads. */
   private volatile List<ListedNode> latest = List.of();
 
+  private volatile boolean dials;
+
   /** The read that has not begun yet; null if there is none. Reads follow each other. */
   private CompletableFuture<Void> waiting;
 
@@ -106,8 +108,13 @@ final class NodeEntries {
     return Optional.of(text).filter(any -> !text.isEmpty());
   }
 
-  /** Any thread: follows the list from now on. Completes once this node's entry is stored. */
-  CompletableFuture<Void> begin() {
+  /**
+   * Any thread: follows the list from now on. Completes once this node's entry is stored.
+   *
+   * @param dials whether to use the stored addresses; otherwise only running nodes announce theirs
+   */
+  CompletableFuture<Void> begin(boolean dials) {
+    this.dials = dials;
     store.watch(WatchOptions.all(), event -> refreshSoon());
     coordination.nodes().listen(nodes -> refreshSoon());
     begun.complete(null);
@@ -215,6 +222,7 @@ final class NodeEntries {
       for (ListedNode node : next) {
         // Replaces no connection that works.
         node.address()
+            .filter(stored -> dials)
             .ifPresent(address -> environment.transport().suggestPeer(node.id(), address));
       }
       latest = next;

@@ -6,6 +6,7 @@ import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
 import java.time.Instant;
 import java.util.HexFormat;
+import java.util.UUID;
 
 /**
  * The id of a cluster, which is drawn once.
@@ -51,6 +52,19 @@ public record ClusterId(String origin, long number, long drawnMillis, int founde
   public static ClusterId draw(Environment environment, String origin, int founders) {
     long number = environment.random("cluster-id").nextLong();
     return new ClusterId(origin, number, environment.clock().wallMillis(), founders);
+  }
+
+  /**
+   * The id of the copies called {@code name}, which is the same on every machine. It matches no
+   * founders, so a fork never uses the addresses in its log, and stops no other cluster.
+   */
+  public ClusterId fork(String name) {
+    UUID digest = UUID.nameUUIDFromBytes(Codec.STRING.encode(text() + " " + name));
+    return new ClusterId(
+        origin,
+        digest.getMostSignificantBits(),
+        drawnMillis,
+        (int) digest.getLeastSignificantBits());
   }
 
   /** Returns whether a {@code Cluster} has drawn this id. */

@@ -14,6 +14,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.slf4j.Logger;
@@ -25,14 +26,27 @@ import org.slf4j.LoggerFactory;
  * name. Thread-safe.
  *
  * <p>The file {@code cluster-id} holds the {@link ClusterId} and its CRC32C. A handshake carries
- * the id, and then one byte: 1 if the sender's cluster has a leader.
+ * the id, and then one byte: 1 if the sender's cluster has a leader. With a leader, the identity of
+ * the coordination's log follows as a varint, which 0f55ed9e neither sends nor reads.
+ *
+ * <p>Copied directories have the id of their original. But copies that elect a leader among
+ * themselves, or are forced to, begin another log. Two logs that have leaders at the same time are
+ * two <i>branches</i>, which refuse each other. {@link #fork} gives a copy its own id, and keeps
+ * the former one in the file {@code cluster-origin} until the copy has joined its new cluster.
  */
 public final class Identity implements Network.Gate {
+  /** The file with the addresses of other nodes. */
+  public static final String PEERS = "peers";
+
   private static final Logger log = LoggerFactory.getLogger(Identity.class);
   private static final String FILE = "cluster-id";
+  private static final String ORIGIN = "cluster-origin";
   private static final int MAX_FILE_BYTES = 1_024;
   private static final int MAX_FOREIGN = 16;
   private static final long FOREIGN_NANOS = 15_000_000_000L;
+
+  /** The time for which another branch stays refused while this node has no leader. */
+  private static final long BRANCH_NANOS = 60_000_000_000L;
 
   /** Covers the calls of simulated members, with a round trip between continents. */
   private static final long DEFAULT_LISTENING_NANOS = 1_500_000_000L;
@@ -53,6 +67,12 @@ public final class Identity implements Network.Gate {
 
   private Optional<Member> member = Optional.empty();
 
+  /** The logs of other branches, with the time at which each last had a leader beside this one. */
+  private final SortedMap<Long, Long> branches = new TreeMap<>();
+
+  /** The id from which this directory was forked, until the node has joined its new cluster. */
+  private Optional<ClusterId> origin = Optional.empty();
+
   /**
    * The settings of a node that concern its identity.
    *
@@ -66,6 +86,11 @@ public final class Identity implements Network.Gate {
   public interface Member {
     /** Returns whether this node knows a leader. */
     boolean hasLeader();
+
+    /** The identity of the log whose leader this node knows; empty without a leader. */
+    default OptionalLong ledLog() {
+      return OptionalLong.empty();
+    }
 
     /** Returns whether this node has received entries of any cluster. */
     boolean hasLog();
@@ -110,6 +135,7 @@ public final class Identity implements Network.Gate {
       storage = Optional.of(directory);
       try {
         own = ChecksummedFile.find(directory, FILE, MAX_FILE_BYTES).map(Identity::read);
+        origin = ChecksummedFile.find(directory, ORIGIN, MAX_FILE_BYTES).map(Identity::read);
       } catch (CorruptionException e) {
         log.warn("id of the cluster is damaged, asking the members reason={}", e.getMessage());
       }
@@ -127,13 +153,53 @@ public final class Identity implements Network.Gate {
 
   /** Writes {@code id} to the directory, if the node has one. Blocks. */
   public void store(ClusterId id) {
+    write(FILE, id);
+  }
+
+  /** The id of the cluster from which this directory comes. */
+  public synchronized Optional<ClusterId> origin() {
+    return origin.or(() -> own);
+  }
+
+  /**
+   * Moves the directory of a stopped node to the fork {@code name} of its {@link #origin}, and
+   * deletes the addresses of its former peers. May be repeated. Blocks.
+   */
+  public synchronized ClusterId fork(String name) {
+    ClusterId former = origin().orElseThrow();
+    ClusterId forked = former.fork(name);
+    write(ORIGIN, former);
+    storage.orElseThrow().delete(PEERS);
+    write(FILE, forked);
+    origin = Optional.of(former);
+    own = Optional.of(forked);
+    return forked;
+  }
+
+  /** Returns whether this node has not joined its cluster since {@link #fork}. */
+  public synchronized boolean isNewFork() {
+    return origin.isPresent();
+  }
+
+  /** Makes the present cluster the origin of later forks. Blocks. */
+  public void finishFork() {
+    Storage directory;
+    synchronized (this) {
+      origin = Optional.empty();
+      directory = storage.orElseThrow();
+    }
+    directory.delete(ORIGIN);
+    directory.syncDirectory("");
+  }
+
+  private void write(String file, ClusterId id) {
     Optional<Storage> directory;
     synchronized (this) {
       directory = storage;
     }
     ByteWriter out = new ByteWriter();
     ClusterId.CODEC.write(out, id);
-    directory.ifPresent(files -> ChecksummedFile.write(files, FILE, out));
+    directory.ifPresent(files -> ChecksummedFile.write(files, file, out));
   }
 
   /** Presents {@code id} in all later handshakes. */
@@ -199,6 +265,7 @@ public final class Identity implements Network.Gate {
     if (own.isPresent()) {
       ClusterId.CODEC.write(out, own.get());
       out.int8(member.filter(Member::hasLeader).isPresent() ? 1 : 0);
+      ledLog().ifPresent(out::varint);
     }
     return out.toByteArray();
   }
@@ -212,6 +279,15 @@ public final class Identity implements Network.Gate {
     ByteReader in = new ByteReader(credentials);
     Contact contact = new Contact(peer, ClusterId.CODEC.read(in), clock.monotonicNanos());
     boolean hasLeader = in.uint8() == 1;
+    if (in.remaining() > 0 && own.equals(Optional.of(contact.id)) && isOtherBranch(in.varint())) {
+      noteForeign(contact);
+      return peer
+          + " and "
+          + self
+          + " are in two copies of cluster "
+          + contact.id.text()
+          + " that run separately; see quorate fork";
+    }
     if (contact.id.isAgreed() && (heard.isEmpty() || hasLeader && isUnclaimed())) {
       heard = Optional.of(contact);
     }
@@ -221,16 +297,40 @@ public final class Identity implements Network.Gate {
     if (present.filter(contact.id::excludes).isEmpty()) {
       return "";
     }
-    foreign.put(peer, contact);
-    if (foreign.size() > MAX_FOREIGN) {
-      foreign.remove(foreign.keySet().iterator().next());
-    }
+    noteForeign(contact);
     String refusal =
         peer + " is of cluster " + contact.id.text() + ", " + self + " of " + present.get().text();
     if (incoming && hasLeader && own.equals(present) && repeats(own.get(), contact.id)) {
       member.ifPresent(cluster -> cluster.stop(refusal));
     }
     return refusal;
+  }
+
+  private void noteForeign(Contact contact) {
+    foreign.put(contact.peer, contact);
+    if (foreign.size() > MAX_FOREIGN) {
+      foreign.remove(foreign.keySet().iterator().next());
+    }
+  }
+
+  private OptionalLong ledLog() {
+    return member.map(Member::ledLog).orElse(OptionalLong.empty());
+  }
+
+  /** A node without a leader follows a recovered survivor, unless it knows that log as a rival. */
+  private boolean isOtherBranch(long peersLog) {
+    long nowNanos = clock.monotonicNanos();
+    branches.values().removeIf(seenNanos -> nowNanos - seenNanos > BRANCH_NANOS);
+    OptionalLong ownLog = ledLog();
+    if (ownLog.isEmpty()) {
+      return branches.containsKey(peersLog);
+    }
+    // The identity of a log also grows by one with every 10,000th election.
+    boolean differs = Math.abs(ownLog.getAsLong() - peersLog) > 1;
+    if (differs && (branches.size() < MAX_FOREIGN || branches.containsKey(peersLog))) {
+      branches.put(peersLog, nowNanos);
+    }
+    return differs;
   }
 
   /** Returns whether the cluster that this node met first has had time to enrol it, and has not. */

@@ -137,6 +137,7 @@ public final class Main {
         new Verify(context),
         new RecoveryCommands.Inspect(context),
         new RecoveryCommands.Recover(context),
+        new Fork(context),
         new RecoveryCommands.AcceptLoss(context));
   }
 

@@ -16,6 +16,9 @@ import picocli.CommandLine.Parameters;
 
 /** The commands for the files of a stopped node, and for the loss of a majority. */
 final class RecoveryCommands {
+  /** The name of the fork that the recovery of a copy begins. */
+  private static final String RECOVERED = "recovered";
+
   private RecoveryCommands() {}
 
   /** Calls {@code work} with the files of a node, which cannot start meanwhile. */
@@ -121,6 +124,15 @@ final class RecoveryCommands {
               .distinct()
               .sorted()
               .toList();
+      boolean isCopy = files.await(node.isCopy());
+      if (isCopy) {
+        out.say(
+            "This directory is a copy, and its original may still run. So it becomes a cluster of"
+                + " its own. Other survivors join that cluster after: quorate fork DIRECTORY --name"
+                + " "
+                + RECOVERED
+                + " --execute");
+      }
       if (confirm(
           "Make "
               + name
@@ -131,6 +143,9 @@ final class RecoveryCommands {
               + " stored. Sequences of lost messages are used again, and components may disagree."
               + " Recover each group on one node only, and never start the lost nodes with"
               + " their old directories.")) {
+        if (isCopy) {
+          out.stepDone("the new cluster is " + files.await(node.fork(RECOVERED)));
+        }
         files.await(node.orderRecovery(chosen));
         out.say(
             "Done. Start "

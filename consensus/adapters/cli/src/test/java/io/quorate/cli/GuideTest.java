@@ -8,7 +8,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -28,7 +27,7 @@ class GuideTest {
       trap 'kill -9 $(jobs -p) 2>/dev/null || true; wait' EXIT
       new='-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes'
       openssl req -x509 $new -days 99 -subj /CN=ca -keyout ca.key -out ca.crt
-      for id in n1 n2 n3 n4 n5 n6 ada; do
+      for id in n1 n2 n3 n4 n5 n6 ada web; do
         openssl req $new -subj /CN=$id -addext subjectAltName=DNS:$id -keyout $id.key -out $id.csr
         openssl x509 -req -in $id.csr -CA ca.crt -CAkey ca.key -days 90 -copy_extensions copy \\
           -out $id.crt
@@ -71,8 +70,42 @@ class GuideTest {
         """);
   }
 
-  private void follow(String launch) throws IOException, InterruptedException {
-    Files.writeString(directory.resolve("guide.sh"), script(launch));
+  @Test
+  void the_recovery_drill_works_beside_a_cluster_under_load() throws Exception {
+    String production =
+        """
+        launch() {
+          exec JAVA io.quorate.cli.Shop $1 n1=${address[1]},n2=${address[2]},n3=${address[3]}
+        }
+        rehearsal() {
+          local address=(none "${address[@]:4}") QUORATE_ADDRESS code=0
+          export QUORATE_ADDRESS=${address[1]},${address[2]},${address[3]}
+          cd rehearsal; "$@" || code=$?; cd ..; return $code
+        }
+        mkdir rehearsal
+        cp -p *.crt *.key rehearsal
+        """
+            + blocksOf(GUIDE).get(0)
+            + """
+            start n1 n2 n3
+            healthy
+            until quorate peek orders; do sleep 1; done
+            JAVA io.quorate.cli.Customer "${address[@]:1:3}" & customer=$!
+            until [ -e loaded ]; do kill -0 $customer; sleep 1; done
+            """;
+    String drill = String.join("", blocksOf(GUIDE.resolveSibling("BACKUPS.md")));
+
+    assertThat(run(production + drill + "touch enough\nwait $customer\n"))
+        .contains("would mix two states", "a cluster of their own", "No request failed");
+  }
+
+  private static List<String> blocksOf(Path page) throws IOException {
+    return BLOCK.matcher(Files.readString(page)).results().map(block -> block.group(1)).toList();
+  }
+
+  /** Runs {@code commands}, and returns their output in single spaces. */
+  private String run(String commands) throws IOException, InterruptedException {
+    Files.writeString(directory.resolve("guide.sh"), script(commands));
     Path log = directory.resolve("guide.log");
     Process shell =
         new ProcessBuilder("bash", "guide.sh")
@@ -89,7 +122,11 @@ class GuideTest {
     }
 
     assertThat(shell.exitValue()).isZero();
-    assertThat(Files.readString(log).replaceAll("\\s+", " "))
+    return Files.readString(log).replaceAll("\\s+", " ");
+  }
+
+  private void follow(String launch) throws IOException, InterruptedException {
+    assertThat(run(launch + String.join("", blocksOf(GUIDE))))
         .contains(
             "No problems on 5 nodes.",
             "Take lock/billing from",
@@ -99,13 +136,9 @@ class GuideTest {
     assertThat(Files.readString(directory.resolve("n1.log"))).contains("action operator=ada");
   }
 
-  private static String script(String launch) throws IOException {
+  private static String script(String commands) throws IOException {
     String steps =
-        BLOCK
-            .matcher(Files.readString(GUIDE))
-            .results()
-            .map(block -> block.group(1))
-            .collect(Collectors.joining())
+        commands
             .replaceAll("(?m)^(.*\\S) +# prints (.*)$", "[ \"\\$($1)\" = '$2' ]")
             .replace("java -jar consensus/adapters/cli/target/quorate-cli.jar", "JAVA MAIN")
             .replace("MAIN", Main.class.getName() + " --silence=10s");
@@ -114,7 +147,7 @@ class GuideTest {
             + " -Xmx128m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dquorate.operators=ada -cp '"
             + System.getProperty("java.class.path")
             + "'";
-    String script = (DEPLOYMENT + launch + steps).replace("JAVA", java);
+    String script = (DEPLOYMENT + steps).replace("JAVA", java);
     List<Integer> ports = Running.freePorts(6);
     return Pattern.compile(":740([1-6])\\b")
         .matcher(script)

@@ -116,7 +116,8 @@ final class Simulated implements AutoCloseable {
 
   /** As above, with the streams for archives. */
   Output quorate(String line, InputStream in, OutputStream out) {
-    NodeId contact = nodes.stream().filter(SimNode::isRunning).findFirst().orElseThrow().id();
+    NodeId contact =
+        nodes.stream().filter(SimNode::isRunning).findFirst().orElse(nodes.get(0)).id();
     Environment operator = simulation.environment(NodeId.of("operator" + commands++));
     Consumer<CompletableFuture<?>> waiter = future -> simulation.runUntil(future::isDone, LIMIT);
     return Output.of(

@@ -169,7 +169,7 @@ public final class Electorate {
   }
 
   /** Returns whether {@code member} does not vote only because its directory is a copy. */
-  boolean doubts(Member member) {
+  public boolean doubts(Member member) {
     return !votes(member)
         && (isCopy(birth(births(), member.id()), member.birth())
             || isCopy(birth(outgoingBirths(), member.id()), member.birth()));

@@ -4,8 +4,10 @@ import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.consensus.raft.core.LogView;
+import io.quorate.consensus.raft.core.Member;
 import io.quorate.consensus.raft.core.Replay;
 import io.quorate.consensus.raft.core.SnapshotMark;
+import io.quorate.consensus.raft.storage.DirectoryId;
 import io.quorate.consensus.raft.storage.Home;
 import io.quorate.consensus.raft.storage.JournalKeeper;
 import io.quorate.consensus.raft.storage.RecoveryOrders;
@@ -18,6 +20,9 @@ import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.identity.ClusterId;
+import io.quorate.core.identity.Identity;
+import io.quorate.core.status.Kinds;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.wal.WriteAheadLog;
@@ -26,6 +31,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 
 /**
  * The Raft files of a node that does not run. The log stays locked until {@link #close}, so the
@@ -36,6 +42,9 @@ public final class StoppedNode {
   private final Storage storage;
   private final Scope scope;
   private final WriteAheadLog log;
+
+  /** The members of the coordination, once {@link #groups} has read them. */
+  private volatile Electorate coordination = Electorate.of(List.of());
 
   private StoppedNode(Environment environment, Scope scope, WriteAheadLog log) {
     this.environment = environment;
@@ -125,8 +134,12 @@ public final class StoppedNode {
   }
 
   private Report describe(String group, LogView entries) {
+    if (group.equals(Kinds.COORDINATION_GROUP.name())) {
+      coordination = entries.configuration();
+    }
     return Report.of("snapshotIndex", entries.baseIndex())
         .with("lastIndex", entries.lastIndex())
+        .with("lastTerm", entries.lastTerm())
         .with("voters", entries.configuration().voters())
         .with("learners", entries.configuration().learners())
         .with("ordered", new RecoveryOrders(storage).groups().contains(group));
@@ -147,6 +160,42 @@ public final class StoppedNode {
     return CompletableFuture.runAsync(
         () -> chosen.forEach(new RecoveryOrders(storage)::add),
         environment.blockingExecutor("raft"));
+  }
+
+  /**
+   * Returns whether the files are a copy that has not rejoined its cluster; after {@link #groups}.
+   */
+  public CompletableFuture<Boolean> isCopy() {
+    return withIdentity(
+        identity ->
+            identity.id().isPresent()
+                && !identity.isNewFork()
+                && new DirectoryId(storage)
+                    .isCopy(
+                        log.nonce(),
+                        id -> coordination.doubts(new Member(environment.self(), id))));
+  }
+
+  /** The id of the cluster from which the files come; empty for those of releases without ids. */
+  public CompletableFuture<Optional<String>> origin() {
+    return withIdentity(identity -> identity.origin().map(ClusterId::text));
+  }
+
+  /** See {@link Identity#fork}; completes with the new id. */
+  public CompletableFuture<String> fork(String name) {
+    return withIdentity(identity -> identity.fork(name).text());
+  }
+
+  private <T> CompletableFuture<T> withIdentity(Function<Identity, T> work) {
+    return scope.blocking(
+        environment.blockingExecutor("raft"),
+        () -> {
+          Identity identity =
+              new Identity(
+                  environment.self(), environment.clock(), new Identity.Settings("", List.of(), 0));
+          identity.load(storage);
+          return work.apply(identity);
+        });
   }
 
   /** Completes when the node may start. */

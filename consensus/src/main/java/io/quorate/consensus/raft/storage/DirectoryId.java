@@ -10,6 +10,7 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.OptionalLong;
 import java.util.function.IntSupplier;
+import java.util.function.LongPredicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -46,7 +47,7 @@ public final class DirectoryId {
 
   private record Note(long nonce, long birth, long markNumber, long markMillis) {}
 
-  DirectoryId(Storage storage) {
+  public DirectoryId(Storage storage) {
     this.storage = storage;
   }
 
@@ -61,8 +62,7 @@ public final class DirectoryId {
     if (known == null || known.nonce != nonce) {
       return OptionalLong.empty();
     }
-    boolean there = storage.exists(MARK);
-    if (there && known.markNumber == markNumber() && known.markMillis == markMillis()) {
+    if (isOriginal(known)) {
       return OptionalLong.of(known.birth);
     }
     log.warn(
@@ -71,6 +71,23 @@ public final class DirectoryId {
     long copy = Electorate.birthOfCopy(known.birth, random.getAsInt());
     note(nonce, copy);
     return OptionalLong.of(copy);
+  }
+
+  private boolean isOriginal(Note known) {
+    boolean there = storage.exists(MARK);
+    return there && known.markNumber == markNumber() && known.markMillis == markMillis();
+  }
+
+  /**
+   * Returns whether this directory is a copy that has not rejoined its cluster. Changes nothing.
+   *
+   * @param isDoubted tests the directory id of a copy that has been started before
+   */
+  public boolean isCopy(long nonce, LongPredicate isDoubted) {
+    Note known = storage.exists(NOTE) ? read() : null;
+    return known != null
+        && known.nonce == nonce
+        && (!isOriginal(known) || isDoubted.test(known.birth));
   }
 
   private long markNumber() {
