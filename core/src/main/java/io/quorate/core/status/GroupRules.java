@@ -12,6 +12,9 @@ final class GroupRules {
   /** Stands for the names of the groups, so that equal findings can be merged. */
   private static final String GROUPS = "{groups}";
 
+  private static final List<String> CLUSTER_GROUPS =
+      List.of(Kinds.COORDINATION_GROUP.name(), "quorate-topics");
+
   private final Survey before;
   private final Survey now;
   private final Map<Finding, List<String>> found = new LinkedHashMap<>();
@@ -76,7 +79,23 @@ final class GroupRules {
               "Stop these nodes, and start them with empty directories."));
     } else {
       group.members().stream().filter(now::isUp).forEach(node -> check(earlier, group, node));
+      if (awaitsVoters(group)) {
+        add(
+            group.name(),
+            new Finding(
+                "Only " + group.voters().get(0) + " votes in " + GROUPS + ".",
+                "The other members have not been promoted yet, as after a recovery.",
+                "Keep all nodes running, and wait."));
+      }
     }
+  }
+
+  /** A cluster never leaves its own groups with one voter among three members by choice. */
+  private boolean awaitsVoters(Group group) {
+    return CLUSTER_GROUPS.contains(group.name())
+        && !now.parts(Kinds.CLUSTER).isEmpty()
+        && group.voters().size() == 1
+        && group.members().stream().filter(now::isUp).count() >= 3;
   }
 
   private static boolean isStopped(Group group) {
