@@ -31,7 +31,7 @@ final class StoresWorkload {
       List.of(Consistency.QUORUM, Consistency.EACH_QUORUM, Consistency.LINEARIZABLE);
 
   /** The writes of one request. */
-  private static final int BATCH = 30;
+  private static final int BATCH = 40;
 
   private static final int BALANCES = 20;
   private static final String BALLAST = "x".repeat(100_000);
