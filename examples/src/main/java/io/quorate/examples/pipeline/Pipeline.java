@@ -46,7 +46,7 @@ final class Pipeline {
         FileBatches.open(cluster.environment(), table, PartitionedTable.FORMAT, batches)
             .thenCompose(rows -> train(cluster, network, rows, epochs));
     published = trained.thenCompose(model -> models.publish(MODEL, VERSION, model.weights(layout)));
-    released = published.thenCompose(done -> models.release(MODEL, VERSION));
+    released = published.thenCompose(done -> models.releaseOnce(MODEL, VERSION));
   }
 
   private static CompletableFuture<TrainingModel> train(
