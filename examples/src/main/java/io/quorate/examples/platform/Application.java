@@ -21,7 +21,6 @@ import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.Weights;
 import io.quorate.replication.training.WorkerBuilder;
-import io.quorate.resilience.Deadline;
 import io.quorate.resilience.serving.Model;
 import java.io.IOException;
 import java.time.Duration;
@@ -53,13 +52,14 @@ final class Application {
     facts = cluster.store("facts", Codec.STRING, Codec.BYTES);
     QuorumOptions small = QuorumOptions.in("features").withLocal(CELLS);
     features = QuorumStore.open(cluster, "features", Codec.STRING, Codec.BYTES, small);
-    profiles = new Profiles(features);
+    profiles = Profiles.in(features);
+    profiles.offer(cluster.environment());
     // A group of its own elects a successor without waiting for a lease.
     election = LeaderElection.open(cluster.raft(), "master", founders);
     checkpoints = CheckpointStore.open(cluster, "training");
     models =
         ModelRegistry.open(
-            cluster, this::load, RegistryOptions.defaults(), p -> !Float.isNaN(p[0]));
+            cluster, files -> load(exam, files), RegistryOptions.defaults(), Application::isNumber);
   }
 
   /** Leads the training from the newest checkpoint. The node must have been elected. */
@@ -92,16 +92,13 @@ final class Application {
         .thenCompose(published -> models.release(MODEL, version, plan));
   }
 
-  private Model<String, float[]> load(ModelFiles files) throws IOException {
+  static Model<String, float[]> load(Exam exam, ModelFiles files) throws IOException {
     float[] parameters = files.weights().parameters(exam.layout());
     return texts -> texts.stream().map(text -> exam.probabilities(parameters, text)).toList();
   }
 
-  /** Classifies {@code text} with the user's version of the model, and the user's profile. */
-  CompletableFuture<Prediction> predict(String user, String text, Deadline deadline) {
-    return models
-        .answer(MODEL, user, text, deadline)
-        .thenCombine(profiles.of(user), Prediction::of);
+  static boolean isNumber(float[] probabilities) {
+    return !Float.isNaN(probabilities[0]);
   }
 
   /** The version that this node gives to most users; 0 for none. */

@@ -39,7 +39,7 @@ final class BadModel implements Fault {
             .any()
             .release(VERSION, Weights.of(platform.exam.layout(), parameters), plan)
             .handle((released, failure) -> failure == null ? null : failure.getCause());
-    return "model " + VERSION + ", whose parameters are NaN, is released to 25 % of the users";
+    return "model " + VERSION + ", whose parameters are NaN, is released";
   }
 
   @Override

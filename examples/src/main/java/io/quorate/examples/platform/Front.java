@@ -21,8 +21,11 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentSkipListMap;
 
 /**
  * All replicas as their users see them: one call, answered in the user's own region or, if that has
@@ -54,14 +57,17 @@ final class Front implements AutoCloseable {
 
   private final Map<NodeId, String> replicas;
   private final Map<String, Endpoint> endpoints = new LinkedHashMap<>();
-  private final List<LoadBalancer<NodeId>> allBalancers = new ArrayList<>();
+  private final List<Map<String, LoadBalancer<NodeId>>> allBalancers = new ArrayList<>();
   private final Map<String, LoadBalancer<NodeId>> balancers = new LinkedHashMap<>();
   private final Map<String, RegionRouter<NodeId>> routers = new LinkedHashMap<>();
   private final Guard guard;
 
+  /** The remote replicas that the balancers have. Guarded by this. */
+  private final Set<NodeId> remote = new TreeSet<>();
+
   /** The way from the nodes of {@code users} to {@code replicas}, whose values are regions. */
   Front(List<Environment> users, Map<NodeId, String> replicas, Chronicle chronicle) {
-    this.replicas = replicas;
+    this.replicas = new ConcurrentSkipListMap<>(replicas);
     users.forEach(node -> open(node, chronicle));
     guard =
         Guard.named("predict")
@@ -81,7 +87,7 @@ final class Front implements AutoCloseable {
     Platform.REGIONS.stream()
         .sorted(Comparator.comparing(region -> Platform.roundTrip(home, region)))
         .forEach(region -> nearestFirst.put(region, balancer(home, region)));
-    allBalancers.addAll(nearestFirst.values());
+    allBalancers.add(nearestFirst);
     balancers.put(home, nearestFirst.get(home));
     routers.put(
         home,
@@ -157,6 +163,27 @@ final class Front implements AutoCloseable {
     return new ByteWriter().text(user).text(text).toByteArray();
   }
 
+  /** Makes all balancers use exactly these remote replicas, beside the members. */
+  synchronized void useRemote(List<Replica<String>> found) {
+    Set<NodeId> gone = new TreeSet<>(remote);
+    for (Replica<String> replica : found) {
+      NodeId id = NodeId.of(replica.target());
+      gone.remove(id);
+      if (remote.add(id)) {
+        replicas.put(id, replica.zone());
+        allBalancers.forEach(byRegion -> byRegion.get(replica.zone()).add(Replica.of(id)));
+      }
+    }
+    for (NodeId id : gone) {
+      remote.remove(id);
+      allBalancers.forEach(byRegion -> byRegion.get(replicas.get(id)).remove(id));
+    }
+  }
+
+  synchronized boolean knows(NodeId replica) {
+    return remote.contains(replica);
+  }
+
   /** The balancer of each region's users over its own replicas. */
   Map<String, LoadBalancer<NodeId>> balancers() {
     return balancers;
@@ -175,7 +202,7 @@ final class Front implements AutoCloseable {
   @Override
   public void close() {
     routers.values().forEach(RegionRouter::close);
-    allBalancers.forEach(LoadBalancer::close);
+    allBalancers.forEach(byRegion -> byRegion.values().forEach(LoadBalancer::close));
     endpoints.values().forEach(Endpoint::close);
   }
 }

@@ -64,6 +64,11 @@ final class Platform implements AutoCloseable {
     return nodes;
   }
 
+  /** The node of each region's users. */
+  List<Environment> users() {
+    return users;
+  }
+
   /** The users' way in; null before {@link #serve}. */
   Front front() {
     return front;

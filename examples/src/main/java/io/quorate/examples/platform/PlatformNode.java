@@ -7,12 +7,9 @@ import io.quorate.consensus.topic.TopicsOptions;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
-import io.quorate.core.codec.ByteReader;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
-import io.quorate.resilience.Deadline;
-import io.quorate.resilience.RealTime;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
@@ -64,6 +61,10 @@ final class PlatformNode implements Handler {
 
   String region() {
     return id.value().split("-")[0];
+  }
+
+  Address address() {
+    return application.cluster.environment().transport().address();
   }
 
   Path directory() {
@@ -147,18 +148,7 @@ final class PlatformNode implements Handler {
   }
 
   private void answer(Request request) {
-    ByteReader in = new ByteReader(request.payload());
-    application
-        .predict(
-            in.text(), in.text(), Deadline.afterNanos(request.remainingNanos(), RealTime.clock()))
-        .whenComplete(
-            (prediction, failure) -> {
-              if (failure == null) {
-                request.respond(prediction.encode());
-              } else {
-                request.refuse(String.valueOf(failure.getMessage()));
-              }
-            });
+    Prediction.answer(request, application.models, application.profiles);
   }
 
   Mood mood() {

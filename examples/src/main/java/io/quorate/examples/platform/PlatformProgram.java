@@ -122,8 +122,7 @@ public final class PlatformProgram implements Callable<Integer> {
       if (json != null) {
         Files.writeString(json, score.json());
       }
-      out.println(
-          score.allMet() ? "\nAll requirements were met." : "\nSome requirements were not met.");
+      out.println("\n" + score.verdict());
       int exitCode = score.allMet() ? 0 : BROKEN_PROMISE;
       if (page != null && seconds == null) {
         goOn(scene, page, ground, exitCode);

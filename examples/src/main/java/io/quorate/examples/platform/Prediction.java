@@ -2,9 +2,13 @@ package io.quorate.examples.platform;
 
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.transport.Request;
 import io.quorate.examples.training.Task;
 import io.quorate.models.ModelRegistry;
+import io.quorate.resilience.Deadline;
+import io.quorate.resilience.RealTime;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * An answer.
@@ -16,6 +20,25 @@ import java.util.Optional;
  */
 record Prediction(int label, float probability, long version, boolean profiled) {
   private static final int FORMAT = 1;
+
+  /** Answers a request with the user's version of the model, and the user's profile. */
+  static CompletableFuture<Prediction> answer(
+      Request request, ModelRegistry<String, float[]> models, Profiles profiles) {
+    ByteReader in = new ByteReader(request.payload());
+    String user = in.text();
+    Deadline deadline = Deadline.afterNanos(request.remainingNanos(), RealTime.clock());
+    return models
+        .answer(Application.MODEL, user, in.text(), deadline)
+        .thenCombine(profiles.of(user), Prediction::of)
+        .whenComplete(
+            (prediction, failure) -> {
+              if (failure == null) {
+                request.respond(prediction.encode());
+              } else {
+                request.refuse(String.valueOf(failure.getMessage()));
+              }
+            });
+  }
 
   /** The most probable class, given the model's probabilities and the user's profile. */
   static Prediction of(ModelRegistry.Answer<float[]> answer, Optional<Profile> profile) {

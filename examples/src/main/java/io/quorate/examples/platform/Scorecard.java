@@ -5,6 +5,9 @@ import java.io.PrintStream;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
 
 /** Requirements, what was measured, and whether that is enough. */
 final class Scorecard {
@@ -18,6 +21,33 @@ final class Scorecard {
       String requirement, Double value, String unit, String measured, Double limit, boolean met) {}
 
   private final List<Row> rows = new ArrayList<>();
+
+  /** The requirements that hold on any machine, however slow. */
+  private final Set<String> untimed = new TreeSet<>();
+
+  private Optional<String> slowness = Optional.empty();
+
+  /** Marks a requirement as independent of the machine's speed, and returns it. */
+  String untimed(String requirement) {
+    untimed.add(requirement);
+    return requirement;
+  }
+
+  /** Names a cause that explains a missed time. The requirement stays unmet. */
+  void explainTimes(String cause) {
+    slowness = Optional.of(cause);
+  }
+
+  /** The last lines of the program's output. */
+  String verdict() {
+    if (allMet()) {
+      return "All requirements were met.";
+    }
+    boolean onlyTimes = rows.stream().allMatch(row -> row.met || !untimed.contains(row.requirement));
+    String advice = " All of them depend on time.%n%s%nRun the demo again on an idle machine.";
+    return "Some requirements were not met."
+        + slowness.filter(any -> onlyTimes).map(advice::formatted).orElse("");
+  }
 
   void atMost(String requirement, double measured, double limit, String unit) {
     add(requirement, measured, unit, limit, measured <= limit);

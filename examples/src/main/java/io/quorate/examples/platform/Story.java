@@ -23,7 +23,8 @@ final class Story {
 
   private static final ReleaseOptions QUICK =
       ReleaseOptions.defaults().withSteps(10, 50).withStepTime(Duration.ofSeconds(1))
-          .withMinCalls(30).withPatience(Duration.ofSeconds(15));
+          .withMinCalls(30).withPatience(Duration.ofSeconds(15))
+          .withProbation(300, Duration.ofSeconds(2));
 
   private final Settings settings;
   private final Scene scene;
@@ -48,8 +49,11 @@ final class Story {
   Scorecard play() throws Exception {
     publishFirst(train());
     double rate = settings.rate().orElseGet(() -> new RateSearch(scene).find(score));
-    serve(rate);
-    scale();
+    try (SchedulingDelay delay = new SchedulingDelay()) {
+      serve(rate);
+      scale();
+      delay.addTo(score);
+    }
     scene.score(score.rows());
     return score;
   }
@@ -121,9 +125,8 @@ final class Story {
     chronicle.event("training continued in the background; its last checkpoint becomes model 2");
     Ledger ledger = new Ledger(platform);
     long failedBefore = load.failed();
-    release(platform, 2, trained.weights(exam.layout()));
+    long fromRemote = releaseWhileScaling(trained.weights(exam.layout()));
     long failedMeanwhile = load.failed() - failedBefore;
-    chronicle.event("model 2 has gone to 10 %, to 50 % and then to all of the users");
 
     chronicle.title("Serve while things break (seed " + settings.seed() + ")");
     List<Fault> faults = FaultSchedule.of(settings.seed(), platform, ledger);
@@ -136,8 +139,9 @@ final class Story {
     ledger.stop();
     score(load);
     score.atMost("requests failed while replicas reloaded: 0", failedMeanwhile, 0, "");
+    score.atLeast(score.untimed("answers of remote replicas, at least 1"), fromRemote, 1, "");
     score.tell("writes acknowledged during the faults", ledger.acknowledged(), "");
-    score.atMost("acknowledged writes lost: 0", ledger.lost(), 0, "");
+    score.atMost(score.untimed("acknowledged writes lost: 0"), ledger.lost(), 0, "");
     score.atMost(
         "training resumes after its master died: 5 s",
         training.resumedAfterSeconds(),
@@ -153,7 +157,8 @@ final class Story {
     }
     double required = exam.requiredAccuracy();
     score.atLeast(
-        String.format(Locale.ROOT, "accuracy on held-out data, at least %.2f", required),
+        score.untimed(
+            String.format(Locale.ROOT, "accuracy on held-out data, at least %.2f", required)),
         exam.learnt().accuracy(trained.parameters()),
         required,
         "");
@@ -164,6 +169,19 @@ final class Story {
         "retries per 100 requests",
         100.0 * (calls.retries() + calls.hedges()) / calls.calls(),
         "");
+  }
+
+  /** Releases model 2 while remote replicas come and go; returns the number of their answers. */
+  private long releaseWhileScaling(Weights weights) throws Exception {
+    try (Autoscaling autoscaling = new Autoscaling(platform)) {
+      autoscaling.scaleUp();
+      chronicle.event("three remote replicas have joined without an operator, and get requests");
+      release(platform, 2, weights);
+      chronicle.event("model 2 has gone to 10 %, to 50 % and then to all of the users");
+      autoscaling.scaleDown();
+      chronicle.event("the remote replicas have left in order");
+      return autoscaling.answers();
+    }
   }
 
   private void score(Load load) {

@@ -40,6 +40,7 @@ final class Wiring implements AutoCloseable {
     up.put(environment.self(), environment);
     wire();
     Transport wired = replacing(Transport.class, environment.transport(), "suggestPeer", null);
+    wired = replacing(Transport.class, wired, "removePeer", null);
     return replacing(Environment.class, environment, "transport", wired);
   }
 

@@ -131,7 +131,8 @@ function condition(node) {
 
 function facts(node) {
   if (!node.up) return "";
-  return `${node.role}, term ${node.term}, ${count(node.commitIndex)} committed; `
+  // The digits before the last four identify the log by its creation time.
+  return `${node.role}, term ${node.term % 10000}, ${count(node.commitIndex)} committed; `
     + `${count(node.keys || 0)} keys` + (node.hints ? `, ${count(node.hints)} hints` : "")
     + `; ${count(node.picks || 0)} calls, ${count(node.failures || 0)} failed`
     + `, feature breaker ${node.breaker}`

@@ -87,6 +87,23 @@ class PlatformProgramTest {
     assertThat(met.keySet()).as("the table in README.md").isEqualTo(shownRequirements());
   }
 
+  @Test
+  void with_default_settings_every_requirement_that_does_not_depend_on_time_is_met()
+      throws Exception {
+    Path json = directory.resolve("score.json");
+    ByteArrayOutputStream told = new ByteArrayOutputStream();
+    PrintStream out = new PrintStream(told, true, StandardCharsets.UTF_8);
+
+    int exitCode = new CommandLine(new PlatformProgram(out)).execute("--json", json.toString());
+
+    assertThat(met(json))
+        .as(told.toString(StandardCharsets.UTF_8))
+        .containsEntry("acknowledged writes lost: 0", true)
+        .containsEntry("answers of remote replicas, at least 1", true)
+        .containsEntry("accuracy on held-out data, at least 0.60", true);
+    assertThat(exitCode).isEqualTo(met(json).containsValue(false) ? 1 : 0);
+  }
+
   /** The first column of the table that the project's README shows. */
   private static Set<String> shownRequirements() {
     return ShownOutput.in("examples/OUTPUT.md", "requirement ")

@@ -44,6 +44,17 @@ class ScorecardTest {
     assertThat(score.allMet()).isFalse();
   }
 
+  @Test
+  void a_busy_machine_explains_a_missed_time_but_no_lost_write() {
+    score.atMost("latency", 101, 100, "ms");
+    assertThat(score.verdict()).isEqualTo("Some requirements were not met.");
+    score.explainTimes("too busy");
+    assertThat(score.verdict()).contains("not met", "too busy");
+
+    score.atMost(score.untimed("lost"), 1, 0, "");
+    assertThat(score.verdict()).isEqualTo("Some requirements were not met.");
+  }
+
   private String printed() {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     score.print(new PrintStream(bytes, true, StandardCharsets.UTF_8));

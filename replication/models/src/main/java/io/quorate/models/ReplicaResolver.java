@@ -13,6 +13,7 @@ import io.quorate.resilience.balance.Replica;
 import io.quorate.resilience.balance.Resolver;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -35,7 +36,7 @@ public final class ReplicaResolver implements Resolver<String>, Lifecycle {
   private final CompletableFuture<Void> found = new CompletableFuture<>();
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private volatile List<Replica<String>> replicas = List.of();
-  private volatile String problem = "no member has answered yet";
+  private volatile Optional<String> problem = Optional.of("no member has answered yet");
 
   private ReplicaResolver(Environment environment, List<Address> members, String model) {
     this.environment = environment;
@@ -70,7 +71,7 @@ public final class ReplicaResolver implements Resolver<String>, Lifecycle {
           if (failure == null) {
             use(answer);
           } else {
-            problem = Failures.reason(failure);
+            problem = Optional.of(Failures.reason(failure));
           }
           scope.later(failure == null ? PERIOD_NANOS : client.backOff(), this::ask);
         });
@@ -78,7 +79,7 @@ public final class ReplicaResolver implements Resolver<String>, Lifecycle {
 
   /** A new driver knows few replicas at first, and these must not get all calls. */
   private void use(Message.Targets answer) {
-    problem = "no ready replica advertises it";
+
     client.learn(answer.members());
     if (answer.isComplete() || answer.targets().size() >= replicas.size()) {
       replicas =
@@ -87,6 +88,7 @@ public final class ReplicaResolver implements Resolver<String>, Lifecycle {
               .distinct()
               .toList();
     }
+    problem = Optional.empty();
     if (!replicas.isEmpty()) {
       found.complete(null);
     }
@@ -95,13 +97,14 @@ public final class ReplicaResolver implements Resolver<String>, Lifecycle {
   /**
    * Returns the last list, without waiting.
    *
-   * @throws RefusedException with the reason, if no replica is known
+   * @throws RefusedException with the reason, if no replica is known and the driver does not answer
    */
   @Override
   public List<Replica<String>> resolve() {
     List<Replica<String>> last = replicas;
-    if (last.isEmpty()) {
-      throw new RefusedException("no replica of " + request.model() + " is known: " + problem);
+    Optional<String> reason = problem;
+    if (last.isEmpty() && reason.isPresent()) {
+      throw new RefusedException("no replica of " + request.model() + " is known: " + reason.get());
     }
     return last;
   }

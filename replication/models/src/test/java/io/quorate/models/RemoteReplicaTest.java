@@ -72,8 +72,9 @@ class RemoteReplicaTest {
       ReplicaResolver resolver =
           ReplicaResolver.open(
               all.sim.node(NodeId.of("caller"), node -> node).service(), all.founders, MODEL);
+      assertThatThrownBy(resolver::resolve).hasMessageContaining("no member has answered");
       all.run(3);
-      assertThatThrownBy(resolver::resolve).hasMessageContaining("no ready replica");
+      assertThat(resolver.resolve()).isEmpty();
       all.release("one");
       all.run(2);
       var found = resolver.resolve();
