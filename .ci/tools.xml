@@ -28,6 +28,12 @@
       <artifactId>error_prone_core</artifactId>
       <version>2.42.0</version>
     </dependency>
+    <!-- A plugin of Error Prone that checks the JSpecify annotations. -->
+    <dependency>
+      <groupId>com.uber.nullaway</groupId>
+      <artifactId>nullaway</artifactId>
+      <version>0.14.4</version>
+    </dependency>
   </dependencies>
 
   <build>

@@ -12,7 +12,7 @@
 
   <artifactId>quorate-core</artifactId>
   <name>Quorate core</name>
-  <description>The door to the world (clock, loops, transport, storage), the write-ahead log and the simulator</description>
+  <description>The environment (clock, loops, transport, storage), the write-ahead log and the simulator</description>
 
   <dependencies>
     <dependency>
@@ -42,6 +42,13 @@
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-api</artifactId>
+    </dependency>
+    <!-- Nullness annotations, at compile time only. Applications do not need them. -->
+    <dependency>
+      <groupId>org.jspecify</groupId>
+      <artifactId>jspecify</artifactId>
+      <version>1.0.1</version>
+      <scope>provided</scope>
     </dependency>
   </dependencies>
 

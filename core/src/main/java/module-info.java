@@ -8,6 +8,7 @@ module io.quorate.core {
   requires io.netty.codec;
   requires io.netty.handler;
   requires static io.netty.transport.classes.epoll;
+  requires static org.jspecify;
 
   exports io.quorate.core;
   exports io.quorate.core.admin;
