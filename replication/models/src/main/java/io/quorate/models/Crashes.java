@@ -82,11 +82,15 @@ final class Crashes {
     }
     mergeOutages(roster, causes);
     int count = new HashSet<>(causes.values()).size();
-    return count >= fewest
-            && probabilityOfAtLeast(count, (USUAL_RATE + otherRate) * exposedNanos) < COINCIDENCE
-        ? Optional.of(
-            causes.size() + " processes ended while they ran it, such as on " + nodes.first())
-        : Optional.empty();
+    if (count < fewest
+        || probabilityOfAtLeast(count, (USUAL_RATE + otherRate) * exposedNanos) >= COINCIDENCE) {
+      return Optional.empty();
+    }
+    causes
+        .keySet()
+        .forEach(process -> roster.find(process).ifPresent(lease -> lease.isExplained = true));
+    return Optional.of(
+        causes.size() + " processes ended while they ran it, such as on " + nodes.first());
   }
 
   private boolean isExposed(Roster.Lease lease) {
@@ -104,7 +108,7 @@ final class Crashes {
       // Crashes at one time, as in an outage of a zone, do not show a steady rate.
       long others =
           roster.all().stream()
-              .filter(lease -> lease.hasCrashed() && !isExposed(lease))
+              .filter(lease -> lease.hasCrashed() && !lease.isExplained && !isExposed(lease))
               .map(lease -> lease.heardNanos / 1_000_000_000L)
               .distinct()
               .count();

@@ -151,7 +151,7 @@ enum MessageCodec implements Codec<Message> {
         .forEach(
             (name, model) -> {
               out.text(name).bool(model.served()).text(model.serving());
-              out.bool(model.busy()).text(model.problem());
+              out.varint(model.calls().ordinal()).text(model.problem());
               Lists.write(out, model.trials(), trial -> writeTrial(out, trial));
             });
   }
@@ -172,11 +172,16 @@ enum MessageCodec implements Codec<Message> {
 
   private static SortedMap<String, ReplicaState.OfModel> readModels(ByteReader in) {
     SortedMap<String, ReplicaState.OfModel> models = new TreeMap<>();
+    ReplicaState.Calls[] calls = ReplicaState.Calls.values();
     for (int left = in.count(6, "models"); left > 0; left--) {
       models.put(
           in.text(),
           new ReplicaState.OfModel(
-              in.bool(), in.text(), in.bool(), in.text(), Lists.read(in, () -> readTrial(in))));
+              in.bool(),
+              in.text(),
+              calls[in.varint(calls.length - 1, "calls")],
+              in.text(),
+              Lists.read(in, () -> readTrial(in))));
     }
     return models;
   }

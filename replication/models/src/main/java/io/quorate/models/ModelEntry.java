@@ -170,7 +170,7 @@ record ModelEntry(
         : next;
   }
 
-  /** A main version that has never answered is no refuge, so its own fallback takes that role. */
+  /** A main version that has hardly answered is no refuge, so its own fallback takes that role. */
   private Optional<Probation> probationAfter(Release done) {
     return probation
         .filter(now -> !now.tried())
@@ -180,7 +180,10 @@ record ModelEntry(
         .map(
             stable ->
                 new Probation(
-                    new TrialId(done.id(), done.version(), stable), done.options(), false));
+                    new TrialId(done.id(), done.version(), stable),
+                    done.options(),
+                    false,
+                    probation.map(Probation::proven).orElse(stable)));
   }
 
   ModelEntry withRelease(Release next) {

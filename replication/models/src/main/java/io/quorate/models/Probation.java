@@ -6,9 +6,10 @@ import java.util.Set;
 /**
  * The trial of a version that has all users.
  *
- * @param tried true once the version has answered calls
+ * @param tried true once the version has answered the calls of a step
+ * @param proven the last main version that was not on probation when it was replaced
  */
-record Probation(TrialId trial, ReleaseOptions options, boolean tried) {
+record Probation(TrialId trial, ReleaseOptions options, boolean tried, String proven) {
   boolean appliesTo(Optional<String> main, Set<String> versions) {
     return main.equals(Optional.of(trial.version()))
         && !trial.version().equals(trial.stable())
@@ -16,11 +17,14 @@ record Probation(TrialId trial, ReleaseOptions options, boolean tried) {
   }
 
   Probation asTried() {
-    return new Probation(trial, options, true);
+    return new Probation(trial, options, true, proven);
   }
 
-  /** The probation of an untried version that becomes the main one again. */
+  /**
+   * The probation of a version that was replaced during its own, and becomes the main one again.
+   */
   Probation resumedBy(String version) {
-    return new Probation(new TrialId(trial.release(), version, trial.stable()), options, false);
+    String stable = version.equals(trial.stable()) ? proven : trial.stable();
+    return new Probation(new TrialId(trial.release(), version, stable), options, false, proven);
   }
 }

@@ -155,7 +155,9 @@ final class ReleaseCore {
         && hasServed(probation.options(), own, roster.nowNanos() - phaseNanos)) {
       return new Decision.Pass();
     }
-    return !probation.tried() && total.answers() > 0 && !Judge.failsMostly(total)
+    return !probation.tried()
+            && total.answers() >= Math.max(1, probation.options().minCalls())
+            && !Judge.failsMostly(total)
         ? new Decision.Tried()
         : new Decision.Wait(
             own.answers() + " of " + probation.options().probationCalls() + " calls answered");

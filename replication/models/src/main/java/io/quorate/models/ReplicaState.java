@@ -29,12 +29,17 @@ record ReplicaState(
   record Want(long ticket, String files, List<NodeId> failed) {}
 
   /**
-   * One model on the replica.
-   *
-   * @param busy true if the model has had a call in the last seconds
+   * The calls with which a replica can try a candidate. The order is sent, and the best is first.
    */
+  enum Calls {
+    RECENT,
+    EARLIER,
+    NONE
+  }
+
+  /** One model on the replica. */
   record OfModel(
-      boolean served, String serving, boolean busy, String problem, List<OfTrial> trials) {}
+      boolean served, String serving, Calls calls, String problem, List<OfTrial> trials) {}
 
   /** The progress of a version on trial. The order is sent. */
   enum Stage {

@@ -14,7 +14,8 @@ import java.time.Duration;
  * int8 version, 1
  * bool, then if there is a release: varint id, options,
  *   varint count, for each pilot: text node, int64 process; float64 reach
- * bool, then if there is a probation: varint id, text version, text stable, options, bool tried
+ * bool, then if there is a probation: varint id, text version, text stable, options, bool tried,
+ *   text proven
  * options: as in the entry | varint probationCalls | varint probationTime (ns)
  *   | bool allowsSignatureChange
  * </pre>
@@ -43,7 +44,7 @@ final class RolloutCodec {
         probation -> {
           probation.trial().write(out);
           writeOptions(out, probation.options());
-          out.bool(probation.tried());
+          out.bool(probation.tried()).text(probation.proven());
         });
     return out;
   }
@@ -68,7 +69,8 @@ final class RolloutCodec {
               .orElse(entry);
     }
     return whole.withProbation(
-        Lists.readOptional(in, () -> new Probation(TrialId.read(in), readOptions(in), in.bool())));
+        Lists.readOptional(
+            in, () -> new Probation(TrialId.read(in), readOptions(in), in.bool(), in.text())));
   }
 
   private static void writeOptions(ByteWriter out, ReleaseOptions options) {

@@ -47,6 +47,9 @@ final class Roster {
     Fate fate = Fate.RUNNING;
     boolean isConnected;
 
+    /** True if a version was rolled back for this crash, which then excuses no other version. */
+    boolean isExplained;
+
     /** The time of the last heartbeat. */
     long heardNanos;
 

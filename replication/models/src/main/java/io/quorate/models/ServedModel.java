@@ -395,9 +395,19 @@ final class ServedModel {
     return new ReplicaState.OfModel(
         isServed,
         serving.orElse(""),
-        entry.release().isPresent() && traffic.isBusy(host.scope().nowNanos()),
+        calls(),
         problem().filter(any -> hasStarted || hasTriedMain()).orElse(""),
         trials.values().stream().map(this::stateOf).toList());
+  }
+
+  /** Outside a release, the state does not change with the traffic, and so is not sent again. */
+  private ReplicaState.Calls calls() {
+    if (entry.release().isEmpty() || traffic.sample().isEmpty()) {
+      return ReplicaState.Calls.NONE;
+    }
+    return traffic.isBusy(host.scope().nowNanos())
+        ? ReplicaState.Calls.RECENT
+        : ReplicaState.Calls.EARLIER;
   }
 
   private ReplicaState.OfTrial stateOf(Trial trial) {

@@ -42,8 +42,8 @@ final class Waves {
     return release.wave().admits(lease.node, lease.process, id.version());
   }
 
-  private boolean isBusy(Roster.Lease lease) {
-    return lease.state.model(name).filter(ReplicaState.OfModel::busy).isPresent();
+  private ReplicaState.Calls callsOf(Roster.Lease lease) {
+    return lease.state.models().get(name).calls();
   }
 
   private List<Roster.Lease> at(Stage stage) {
@@ -66,7 +66,8 @@ final class Waves {
 
   /** Returns whether a replica of the wave has calls with which to try the version. */
   boolean hasCalls() {
-    return !id.stable().isEmpty() && at(Stage.LOADED).stream().anyMatch(this::isBusy);
+    return !id.stable().isEmpty()
+        && at(Stage.LOADED).stream().anyMatch(lease -> callsOf(lease) == ReplicaState.Calls.RECENT);
   }
 
   /**
@@ -145,7 +146,7 @@ final class Waves {
         .min(
             Comparator.comparing((Roster.Lease lease) -> roster.isMember(lease.node))
                 .thenComparing(lease -> !former.contains(lease.node))
-                .thenComparing(lease -> !isBusy(lease))
+                .thenComparing(this::callsOf)
                 .thenComparing(
                     lease -> !lease.state.models().get(name).serving().equals(id.stable()))
                 .thenComparing(lease -> lease.node.equals(driver))

@@ -25,14 +25,14 @@ class RandomRegistryTest {
   @Test
   @Tag("slow")
   void some_seeds() {
-    LongStream.rangeClosed(1, 3).forEach(seed -> live(seed, QUICK));
+    LongStream.of(1, 2, 40).forEach(seed -> live(seed, QUICK));
   }
 
   @Test
   @Tag("campaign")
   void many_seeds() {
-    long first = Long.getLong("registry.first", 4);
-    LongStream.range(first, first + Long.getLong("registry.seeds", 50))
+    long first = Long.getLong("registry.first", 3);
+    LongStream.range(first, first + Long.getLong("campaign.seeds", 50))
         .forEach(seed -> live(seed, QUICK));
   }
 

@@ -41,7 +41,8 @@ class ReleaseCoreTest {
   private void set(int replica, Stage stage, boolean active, Tally tally) {
     ReplicaState.OfTrial trial =
         new ReplicaState.OfTrial(TRIAL, stage, "", active, tally, List.of());
-    ReplicaState.OfModel model = new ReplicaState.OfModel(true, "1", false, "", List.of(trial));
+    ReplicaState.OfModel model =
+        new ReplicaState.OfModel(true, "1", ReplicaState.Calls.NONE, "", List.of(trial));
     replicas.put(
         replica,
         new ReplicaState(
@@ -170,6 +171,19 @@ class ReleaseCoreTest {
             List.of(new Wave.Pilot(NodeId.of("x"), 77), new Wave.Pilot(NodeId.of("y"), 78)), 0);
     assertThat(run(in(lost), 1))
         .isEqualTo(new Decision.RollBack("2 processes ended while they ran it, such as on x"));
+  }
+
+  @Test
+  void a_version_that_was_replaced_during_its_probation_resumes_it_after_a_rollback() {
+    ModelEntry third =
+        PROBATION
+            .withProbation(PROBATION.probation().map(Probation::asTried))
+            .published("3", FILES, 5, 0)
+            .releasing("3", ReleaseOptions.defaults().withSteps(), false)
+            .advanced(0);
+    assertThat(third.fallback()).contains("2");
+    assertThat(third.rolledBack("3", "", 0).fallback()).contains("1");
+    assertThat(PROBATION.rolledBack("2", "", 0).probation()).isEmpty();
   }
 
   @Test

@@ -33,6 +33,22 @@ class RemoteReplicaTest {
   }
 
   @Test
+  void the_crashes_of_one_version_do_not_excuse_the_next_and_new_replicas_are_no_pilots() {
+    try (Replicas all = Replicas.fleet(1, 6)) {
+      all.release("one");
+      all.pods().forEach(all::predict);
+      all.join(12);
+      for (String version : List.of("2", "3", "4")) {
+        all.run(5);
+        all.await(all.first().publish(MODEL, version, Replicas.content("deadly", 100)));
+        assertThat(all.failureOf(all.first().release(MODEL, version)))
+            .hasMessageContaining("2 processes ended");
+      }
+      assertThat(all.crashes).isEqualTo(6);
+    }
+  }
+
+  @Test
   void damaged_and_unreachable_holders_are_passed_over() {
     try (Replicas all = Replicas.fleet(1, 6)) {
       all.release("one");
