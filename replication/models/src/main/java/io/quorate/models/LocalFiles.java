@@ -35,7 +35,7 @@ final class LocalFiles {
   /** Has only copies, and may be deleted while the node is down. */
   static final String WORK = "quorate-models-work";
 
-  static final int CHUNK_BYTES = 32 << 10;
+  static final int CHUNK_BYTES = 16 << 10;
   private static final String OPEN = WORK + "/open";
 
   /** A manifest is written last, so it marks a whole copy. */

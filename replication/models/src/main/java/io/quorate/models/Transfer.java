@@ -14,7 +14,7 @@ import java.util.concurrent.CompletableFuture;
  */
 final class Transfer {
   /** The most chunks in flight: 4 MiB. */
-  private static final int MAX_WINDOW = 128;
+  private static final int MAX_WINDOW = 256;
 
   /**
    * The window shrinks once chunks queue for this time, since heartbeats and calls share their
@@ -29,7 +29,7 @@ final class Transfer {
   private final NodeId source;
   private final String files;
   private final CompletableFuture<Void> written = new CompletableFuture<>();
-  private int window = 2;
+  private int window = 1;
   private int inFlight;
   private long quickestNanos = Long.MAX_VALUE;
 
@@ -99,7 +99,7 @@ final class Transfer {
               window =
                   tookNanos - quickestNanos < QUEUE_NANOS
                       ? Math.min(MAX_WINDOW, window + 1)
-                      : Math.max(2, window - 1);
+                      : Math.max(1, window - 1);
               failure = failure == null ? failed : failure;
               inFlight--;
               copy(items);

@@ -112,6 +112,7 @@ class FleetTest {
           .forEach(name -> all.sim.network().bandwidth(NodeId.of(name), 8L * bytes / copySeconds));
 
       CompletableFuture<Void> release = all.first().release(MODEL, "two", AT_ONCE);
+      all.sim.at(Duration.ofSeconds(20 * copySeconds), () -> assertThat(release).isDone());
       double copyTimes = all.until(() -> serve(all, "two")) / copySeconds;
 
       all.await(release);
