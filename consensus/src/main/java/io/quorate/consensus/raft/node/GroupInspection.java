@@ -137,7 +137,8 @@ public final class GroupInspection {
                             last >= index || scope.nowNanos() - endNanos > 0
                                 ? Optional.<Integer>empty()
                                 : Optional.of((int) Math.min(MAX_EMPTY_ENTRIES, index - last))))
-        .thenApply(done -> state.applier().appliedIndex());
+        .thenCompose(done -> logEnd())
+        .thenApply(Applied::index);
   }
 
   /** Commits an entry with a log time of at least {@code timeMillis}, and returns its index. */
