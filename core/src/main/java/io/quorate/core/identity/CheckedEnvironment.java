@@ -42,10 +42,9 @@ public final class CheckedEnvironment implements Environment {
   private CheckedEnvironment(Environment environment) {
     this.environment = environment;
     this.transport = environment.transport();
-    this.components =
-        OwnedComponents.of(environment) == OwnedComponents.of(environment)
-            ? null
-            : new OwnedComponents();
+    // The default of Environment.shared creates another instance for each call.
+    OwnedComponents first = OwnedComponents.of(environment);
+    this.components = first == OwnedComponents.of(environment) ? null : new OwnedComponents();
   }
 
   /**

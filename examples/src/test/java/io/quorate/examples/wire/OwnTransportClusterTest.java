@@ -98,13 +98,13 @@ class OwnTransportClusterTest {
         .containsExactly("up", "up", "up");
 
     nodes.get(2).close();
-    start.apply(ClusterOptions.of("c", FOUNDERS), "foreign");
+    NodeId foreign = start.apply(ClusterOptions.of("c", FOUNDERS), "foreign").environment().self();
     String outcome = "";
     while (!outcome.contains("is of cluster")) {
       Thread.sleep(20);
       outcome =
           admin
-              .ask(NodeId.of("c"), "report", Report.EMPTY, Duration.ofSeconds(5))
+              .ask(foreign, "report", Report.EMPTY, Duration.ofSeconds(5))
               .handle((report, failure) -> failure == null ? "admitted" : failure.getMessage())
               .join();
       assertThat(outcome).isNotEqualTo("admitted");

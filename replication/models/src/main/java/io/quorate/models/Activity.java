@@ -2,7 +2,6 @@ package io.quorate.models;
 
 import io.quorate.core.callback.Scope;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Function;
 
 /**
  * Records that the code of a version on trial runs, before it runs. A crash at any other time is
@@ -19,7 +18,7 @@ final class Activity {
   private static final long DISK_NANOS = 20_000_000L;
 
   private final Scope scope;
-  private final Function<Boolean, CompletableFuture<?>> mark;
+  private final Mark mark;
   private final Runnable report;
 
   /** Null while there is no mark. Guarded by this, as are the fields below. */
@@ -28,8 +27,13 @@ final class Activity {
   private int running;
   private long lastNanos;
 
+  /** The mark on disk. Its implementation logs failures, so its results never fail. */
+  interface Mark {
+    CompletableFuture<?> set(boolean isRunning);
+  }
+
   /** Runs {@code mark} and {@code report} on the event loop. */
-  Activity(Scope scope, Function<Boolean, CompletableFuture<?>> mark, Runnable report) {
+  Activity(Scope scope, Mark mark, Runnable report) {
     this.scope = scope;
     this.mark = mark;
     this.report = report;
@@ -65,7 +69,7 @@ final class Activity {
     if (isNews) {
       report.run();
     }
-    scope.then(mark.apply(true), (marked, never) -> done.complete(null));
+    scope.then(mark.set(true), (marked, never) -> done.complete(null));
     scope.finishAfter(DISK_NANOS, () -> done.complete(null));
     scope.later(MARK_NANOS, this::settle);
   }
@@ -80,7 +84,7 @@ final class Activity {
       scope.later(MARK_NANOS, this::settle);
     } else {
       recorded = null;
-      mark.apply(false);
+      mark.set(false);
     }
   }
 }
