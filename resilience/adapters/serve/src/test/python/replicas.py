@@ -100,7 +100,7 @@ with cleanup():
         replica.await_answers(lambda versions: versions[-100:] == [2] * 100, "all users get version 2")
     third.process.terminate()
     third.await_exit()
-    assert len(list(TEMPORARY.glob("quorate-serve-*"))) == 1, "only the running replica may have a scratch folder"
+    assert len(list(TEMPORARY.glob("quorate-replica-*"))) == 1, "only the running replica may have a scratch folder"
     for name in PROTOCOLS:
         answers = collections.Counter(v for each in (first, second, third, fourth) for v in each.versions[name])
         print(f"{name}: {answers[1]} answers of version 1, {answers[2]} of version 2")

@@ -3,6 +3,7 @@ package io.quorate.models;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.Text;
 import io.quorate.core.transport.Address;
+import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
@@ -19,7 +20,9 @@ import java.util.function.UnaryOperator;
  * @param name the name in the certificate that all replicas share. Each process appends {@code
  *     .run-} and eight random hexadecimal digits
  * @param environment sets the node's listen address, zone, TLS and metrics. Without a data
- *     directory, the replica uses a temporary folder
+ *     directory, the replica uses a scratch folder
+ * @param scratch the folder in which the replica creates its scratch folder, and deletes those of
+ *     killed replicas
  * @since 0.2.0
  */
 public record ReplicaOptions(
@@ -27,7 +30,8 @@ public record ReplicaOptions(
     List<Address> peers,
     String cluster,
     String name,
-    UnaryOperator<EnvironmentOptions> environment) {
+    UnaryOperator<EnvironmentOptions> environment,
+    Path scratch) {
   private static final int MAX_NAME_LENGTH = 51;
 
   public ReplicaOptions {
@@ -35,6 +39,7 @@ public record ReplicaOptions(
     peers = List.copyOf(peers);
     Objects.requireNonNull(cluster, "cluster");
     Objects.requireNonNull(environment, "environment");
+    Objects.requireNonNull(scratch, "scratch");
     Names.require("name", name);
     if (name.length() > MAX_NAME_LENGTH) {
       throw new IllegalArgumentException(
@@ -54,7 +59,12 @@ public record ReplicaOptions(
    */
   public static ReplicaOptions of(String members) {
     return new ReplicaOptions(
-        parse("members", members), List.of(), "quorate", "replica", UnaryOperator.identity());
+        parse("members", members),
+        List.of(),
+        "quorate",
+        "replica",
+        UnaryOperator.identity(),
+        Path.of(System.getProperty("java.io.tmpdir")));
   }
 
   private static List<Address> parse(String argument, String text) {
@@ -79,21 +89,25 @@ public record ReplicaOptions(
 
   /** Sets the addresses of other replicas, in the form of {@link #of}. */
   public ReplicaOptions withPeers(String peers) {
-    return new ReplicaOptions(members, parse("peers", peers), cluster, name, environment);
+    return new ReplicaOptions(members, parse("peers", peers), cluster, name, environment, scratch);
   }
 
   public ReplicaOptions withCluster(String cluster) {
-    return new ReplicaOptions(members, peers, cluster, name, environment);
+    return new ReplicaOptions(members, peers, cluster, name, environment, scratch);
   }
 
   public ReplicaOptions withName(String name) {
-    return new ReplicaOptions(members, peers, cluster, name, environment);
+    return new ReplicaOptions(members, peers, cluster, name, environment, scratch);
+  }
+
+  public ReplicaOptions withScratch(Path scratch) {
+    return new ReplicaOptions(members, peers, cluster, name, environment, scratch);
   }
 
   /** Applies {@code change} after the earlier changes. */
   public ReplicaOptions withEnvironment(UnaryOperator<EnvironmentOptions> change) {
     Objects.requireNonNull(change, "change");
     return new ReplicaOptions(
-        members, peers, cluster, name, node -> change.apply(environment.apply(node)));
+        members, peers, cluster, name, node -> change.apply(environment.apply(node)), scratch);
   }
 }

@@ -37,31 +37,21 @@ final class ClusterModels {
   private static Models replica(NodeArguments node, InferenceOptions http, RegistryOptions options)
       throws IOException {
     Address listen = node.listen(http.address().getAddress());
-    ScratchFolder scratch = ScratchFolder.create(node.scratchParent());
-    try {
-      ReplicaOptions replica =
-          node.replica()
-              .withEnvironment(
-                  its ->
-                      node.environment(its.withListen(listen))
-                          .withDataDirectory(scratch.path())
-                          .withMetrics(http.metrics().orElseThrow()));
-      ModelRegistry<Tensors, Tensors> registry =
-          ModelRegistry.remote(replica, ClusterModels::load, options, check(node));
-      return new Models(
-          RegistrySource.of(registry),
-          registry.ended(),
-          server -> registry.advertise(target(server, listen.host())),
-          () -> registry.drain().join(),
-          () -> {
-            try (scratch) {
-              registry.shutdown().join();
-            }
-          });
-    } catch (RuntimeException e) {
-      scratch.close();
-      throw e;
-    }
+    ReplicaOptions replica =
+        node.replica()
+            .withScratch(node.scratchParent())
+            .withEnvironment(
+                its ->
+                    node.environment(its.withListen(listen))
+                        .withMetrics(http.metrics().orElseThrow()));
+    ModelRegistry<Tensors, Tensors> registry =
+        ModelRegistry.remote(replica, ClusterModels::load, options, check(node));
+    return new Models(
+        RegistrySource.of(registry),
+        registry.ended(),
+        server -> registry.advertise(target(server, listen.host())),
+        () -> registry.drain().join(),
+        () -> registry.shutdown().join());
   }
 
   private static Models member(NodeArguments node, InferenceOptions http, RegistryOptions options) {

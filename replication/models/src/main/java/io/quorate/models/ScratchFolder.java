@@ -1,4 +1,4 @@
-package io.quorate.serve;
+package io.quorate.models;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -11,6 +11,8 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Comparator;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -21,8 +23,11 @@ import org.slf4j.LoggerFactory;
  */
 final class ScratchFolder implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(ScratchFolder.class);
-  private static final String PREFIX = "quorate-serve-";
+  private static final String PREFIX = "quorate-replica-";
   private static final String LOCK = "owner.lock";
+
+  /** This process's folders. Closing a second channel to a file would release its lock. */
+  private static final Set<Path> OWN = ConcurrentHashMap.newKeySet();
 
   private final Path folder;
   private final FileChannel lock;
@@ -34,6 +39,7 @@ final class ScratchFolder implements AutoCloseable {
 
   static ScratchFolder create(Path parent) throws IOException {
     Path folder = Files.createTempDirectory(Files.createDirectories(parent), PREFIX);
+    OWN.add(folder.getFileName());
     try (DirectoryStream<Path> others = Files.newDirectoryStream(parent, PREFIX + "*")) {
       others.forEach(other -> deleteIfAbandoned(other, folder));
     }
@@ -52,7 +58,8 @@ final class ScratchFolder implements AutoCloseable {
 
   private static void deleteIfAbandoned(Path other, Path own) {
     try {
-      if (Files.isDirectory(other, LinkOption.NOFOLLOW_LINKS)
+      if (!OWN.contains(other.getFileName())
+          && Files.isDirectory(other, LinkOption.NOFOLLOW_LINKS)
           && Files.getOwner(other, LinkOption.NOFOLLOW_LINKS).equals(Files.getOwner(own))) {
         try (FileChannel file = FileChannel.open(other.resolve(LOCK), StandardOpenOption.WRITE)) {
           if (file.tryLock() != null) {
@@ -87,5 +94,6 @@ final class ScratchFolder implements AutoCloseable {
     } catch (IOException | UncheckedIOException e) {
       log.warn("scratch folder not deleted folder={}", folder, e);
     }
+    OWN.remove(folder.getFileName());
   }
 }

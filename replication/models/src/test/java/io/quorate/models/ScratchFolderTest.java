@@ -1,4 +1,4 @@
-package io.quorate.serve;
+package io.quorate.models;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -13,9 +13,9 @@ import org.junit.jupiter.api.io.TempDir;
 class ScratchFolderTest {
   @Test
   void only_the_folder_of_a_killed_replica_is_deleted(@TempDir Path parent) throws IOException {
-    Path killed = Files.createDirectories(parent.resolve("quorate-serve-1/replica")).getParent();
+    Path killed = Files.createDirectories(parent.resolve("quorate-replica-1/replica")).getParent();
     Files.createFile(killed.resolve("owner.lock"));
-    Path unrelated = Files.createDirectory(parent.resolve("quorate-serve-logs"));
+    Path unrelated = Files.createDirectory(parent.resolve("quorate-replica-logs"));
 
     try (ScratchFolder running = ScratchFolder.create(parent)) {
       Files.createDirectory(running.path());
