@@ -100,7 +100,9 @@ class ManyReplicasTest {
       assertThat(region).allMatch(name -> all.predict(name).equals("three"));
       region.forEach(name -> all.node(name).crash());
       region.forEach(name -> all.node(name).restart());
-      all.run(2);
+      // A member waits 3 s for the catalog, since its own copy may name a version that was rolled
+      // back.
+      all.run(3 + 2);
       assertThat(all.running()).allMatch(name -> all.predict(name).equals("three"));
       note(all, "restarted " + all.answers);
       assertThat(all.answers).doesNotContainKey("failed");
