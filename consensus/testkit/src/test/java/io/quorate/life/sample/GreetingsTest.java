@@ -1,0 +1,19 @@
+package io.quorate.life.sample;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import io.quorate.core.codec.Codec;
+import io.quorate.life.TestCluster;
+import org.junit.jupiter.api.Test;
+
+class GreetingsTest {
+  @Test
+  void another_node_reads_the_greeting() {
+    try (TestCluster cluster = TestCluster.start(3)) {
+      var stores = cluster.open(node -> node.store("greetings", Codec.STRING, Codec.STRING));
+      stores.get(0).put("en", "hello").join();
+      cluster.node(0).close();
+      assertEquals("hello", stores.get(2).get("en").join().orElseThrow().value());
+    }
+  }
+}
