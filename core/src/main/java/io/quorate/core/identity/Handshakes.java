@@ -8,6 +8,7 @@ import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.MalformedException;
 import io.quorate.core.rights.Rights;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
@@ -117,7 +118,14 @@ final class Handshakes implements Handler {
   }
 
   private String refusal(NodeId peer, byte[] hello, boolean incoming) {
-    ByteReader in = new ByteReader(hello);
+    try {
+      return refusal(peer, new ByteReader(hello), incoming);
+    } catch (MalformedException e) {
+      return "malformed handshake: " + e.getMessage();
+    }
+  }
+
+  private String refusal(NodeId peer, ByteReader in, boolean incoming) {
     int version = in.uint8();
     if (version != VERSION) {
       return "handshake version " + version + " is not supported";
