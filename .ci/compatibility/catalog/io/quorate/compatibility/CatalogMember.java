@@ -8,8 +8,12 @@ import io.quorate.core.NodeId;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.codec.Codec;
+import io.quorate.models.ModelRegistry;
+import io.quorate.models.ReleaseOptions;
 import io.quorate.replication.eventual.EventualStore;
 import io.quorate.replication.quorum.QuorumStore;
+import io.quorate.resilience.Deadline;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
@@ -30,10 +34,20 @@ public final class CatalogMember implements UnaryOperator<String> {
       ShardedStore<String, String> sharded) {}
 
   private final Cluster cluster;
+  private final ModelRegistry<String, String> models;
+  private final Path files;
   private final Map<String, Stores> stores = new ConcurrentHashMap<>();
 
   public CatalogMember(String name, String founders, Path directory) {
     cluster = Cluster.open(ClusterOptions.of(name, founders).withDirectory(directory));
+    files = directory.getParent();
+    models =
+        ModelRegistry.open(
+            cluster,
+            version -> {
+              String answer = Files.readString(version.path());
+              return inputs -> inputs.stream().map(input -> answer).toList();
+            });
   }
 
   private Stores open(String name) {
@@ -53,6 +67,22 @@ public final class CatalogMember implements UnaryOperator<String> {
       case "put" -> put(stores.get(words[1]), words[2]);
       case "remove" -> cluster.nodes().remove(NodeId.of(words[1]), TIMEOUT).join();
       case "close" -> cluster.close();
+      case "release" -> {
+        models.publish("ranker", words[1], files.resolve(words[1])).join();
+        models
+            .release(
+                "ranker",
+                words[1],
+                ReleaseOptions.defaults()
+                    .withSteps(50)
+                    .withStepTime(Duration.ofSeconds(1))
+                    .withMinCalls(10))
+            .join();
+      }
+      case "rollback" -> models.rollback("ranker", words[1]).join();
+      case "predict" -> {
+        return models.predict("ranker", words[1], "input", Deadline.after(TIMEOUT)).join();
+      }
       case "has" -> {
         return String.valueOf(has(stores.get(words[1]), words[2]));
       }

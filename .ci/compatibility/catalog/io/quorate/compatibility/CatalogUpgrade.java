@@ -13,9 +13,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
@@ -25,7 +27,7 @@ import java.util.function.UnaryOperator;
 /**
  * Upgrades four nodes of {@code 0f55ed9e} under load while some stores are not open: {@code
  * DIRECTORY OLD NEW}, the last two as class paths. The cluster must get its catalog, protect these
- * stores, and keep every acknowledged write. The exit code is 1 otherwise.
+ * stores, and keep every acknowledged write and its models. The exit code is 1 otherwise.
  */
 public final class CatalogUpgrade {
   private static final List<String> NAMES = List.of("a", "b", "c", "d");
@@ -38,6 +40,7 @@ public final class CatalogUpgrade {
   /** Each element has the form {@code STORES KEY}. */
   private final Queue<String> acknowledged = new ConcurrentLinkedQueue<>();
 
+  private final Set<String> answers = new ConcurrentSkipListSet<>();
   private final AtomicInteger failed = new AtomicInteger();
   private volatile boolean loading = true;
 
@@ -80,17 +83,27 @@ public final class CatalogUpgrade {
     for (int i = 0; i < WRITES; i++) {
       put("a", "monthly k" + i);
     }
+    release("a", "first");
     Thread writer = new Thread(this::write);
     writer.start();
-    for (ClassLoader version : List.of(old, now)) {
-      for (String name : NAMES) {
-        restart(name, version);
-      }
+    for (String name : NAMES) {
+      restart(name, old);
     }
+    for (String name : NAMES) {
+      restart(name, now);
+      awaitServing("first");
+      // Nodes of both releases begin a release, and roll it back.
+      String caller = name.equals("b") ? "a" : "d";
+      release(caller, "after-" + name);
+      nodes.get(caller).apply("rollback after-" + name);
+      awaitServing("first");
+    }
+    release("a", "last");
     expect("the removal ignored an unopened store", "remove d", "quorum/monthly-q is not open");
     expect("the catalog is incomplete", "catalog", "eventual/monthly-e", "sharded/monthly-s");
 
     restart("c", old);
+    awaitServing("last");
     expect(
         "a drop ignored a downgraded node", "drop quorum/obsolete-q", "needs this release on [c]");
     everywhere("open monthly", "open obsolete", "ready");
@@ -121,7 +134,8 @@ public final class CatalogUpgrade {
             + acknowledged.size()
             + " acknowledged keys are kept; "
             + failed
-            + " failed");
+            + " failed; models "
+            + answers);
   }
 
   @SuppressWarnings("unchecked") // The member's own class differs with each class loader.
@@ -142,6 +156,18 @@ public final class CatalogUpgrade {
     nodes.get(name).apply("ready");
     int goal = acknowledged.size() + WRITES;
     await("writes do not succeed", () -> acknowledged.size() >= goal);
+  }
+
+  private void release(String caller, String version) throws IOException {
+    Files.writeString(directory.resolve(version), version);
+    nodes.get(caller).apply("release " + version);
+    awaitServing(version);
+  }
+
+  private void awaitServing(String version) {
+    await(
+        "a node does not serve the model " + version,
+        () -> nodes.values().stream().allMatch(node -> node.apply("predict ada").equals(version)));
   }
 
   private void everywhere(String... commands) {
@@ -174,6 +200,8 @@ public final class CatalogUpgrade {
     for (int number = 0; loading; number++) {
       try {
         put(NAMES.get(number % NAMES.size()), "live k" + number);
+        String call = "predict user" + number;
+        nodes.values().stream().map(node -> node.apply(call)).forEach(answers::add);
       } catch (RuntimeException unacknowledged) {
         failed.incrementAndGet();
       }
