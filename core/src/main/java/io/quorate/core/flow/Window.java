@@ -91,6 +91,9 @@ public final class Window {
 
   private long flyingBytes;
 
+  /** Null unless the transfer shares the budget of its node. */
+  private TransferBudget.Lane lane;
+
   /** The round trip without a queue of this transfer. */
   private long baseNanos = Long.MAX_VALUE;
 
@@ -152,6 +155,15 @@ public final class Window {
     return new Window(bytes, Math.min(MAX_QUEUE_BYTES, bytes / PART_IN_QUEUE));
   }
 
+  /**
+   * Subjects this unused window to the budget of its node, and returns it. Check {@link #hasRoom}
+   * last from now on, since it reserves room in the budget.
+   */
+  public Window within(TransferBudget.Lane lane) {
+    this.lane = lane;
+    return this;
+  }
+
   /** The largest limit. */
   public long maxBytes() {
     return maxBytes;
@@ -159,7 +171,7 @@ public final class Window {
 
   /** Returns whether another piece may be sent, whatever its size. */
   public boolean hasRoom() {
-    return flyingBytes < limitBytes;
+    return flyingBytes < limitBytes && (lane == null || lane.admits());
   }
 
   /**
@@ -170,12 +182,13 @@ public final class Window {
    * @param crowded see {@link io.quorate.core.transport.Endpoint#isCrowded}
    */
   public boolean hasRoom(boolean crowded) {
-    return crowded ? flyingBytes < MIN_BYTES : hasRoom();
+    return (!crowded || flyingBytes < MIN_BYTES) && hasRoom();
   }
 
   /** The size for the next piece, if the sender can choose it. */
   public int pieceBytes() {
-    return (int) Math.max(MIN_PIECE_BYTES, Math.min(MAX_PIECE_BYTES, limitBytes / PIECES));
+    int bytes = (int) Math.max(MIN_PIECE_BYTES, Math.min(MAX_PIECE_BYTES, limitBytes / PIECES));
+    return lane == null ? bytes : Math.min(bytes, lane.pieceBytes());
   }
 
   /** The present limit. */
@@ -191,11 +204,22 @@ public final class Window {
   /** Counts a piece until it is answered or lost. */
   public Piece sent(int bytes, long nowNanos) {
     flyingBytes += bytes;
+    if (lane != null) {
+      lane.sent(sentPieces, bytes);
+    }
     return new Piece(sentPieces++, bytes, flyingBytes, nowNanos);
   }
 
   /** Records the answer to {@code piece}. */
   public void answered(Piece piece, long nowNanos) {
+    answered(piece, piece.bytes, nowNanos);
+  }
+
+  /** Records the answer to a piece whose size was an estimate of {@code carriedBytes}. */
+  public void answered(Piece piece, int carriedBytes, long nowNanos) {
+    if (lane != null) {
+      lane.answered(piece.number, carriedBytes);
+    }
     flyingBytes -= piece.bytes;
     long nanos = Math.max(1, nowNanos - piece.sentNanos);
     boolean current = piece.number >= firstAfterDecrease;
@@ -305,6 +329,9 @@ public final class Window {
 
   /** Records that {@code piece} was refused, or has had no answer in time. */
   public void lost(Piece piece) {
+    if (lane != null) {
+      lane.lost(piece.number);
+    }
     flyingBytes -= piece.bytes;
     if (piece.number >= firstAfterDecrease) {
       decrease(limitBytes / 2);

@@ -47,13 +47,23 @@ class TransfersTest {
   }
 
   @Test
+  @Tag("slow")
   void hints_for_a_slow_disk_fill_a_short_link_without_a_queue() {
     Layout layout = Layout.link(100, 1);
     DiskOptions disk = DiskOptions.defaults().withSlowSync(0);
     DiskOptions slow = disk.withLatency(disk.read(), disk.write(), Duration.ofMillis(10));
-    try (World world = new SimulatedWorld(Subject.HINTS, layout, slow, 1)) {
-      check(Measurement.of(world, Subject.HINTS, layout));
+    // The times of syncs are random, and the median write of one run varies by a quarter.
+    double besideMillis = 0;
+    double usualMillis = 0;
+    for (int seed = 1; seed <= 4; seed++) {
+      try (World world = new SimulatedWorld(Subject.HINTS, layout, slow, seed)) {
+        Measurement measured = Measurement.of(world, Subject.HINTS, layout);
+        checkLink(measured);
+        besideMillis += measured.beside().writeMedian();
+        usualMillis += measured.usual().writeMedian();
+      }
     }
+    assertThat(besideMillis).isLessThan(2 * usualMillis);
   }
 
   @ParameterizedTest
@@ -111,13 +121,17 @@ class TransfersTest {
     }
   }
 
-  private static void check(Measurement measured) {
+  private static void checkLink(Measurement measured) {
 
     assertThat(measured.share()).as("%s", measured).isGreaterThan(0.7);
     assertThat(measured.traffic()).as("%s", measured).isLessThan(1.25);
+    assertThat(measured.beside().echoMedian()).isLessThan(2 * measured.usual().echoMean());
+  }
+
+  private static void check(Measurement measured) {
+    checkLink(measured);
     Measurement.Times beside = measured.beside();
     Measurement.Times usual = measured.usual();
-    assertThat(beside.echoMedian()).isLessThan(2 * usual.echoMean());
     assertThat(beside.writeMedian()).isLessThan(2 * usual.writeMedian());
     // On a short link, the rare stalls of the simulated network dominate the mean.
     if (usual.echoMean() > 100) {

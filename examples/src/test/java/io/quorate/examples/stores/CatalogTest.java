@@ -320,13 +320,9 @@ class CatalogTest {
   }
 
   @Test
-  void a_move_that_starves_the_coordination_takes_no_traffic_from_other_nodes() {
-    assertThat(removeWhileProbing(600, 2_000_000)).hasSizeGreaterThan(20);
-  }
-
-  @Test
-  void a_long_move_shows_its_progress() {
-    assertThat(removeWhileProbing(2_000, 10_000_000))
+  void a_long_move_shows_its_progress_and_takes_no_traffic_from_other_nodes() {
+    assertThat(removeWhileProbing(600, 2_000_000))
+        .hasSizeGreaterThan(20)
         .anyMatch(
             text ->
                 text.matches("component quorum/x: has not finished, step . of 3 .*keys so far.*"));

@@ -1,8 +1,11 @@
 package io.quorate.replication.calls;
 
+import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.flow.TransferBudget;
 import io.quorate.core.flow.Window;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -49,6 +52,13 @@ public final class Pipeline {
     this.window = window;
     this.credit = new DiskCredit(window);
     this.loop = loop;
+  }
+
+  /** Subjects this unused pipeline to the {@link TransferBudget} of its node, and returns it. */
+  public Pipeline inBackground(Environment environment) {
+    Scope scope = new Scope(loop, environment.clock(), "the transfer");
+    window.within(TransferBudget.of(environment).lane(peer, scope, this::proceed));
+    return this;
   }
 
   /** The size for the next piece. */
@@ -111,9 +121,9 @@ public final class Pipeline {
     if (inTurn
         || turns.isEmpty()
         || !postponed.isEmpty()
-        || !window.hasRoom(requests.isCrowded(peer))
         || !credit.hasRoom()
-        || heldBytes + window.flyingBytes() >= window.maxBytes()) {
+        || heldBytes + window.flyingBytes() >= window.maxBytes()
+        || !window.hasRoom(requests.isCrowded(peer))) {
       return;
     }
     inTurn = true;
@@ -152,7 +162,11 @@ public final class Pipeline {
     call.receipt.ifPresent(receipt -> askForReceipt(receipt, piece));
     asked.whenCompleteAsync(
         (answer, failure) -> {
-          land(piece, failure == null);
+          if (failure == null) {
+            land(piece, call.payload.length + answer.length);
+          } else if (flying.remove(piece)) {
+            window.lost(piece);
+          }
           if (isFull && failure instanceof RefusedException) {
             // A transport may also report its full queue in a later turn of the loop.
             postponed.addFirst(call);
@@ -174,21 +188,16 @@ public final class Pipeline {
             (answer, failure) -> {
               // If the receipt fails, the outcome of the piece takes its place.
               if (failure == null) {
-                land(piece, true);
+                land(piece, piece.bytes());
                 resume();
               }
             },
             loop);
   }
 
-  private void land(Window.Piece piece, boolean hasArrived) {
-    if (!flying.remove(piece)) {
-      return;
-    }
-    if (hasArrived) {
-      window.answered(piece, requests.nowNanos());
-    } else {
-      window.lost(piece);
+  private void land(Window.Piece piece, int carriedBytes) {
+    if (flying.remove(piece)) {
+      window.answered(piece, carriedBytes, requests.nowNanos());
     }
   }
 

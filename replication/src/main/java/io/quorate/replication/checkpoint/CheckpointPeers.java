@@ -318,7 +318,8 @@ final class CheckpointPeers implements Handler, AutoCloseable {
       this.id = info.id();
       this.outward = outward;
       Requests requests = new Requests(endpoint, environment.clock(), options.copyTimeout());
-      this.pipeline = new Pipeline(requests, peer, Window.of(environment), loop);
+      this.pipeline =
+          new Pipeline(requests, peer, Window.of(environment), loop).inBackground(environment);
       info.shards().stream().filter(shard -> shard.bytes() > 0).forEach(shards::add);
     }
 

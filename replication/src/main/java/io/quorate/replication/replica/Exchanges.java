@@ -95,13 +95,15 @@ final class Exchanges {
     this.pace = pace;
     this.isOldCopy = isOldCopy;
     Window window = Window.of(tools.environment);
-    this.cells = new Pipeline(tools.cells, peer, window, tools.loop);
+    this.cells =
+        new Pipeline(tools.cells, peer, window, tools.loop).inBackground(tools.environment);
     this.summaries =
         new Pipeline(
-            tools.summaries,
-            peer,
-            new Window(Math.min(MAX_SUMMARY_BYTES, window.maxBytes())),
-            tools.loop);
+                tools.summaries,
+                peer,
+                new Window(Math.min(MAX_SUMMARY_BYTES, window.maxBytes())),
+                tools.loop)
+            .inBackground(tools.environment);
   }
 
   /** Compares {@code all}. The result has {@code standing} if there is no set. */

@@ -166,6 +166,18 @@ public final class Entry {
     return bytes;
   }
 
+  /** The first of {@code entries} that fit into {@code maxBytes}; at least one. */
+  public static List<Entry> prefix(List<Entry> entries, long maxBytes) {
+    long bytes = 0;
+    for (int i = 0; i < entries.size(); i++) {
+      bytes += entries.get(i).length;
+      if (bytes > maxBytes && i > 0) {
+        return entries.subList(0, i);
+      }
+    }
+    return entries;
+  }
+
   /** Writes entries behind their count. */
   static void writeAll(ByteWriter out, List<Entry> entries) {
     out.varint(entries.size());

@@ -39,6 +39,9 @@ public final class Progress {
   /** True while entries for this peer are read from the log's files. */
   boolean loading;
 
+  /** True while the driver shortens these reads. Committed entries in the heap then wait too. */
+  boolean paced;
+
   boolean contacted;
   /** True if the group rests, or rested last, without this voter, which has been silent since. */
   boolean absent;

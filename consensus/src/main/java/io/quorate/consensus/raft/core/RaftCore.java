@@ -119,6 +119,17 @@ public final class RaftCore {
     return leadership == null ? 0 : leadership.largestLag();
   }
 
+  /** The round of the messages that this leader sends now; 0 unless this node leads. */
+  public long round() {
+    return leadership == null ? 0 : leadership.replication().round();
+  }
+
+  /** An upper bound for the round trip from this leader to {@code peer}. */
+  public long answerAgeNanos(NodeId peer) {
+    Progress progress = leadership == null ? null : leadership.replication().peer(peer);
+    return progress == null ? Replication.FOREVER : Replication.leaseAge(progress, state.nowNanos);
+  }
+
   /** Returns whether this node does not count because its directory is a copy. */
   public boolean isDoubted() {
     return election.isDoubted();
@@ -495,7 +506,7 @@ public final class RaftCore {
       state.applying.loaded(load.from(), entries);
     } else if (leadership != null && load.term() == state.term) {
       // In another term, other entries may have taken these places.
-      leadership.replication().loaded(load.peer().get(), load.from(), entries);
+      leadership.replication().loaded(load.peer().get(), load, entries);
     }
   }
 

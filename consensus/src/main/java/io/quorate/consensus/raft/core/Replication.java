@@ -64,6 +64,10 @@ public final class Replication {
     return peer != null && Electorate.counts(birth, peer.birth) ? peer : null;
   }
 
+  long round() {
+    return rounds.current();
+  }
+
   Iterable<Progress> peers() {
     return List.of(peers);
   }
@@ -321,20 +325,27 @@ public final class Replication {
     }
     while (peer.nextIndex <= state.log.lastIndex()
         && peer.hasRoom(state.options.maxInFlightBytes())) {
-      if (peer.nextIndex < state.log.heapIndex()) {
+      if (peer.nextIndex < loadedEnd(peer)) {
         load(peer);
         return;
       }
+      peer.paced = false;
       List<Entry> entries = sendNext(peer);
       peer.sent(peer.nextIndex + entries.size() - 1, Entry.bytes(entries));
     }
+  }
+
+  /** The index before which the driver reads the entries for {@code peer}. */
+  private long loadedEnd(Progress peer) {
+    long durableEnd = Math.min(state.commitIndex, state.out.storedIndex()) + 1;
+    return Math.max(state.log.heapIndex(), peer.paced ? durableEnd : 0);
   }
 
   private void load(Progress peer) {
     if (!peer.loading) {
       peer.loading = true;
       long maxBytes = state.options.loadBytes();
-      long to = state.log.heapIndex();
+      long to = loadedEnd(peer);
       state.out.add(new Load(peer.nextIndex, to, maxBytes, Optional.of(peer.peer), state.term));
     }
   }
@@ -343,7 +354,8 @@ public final class Replication {
    * Sends the entries that were read for {@code node}, if it still needs them. Otherwise its next
    * answer continues the replication.
    */
-  void loaded(NodeId node, long from, List<Entry> entries) {
+  void loaded(NodeId node, Load load, List<Entry> entries) {
+    long from = load.from();
     Progress peer = peer(node);
     if (peer == null) {
       return;
@@ -353,6 +365,9 @@ public final class Replication {
     if (!needed || from <= state.log.baseIndex() || entries.isEmpty()) {
       return;
     }
+    peer.paced =
+        load.maxBytes() < state.options.maxAppendBytes()
+            && (!peer.paced || from + entries.size() < load.to());
     for (List<Entry> part : split(entries, entry -> entry.length)) {
       sendAppend(peer, peer.nextIndex - 1, part);
       peer.sent(peer.nextIndex + part.size() - 1, Entry.bytes(part));

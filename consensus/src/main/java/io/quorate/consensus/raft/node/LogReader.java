@@ -3,8 +3,12 @@ package io.quorate.consensus.raft.node;
 import io.quorate.consensus.raft.core.Effect;
 import io.quorate.consensus.raft.core.Entry;
 import io.quorate.consensus.raft.core.Input;
+import io.quorate.consensus.raft.core.Message;
+import io.quorate.core.NodeId;
 import io.quorate.core.callback.Failures;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -21,6 +25,9 @@ final class LogReader {
   private final GroupState<?, ?> state;
   private final Snapshots<?, ?> snapshots;
 
+  /** The peers that have needed entries from the files in this term. */
+  private final Map<NodeId, CatchUp> catchUps = new TreeMap<>();
+
   /** The start of the last failed read for which a snapshot was taken. */
   private long replacedFrom;
 
@@ -30,6 +37,29 @@ final class LogReader {
   }
 
   void load(Effect.Load load) {
+    if (load.peer().isEmpty()) {
+      read(load);
+    } else {
+      read(
+          catchUps
+              .computeIfAbsent(load.peer().get(), peer -> new CatchUp(state, peer))
+              .shorten(load));
+    }
+  }
+
+  void answered(NodeId peer, Message.AppendReply reply) {
+    CatchUp catchUp = catchUps.get(peer);
+    if (catchUp != null) {
+      catchUp.answered(reply);
+    }
+  }
+
+  void leadershipLost() {
+    catchUps.values().forEach(CatchUp::clear);
+    catchUps.clear();
+  }
+
+  private void read(Effect.Load load) {
     // Always in a later task: a journal in memory answers within the present step of the core.
     state
         .journal()
@@ -47,7 +77,10 @@ final class LogReader {
   }
 
   private void loaded(Effect.Load load, List<Entry> entries, Throwable failure) {
-    if (failure == null) {
+    CatchUp catchUp = load.peer().map(catchUps::get).orElse(null);
+    if (failure == null && catchUp != null && load.term() == state.core().term()) {
+      catchUp.offer(load, entries);
+    } else if (failure == null) {
       answer(load, entries);
     } else if (state.isStopped() || load.from() <= state.log().baseIndex()) {
       answer(load, List.of());

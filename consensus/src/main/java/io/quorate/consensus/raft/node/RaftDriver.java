@@ -213,8 +213,11 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     step(new Input.Receive(new Member(from, birth), message, nowNanos));
     if (message instanceof Message.Append append && from.equals(core.leader().orElse(null))) {
       callers.freshness().heard(append.commitIndex(), nowNanos);
-    } else if (message instanceof Message.AppendReply && core.mayRest()) {
-      restAtOnce();
+    } else if (message instanceof Message.AppendReply reply) {
+      reader.answered(from, reply);
+      if (core.mayRest()) {
+        restAtOnce();
+      }
     }
   }
 
@@ -349,6 +352,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     applier.close(why);
     group.end(node.applyLoop());
     sender.close();
+    reader.leadershipLost();
     state.memory().close();
     rest.close();
     calls.close();
@@ -560,6 +564,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
       board.meters().elected();
     } else {
       proposals.leadershipLost();
+      reader.leadershipLost();
     }
     schedule.dueAt(state.nowNanos());
     callers.follow(now.leader());

@@ -124,7 +124,9 @@ public final class ReadQueue {
     }
     String noLeader = whyNoLeader.get();
     String reason = " within " + timeout + (noLeader.isEmpty() ? "" : ": " + noLeader);
-    Throwable cause = stranger.getAsBoolean() ? new NotMemberException(noLeader) : null;
+    // A new member that a leader is filling has only configurations from before its addition.
+    Throwable cause =
+        !noLeader.isEmpty() && stranger.getAsBoolean() ? new NotMemberException(noLeader) : null;
     late.forEach(reader -> reader.abort(reader.delay + reason, cause));
     asking.values().removeIf(Batch::isDone);
     again.removeIf(Batch::isDone);

@@ -5,6 +5,7 @@ import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.flow.RoundTrip;
+import io.quorate.core.flow.TransferBudget;
 import io.quorate.core.flow.Window;
 import java.io.IOException;
 import java.time.Duration;
@@ -105,6 +106,8 @@ final class SnapshotDownload {
 
   /** Begins the download. The result completes on the loop. */
   CompletableFuture<Void> run() {
+    TransferBudget budget = TransferBudget.of(node.environment());
+    leader.get().ifPresent(from -> window.within(budget.lane(from, scope, this::proceed)));
     proceed();
     return done;
   }
@@ -117,8 +120,8 @@ final class SnapshotDownload {
     while (!done.isDone()
         && !paused
         && next.part() < parts.size()
-        && window.hasRoom()
-        && unwrittenBytes + window.flyingBytes() < maxBytes) {
+        && unwrittenBytes + window.flyingBytes() < maxBytes
+        && window.hasRoom()) {
       leader
           .get()
           .ifPresentOrElse(

@@ -70,7 +70,12 @@ final class HintWindow {
   }
 
   boolean hasRoom(boolean crowded) {
-    return window.hasRoom(crowded) && credit.hasRoom();
+    return credit.hasRoom() && window.hasRoom(crowded);
+  }
+
+  /** Returns whether no piece is on the link. */
+  boolean isIdle() {
+    return pieces.isEmpty();
   }
 
   int pieceBytes() {

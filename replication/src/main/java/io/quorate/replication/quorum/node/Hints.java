@@ -1,7 +1,9 @@
 package io.quorate.replication.quorum.node;
 
+import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.flow.TransferBudget;
 import io.quorate.core.flow.Window;
 import io.quorate.replication.calls.Values;
 import io.quorate.replication.local.Cell;
@@ -16,7 +18,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Supplier;
 
 /**
  * Delivers hints. The hints of each replica are sent in passes over their keys, as fast as the
@@ -38,7 +39,7 @@ final class Hints {
   private final HintLog hintLog;
   private final QuorumNode node;
   private final Scope scope;
-  private final Supplier<Window> windows;
+  private final Environment environment;
   private final Map<NodeId, Target> targets = new TreeMap<>();
   private long lastOperation = -1;
 
@@ -65,6 +66,11 @@ final class Hints {
     /** True from a new connection until the replica's store has sent anything. */
     boolean opening;
 
+    /** The operation that measures the distance ahead of a piece, and its time; 0 if none has. */
+    long probe;
+
+    long probeNanos;
+
     Target(NodeId id, HintWindow window, HintLog log) {
       this.hints = new ReadAhead(key -> log.read(id, key));
       this.id = id;
@@ -73,8 +79,8 @@ final class Hints {
   }
 
   /** Delivers hints until {@code scope} closes. */
-  Hints(HintLog hintLog, QuorumNode node, Scope scope, Supplier<Window> windows) {
-    this.windows = windows;
+  Hints(HintLog hintLog, QuorumNode node, Scope scope, Environment environment) {
+    this.environment = environment;
     this.hintLog = hintLog;
     this.node = node;
     this.scope = scope;
@@ -126,9 +132,7 @@ final class Hints {
     List<NodeId> ids = hintLog.targets();
     targets.values().removeIf(target -> !target.busy && !ids.contains(target.id));
     for (NodeId id : ids) {
-      Target target =
-          targets.computeIfAbsent(
-              id, its -> new Target(its, new HintWindow(windows, this::nextOperation), hintLog));
+      Target target = targets.computeIfAbsent(id, this::newTarget);
       target.refusing = false;
       target.window.expire(scope.nowNanos());
       if (target.pass.isEmpty()) {
@@ -137,6 +141,16 @@ final class Hints {
       }
       fillWindow(target);
     }
+  }
+
+  private Target newTarget(NodeId id) {
+    Runnable resume = () -> Optional.ofNullable(targets.get(id)).ifPresent(this::fillWindow);
+    TransferBudget budget = TransferBudget.of(environment);
+    HintWindow window =
+        new HintWindow(
+            () -> Window.of(environment).within(budget.lane(id, scope, resume)),
+            this::nextOperation);
+    return new Target(id, window, hintLog);
   }
 
   private void fillWindow(Target target) {
@@ -200,6 +214,11 @@ final class Hints {
   /** Ends the piece with a read whose refusal is the receipt. */
   private void sendPiece(Target target) {
     if (!target.piece.isEmpty()) {
+      if (target.window.isIdle()) {
+        target.probe = nextOperation();
+        target.probeNanos = scope.nowNanos();
+        node.sendNow(target.id, List.of(QuorumMessage.Read.probe(target.probe, NO_EPOCH)));
+      }
       long receipt = target.window.pieceSent(target.pieceBytes, scope.nowNanos());
       target.piece.add(QuorumMessage.Read.probe(receipt, NO_EPOCH));
       node.sendNow(target.id, target.piece);
@@ -214,6 +233,10 @@ final class Hints {
       return;
     }
     target.opening = false;
+    if (reply.operation() == target.probe) {
+      TransferBudget.of(environment).measured(from, scope.nowNanos() - target.probeNanos);
+      return;
+    }
     if (target.window.received(reply.operation(), scope.nowNanos())) {
       fillWindow(target);
       return;

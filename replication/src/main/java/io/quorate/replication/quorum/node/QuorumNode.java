@@ -10,7 +10,6 @@ import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
-import io.quorate.core.flow.Window;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Handler;
 import io.quorate.replication.Tag;
@@ -166,7 +165,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
             new LeftOut(environment.metrics(), name.service(Frames.SERVICE)),
             this);
     this.queues = new RequestQueues(environment, loop, frames::request, coordinator::awaits);
-    this.hints = new Hints(hintLog, this, scope, () -> Window.of(environment));
+    this.hints = new Hints(hintLog, this, scope, environment);
     this.repair =
         new Repair(
             environment,

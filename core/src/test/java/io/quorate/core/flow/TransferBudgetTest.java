@@ -1,0 +1,105 @@
+package io.quorate.core.flow;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.core.Environment;
+import io.quorate.core.NodeId;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.sim.Simulation;
+import io.quorate.core.sim.SimulationOptions;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Endless transfers of indivisible pieces on a model of one link. */
+class TransferBudgetTest {
+  private static final int PIECE_BYTES = 30_000;
+  private static final long MILLI = 1_000_000;
+
+  private final Simulation sim = Simulation.of(SimulationOptions.seeded(1).withBuggify(false));
+  private final Environment node = sim.environment(NodeId.of("self"));
+  private final Scope scope = new Scope(node.eventLoop("test"), node.clock(), "test");
+  private long pieceNanos = 120 * MILLI;
+  private long distanceNanos = MILLI;
+  private long freeNanos;
+  private long longestQueueNanos;
+
+  @Test
+  void transfers_take_turns_on_a_narrow_link() {
+    List<Transfer> all = List.of(new Transfer("a"), new Transfer("b"), new Transfer("c"));
+    sim.run(Duration.ofSeconds(12));
+
+    assertThat(longestQueueNanos).isEqualTo(pieceNanos);
+    assertThat(all).allSatisfy(transfer -> assertThat(transfer.answered).isBetween(30, 34));
+  }
+
+  @Test
+  void a_silent_peer_blocks_only_its_own_transfer() {
+    Transfer stuck = new Transfer("a");
+    stuck.isSilent = true;
+    Transfer other = new Transfer("b");
+    sim.run(Duration.ofSeconds(12));
+
+    assertThat(stuck.sent).isEqualTo(1);
+    assertThat(other.answered).isGreaterThan(85);
+  }
+
+  @Test
+  void a_long_link_is_filled_within_a_few_round_trips() {
+    pieceNanos = 3 * MILLI;
+    distanceNanos = 300 * MILLI;
+    Transfer transfer = new Transfer("a");
+    sim.run(Duration.ofSeconds(6));
+
+    assertThat(transfer.answered).isGreaterThan(1_400);
+  }
+
+  @Test
+  void a_path_that_has_become_longer_is_filled_again() {
+    pieceNanos = 30 * MILLI;
+    Transfer transfer = new Transfer("a");
+    distanceNanos = 300 * MILLI;
+    sim.run(Duration.ofSeconds(70));
+    transfer.answered = 0;
+    sim.run(Duration.ofSeconds(3));
+
+    assertThat(transfer.answered).isGreaterThan(90);
+  }
+
+  @AfterEach
+  void close() {
+    sim.close();
+  }
+
+  private final class Transfer {
+    final TransferBudget.Lane lane;
+    boolean isSilent;
+    int sent;
+    int answered;
+
+    Transfer(String peer) {
+      lane = TransferBudget.of(node).lane(NodeId.of(peer), scope, this::proceed);
+      TransferBudget.of(node).measured(NodeId.of(peer), distanceNanos);
+      scope.execute(this::proceed);
+    }
+
+    void proceed() {
+      while (lane.admits(PIECE_BYTES)) {
+        int number = sent++;
+        lane.sent(number, PIECE_BYTES);
+        freeNanos = Math.max(freeNanos, sim.nowNanos()) + pieceNanos;
+        longestQueueNanos = Math.max(longestQueueNanos, freeNanos - sim.nowNanos());
+        if (!isSilent) {
+          scope.later(freeNanos - sim.nowNanos() + distanceNanos, () -> answer(number));
+        }
+      }
+    }
+
+    void answer(int number) {
+      answered++;
+      lane.answered(number, PIECE_BYTES);
+      proceed();
+    }
+  }
+}

@@ -1,0 +1,146 @@
+package io.quorate.examples.overload;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.cluster.ClusterOptions;
+import io.quorate.core.NodeId;
+import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.Simulation;
+import io.quorate.core.sim.SimulationOptions;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** Transfers in the background on links of 2 Mbit/s, on which one value takes 130 ms. */
+@Tag("slow")
+class NarrowLinksTest {
+  private static final Duration LIMIT = Duration.ofMinutes(10);
+  private static final long BITS_PER_SECOND = 2_000_000;
+  private static final byte[] VALUE = new byte[33_000];
+  private static final int VALUES = 200;
+
+  private record Service(Cluster cluster, Kind.Calls calls) {}
+
+  private final Simulation sim =
+      Simulation.of(SimulationOptions.seeded(Long.getLong("seed", 1)).withBuggify(false));
+  private final List<SimNode<Service>> nodes = new ArrayList<>();
+  private String founders;
+
+  @ParameterizedTest
+  @EnumSource(names = {"SHARDED", "QUORUM"})
+  void removing_a_node_costs_no_leader(Kind kind) {
+    found(kind, "a", "b", "c", "d");
+    fill();
+    SimNode<Service> leaving = takeFollower();
+    sim.network().bandwidth(BITS_PER_SECOND);
+
+    coordinateUntil(cluster().nodes().remove(leaving.id(), LIMIT));
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void adding_a_node_costs_no_leader(Kind kind) {
+    found(kind, "a", "b", "c");
+    fill();
+    sim.network().bandwidth(BITS_PER_SECOND);
+    SimNode<Service> added = start(kind, "d");
+
+    coordinateUntil(
+        CompletableFuture.allOf(
+            cluster().nodes().add(added.id(), LIMIT), added.service().cluster().ready()));
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void a_node_that_catches_up_costs_no_leader(Kind kind) {
+    found(kind, "a", "b", "c");
+    SimNode<Service> late = takeFollower();
+    late.stop();
+    sim.run(Duration.ofSeconds(3));
+    fill();
+    sim.network().bandwidth(BITS_PER_SECOND);
+    late.restart();
+
+    coordinateUntil(late.service().cluster().ready());
+  }
+
+  @AfterEach
+  void close() {
+    sim.close();
+  }
+
+  /** Writes entries of more than one packet, which wait behind the transfers of their node. */
+  private void coordinateUntil(CompletableFuture<?> change) {
+    long term = cluster().coordination().node().status().term();
+    long sentBytes = sim.network().sentBytes();
+    var notes = cluster().store("notes", Codec.STRING, Codec.BYTES);
+    CompletableFuture<?> lost =
+        await(cluster().coordination().lock("lock").tryAcquire())
+            .orElseThrow()
+            .lost()
+            .toCompletableFuture();
+    List<CompletableFuture<?>> writes = new ArrayList<>();
+    while (writes.size() < 40 || !change.isDone() && writes.size() < 180) {
+      writes.add(notes.put("note", new byte[2_000]));
+      sim.run(Duration.ofSeconds(1));
+    }
+    sim.run(Duration.ofSeconds(2));
+
+    assertThat(cluster().coordination().node().status().term()).as("term").isEqualTo(term);
+    assertThat(lost).as("loss of the lock").isNotDone();
+    assertThat(new Tally(writes).succeeded()).isEqualTo(writes.size());
+    assertThat(change).isCompleted();
+    assertThat(sim.network().sentBytes() - sentBytes).isGreaterThan(VALUES * VALUE.length / 2);
+  }
+
+  private void found(Kind kind, String... names) {
+    founders = Stream.of(names).map(NarrowLinksTest::entry).collect(Collectors.joining(","));
+    Stream.of(names).forEach(name -> nodes.add(start(kind, name)));
+    nodes.forEach(node -> await(node.service().cluster().ready()));
+    sim.run(Duration.ofSeconds(10));
+  }
+
+  private SimNode<Service> start(Kind kind, String name) {
+    return sim.node(
+        NodeId.of(name),
+        environment -> {
+          Cluster cluster = Cluster.open(environment, ClusterOptions.of(entry(name), founders));
+          return new Service(cluster, kind.open(cluster));
+        });
+  }
+
+  private static String entry(String name) {
+    return name + "=" + SimNode.addressOf(NodeId.of(name));
+  }
+
+  private void fill() {
+    for (int i = 0; i < VALUES; i++) {
+      await(nodes.get(0).service().calls().put().apply("k" + i, VALUE));
+    }
+    // The last copies of these writes must not meet a link that has suddenly become narrow.
+    sim.run(Duration.ofSeconds(10));
+  }
+
+  private SimNode<Service> takeFollower() {
+    NodeId leader = cluster().coordination().node().status().leader().orElseThrow();
+    int last = nodes.size() - 1;
+    return nodes.remove(nodes.get(last).id().equals(leader) ? last - 1 : last);
+  }
+
+  private Cluster cluster() {
+    return nodes.get(0).service().cluster();
+  }
+
+  private <T> T await(CompletableFuture<T> call) {
+    return sim.await(call, LIMIT);
+  }
+}
