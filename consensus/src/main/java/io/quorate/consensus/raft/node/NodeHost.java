@@ -418,8 +418,10 @@ public final class NodeHost {
           node.pulse().asked(from);
           return;
         }
-        RaftDriver<?, ?> driver = drivers.get(group);
-        if (driver != null) {
+        RaftDriver<?, ?> driver = drivers.get(group == Chains.GROUP ? in.int64() : group);
+        if (driver != null && group == Chains.GROUP) {
+          driver.receivedInChain(from, in);
+        } else if (driver != null) {
           driver.received(from, in);
         }
       } catch (MalformedException e) {

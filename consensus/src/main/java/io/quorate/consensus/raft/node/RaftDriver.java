@@ -63,6 +63,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   private final JournalKeeper journal;
   private final Contacts contacts;
   private final Sender sender;
+  private final Chains chains;
   private final Snapshots<C, R> snapshots;
   private final LogReader reader;
   private final StatusBoard<C, R> board;
@@ -98,6 +99,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     this.contacts =
         new Contacts(state.self(), group.name(), 4 * node.options().electionTimeout().toNanos());
     this.sender = new Sender(node, group.id(), contacts);
+    this.chains = new Chains(state);
     this.snapshots = new Snapshots<>(state, sender);
     this.reader = new LogReader(state, snapshots);
     this.board = new StatusBoard<>(environment, group, applier);
@@ -193,6 +195,10 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     return rest;
   }
 
+  void receivedInChain(NodeId from, ByteReader in) {
+    chains.received(from, in).ifPresent(leader -> received(leader, in));
+  }
+
   void received(NodeId from, ByteReader in) {
     if (!state.isRunning()) {
       return;
@@ -215,6 +221,9 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
       callers.freshness().heard(append.commitIndex(), nowNanos);
     } else if (message instanceof Message.AppendReply reply) {
       reader.answered(from, reply);
+      if (reply.success()) {
+        chains.answered(from, nowNanos);
+      }
       if (core.mayRest()) {
         restAtOnce();
       }
@@ -263,6 +272,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
       perform(effects.get(i));
     }
     if (!state.isStopped()) {
+      chains.flush();
       board.update(core);
       if (input instanceof Input.Propose
           || input instanceof Input.Receive i && i.message() instanceof Message.Append) {
@@ -399,6 +409,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
       ticking = false;
       return false;
     }
+    chains.review(nowNanos);
     if (core != null && schedule.isDue(nowNanos)) {
       work();
     }
@@ -489,7 +500,9 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
 
   private void perform(Effect effect) {
     if (effect instanceof Effect.Send e) {
-      sender.send(e, journal.durablePersist());
+      if (e.barrier() > 0 || !chains.take(e.to(), e.message())) {
+        sender.send(e, journal.durablePersist());
+      }
     } else if (effect instanceof Effect.Persist e) {
       persist(e);
     } else if (effect instanceof Effect.Apply e) {
@@ -511,6 +524,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     } else if (effect instanceof Effect.Became e) {
       became(e);
     } else if (effect instanceof Effect.Reconfigured e) {
+      chains.reset();
       sender.reserveConnections(core.log().configuration());
       logChange(
           core.role() == Role.LEADER && e.index() > FOUNDING_INDEX,
@@ -567,6 +581,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
       reader.leadershipLost();
     }
     schedule.dueAt(state.nowNanos());
+    chains.reset();
     callers.follow(now.leader());
   }
 }
