@@ -115,6 +115,10 @@ public final class Applier<C, R> {
     this.paused = gate.tryEnter();
   }
 
+  public SessionOwners sessionOwners() {
+    return commands.sessionOwners();
+  }
+
   public long appliedIndex() {
     return appliedIndex;
   }

@@ -86,6 +86,10 @@ public final class Commands<C, R> {
     return group;
   }
 
+  SessionOwners sessionOwners() {
+    return sessions.owners;
+  }
+
   /** The log time of the last applied entry. */
   public long timeMillis() {
     return timeMillis;
@@ -150,10 +154,11 @@ public final class Commands<C, R> {
     }
     if (entry.kind == Entry.SESSION) {
       sessions.open(index, timeMillis);
-      ByteReader timeout = entry.payloadReader();
-      if (timeout.remaining() > 0) {
-        sessions.agreeOn(timeout.varint());
+      ByteReader payload = entry.payloadReader();
+      if (payload.remaining() > 0) {
+        sessions.agreeOn(payload.varint());
       }
+      sessions.owners.opened(index, payload);
     }
     if (waiting != null) {
       waiting.applied(index, null);

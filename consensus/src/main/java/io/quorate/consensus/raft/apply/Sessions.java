@@ -7,7 +7,10 @@ import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -63,6 +66,8 @@ public final class Sessions<R> {
 
   /** In the order of their latest use. */
   private final LinkedHashMap<Long, Session> sessions = new LinkedHashMap<>(16, LOAD, true);
+
+  final SessionOwners owners = new SessionOwners();
 
   /** The one used last, which need not be looked up again; 0 and null if there is none. */
   private long latestId;
@@ -130,25 +135,24 @@ public final class Sessions<R> {
     if (timeMillis - oldestMillis <= timeoutMillis) {
       return;
     }
-    for (Iterator<Session> oldest = sessions.values().iterator(); oldest.hasNext(); ) {
-      oldestMillis = oldest.next().lastMillis;
+    while (!sessions.isEmpty()) {
+      oldestMillis = sessions.values().iterator().next().lastMillis;
       if (timeMillis - oldestMillis <= timeoutMillis) {
         return;
       }
-      oldest.remove();
-      latestId = 0;
+      forgetOldest();
     }
   }
 
   /** The table, least recently used sessions first: their order is part of the state. */
   void write(ByteWriter out, Codec<R> codec) {
+    // Earlier releases read these rows as their oldest sessions, which no command uses.
+    SortedMap<Long, Long> rows = owners.rows(sessions.keySet());
     if (agreedTimeoutMillis > 0) {
-      // Earlier releases read this row as their oldest session, which no command uses.
-      out.varint(sessions.size() + 1);
-      out.varint(TIMEOUT_ROW).varint(0).varint(agreedTimeoutMillis).varint(0);
-    } else {
-      out.varint(sessions.size());
+      rows.put(TIMEOUT_ROW, agreedTimeoutMillis);
     }
+    out.varint(rows.size() + sessions.size());
+    rows.forEach((id, value) -> out.varint(id).varint(0).varint(value).varint(0));
     for (Map.Entry<Long, Session> entry : sessions.entrySet()) {
       Session session = entry.getValue();
       out.varint(entry.getKey()).varint(session.lastMillis).varint(session.lowestPending);
@@ -198,6 +202,13 @@ public final class Sessions<R> {
     }
     Session row = sessions.remove(TIMEOUT_ROW);
     agreedTimeoutMillis = row == null ? 0 : row.lowestPending;
+    Map<Long, Long> ownerRows = new TreeMap<>();
+    for (long id : List.copyOf(sessions.keySet())) {
+      if (id >= SessionOwners.FIRST_ROW) {
+        ownerRows.put(id, sessions.remove(id).lowestPending);
+      }
+    }
+    owners.restore(ownerRows);
   }
 
   /** Looks a session up, which makes it the one used last. */
@@ -211,8 +222,8 @@ public final class Sessions<R> {
 
   private void forgetOldest() {
     latestId = 0;
-    Iterator<Session> oldest = sessions.values().iterator();
-    oldest.next();
+    Iterator<Long> oldest = sessions.keySet().iterator();
+    owners.remove(oldest.next());
     oldest.remove();
   }
 }

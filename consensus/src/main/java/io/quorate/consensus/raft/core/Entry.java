@@ -38,7 +38,7 @@ public final class Entry {
 
   /**
    * Opens the session whose id is this entry's index. The payload is the time-out of all sessions
-   * in milliseconds, a varint; earlier releases leave it empty and ignore it.
+   * in milliseconds, and the owner, both as varints. Earlier releases omit and ignore one or both.
    */
   public static final int SESSION = 3;
 

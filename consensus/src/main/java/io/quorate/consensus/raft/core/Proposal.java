@@ -1,5 +1,6 @@
 package io.quorate.consensus.raft.core;
 
+import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 
 /**
@@ -37,13 +38,19 @@ public record Proposal(int kind, long session, long sequence, long lowestPending
     return new Proposal(Entry.SESSION, 0, 0, 0, EMPTY);
   }
 
-  /** As above, with the time-out that all replicas apply from this entry on. */
-  public static Proposal openSession(long timeoutMillis) {
-    return new Proposal(Entry.SESSION, 0, 0, 0, new ByteWriter().varint(timeoutMillis).toByteArray());
+  /** The request of a member for a session that belongs to a client. */
+  public static Proposal openSessionFor(long owner) {
+    return new Proposal(Entry.SESSION, 0, 0, 0, new ByteWriter().int64(owner).toByteArray());
+  }
+
+  /** The entry for this request for a session, with the time-out that all replicas then apply. */
+  public Proposal withSessionTimeout(long timeoutMillis) {
+    long owner = payload.length == Long.BYTES ? Math.max(0, new ByteReader(payload).int64()) : 0;
+    return new Proposal(
+        Entry.SESSION, 0, 0, 0, new ByteWriter().varint(timeoutMillis).varint(owner).toByteArray());
   }
 
   static Proposal configuration(Electorate configuration) {
-    return new Proposal(
-        Entry.CONFIGURATION, 0, 0, 0, Electorate.CODEC.encode(configuration));
+    return new Proposal(Entry.CONFIGURATION, 0, 0, 0, Electorate.CODEC.encode(configuration));
   }
 }

@@ -60,6 +60,10 @@ final class GroupRights {
   private static <R> boolean refuseCommands(
       RaftDriver<?, R> driver, Request request, List<Proposal> batch) {
     Rights rights = driver.state().node().rights();
+    if (rights.needGrants()
+        && SessionRights.intercept(driver.state(), driver.relay(), request, batch)) {
+      return true;
+    }
     Group<?, R> group = driver.state().group();
     NodeId peer = request.from();
     List<Optional<String>> refusals =

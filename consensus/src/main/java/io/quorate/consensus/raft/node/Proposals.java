@@ -153,7 +153,7 @@ final class Proposals<C, R> {
 
   private Proposal forLog(Proposal proposal, long logId) {
     if (proposal.kind() == Entry.SESSION) {
-      return Proposal.openSession(sessionTimeoutMillis);
+      return proposal.withSessionTimeout(sessionTimeoutMillis);
     }
     if (proposal.kind() != Entry.COMMAND
         || !(state.group().machine() instanceof OwnMachine<C, R> own)) {
