@@ -162,6 +162,7 @@ public final class ReplicatedTopics extends TopicsBus {
         () -> {
           if (host.sessions().needGrants()) {
             releases.probe();
+            host.sessions().expectReaders();
           }
           return expiry.look();
         });

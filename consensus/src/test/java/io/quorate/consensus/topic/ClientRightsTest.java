@@ -16,6 +16,7 @@ import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BrokerHost;
 import io.quorate.core.pubsub.BusOptions;
 import io.quorate.core.pubsub.Delivery;
+import io.quorate.core.pubsub.GroupStatus;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.Redelivery;
@@ -23,6 +24,7 @@ import io.quorate.core.pubsub.Retention;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.Subscriber;
+import io.quorate.core.pubsub.Subscription;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.host.ClientSessions;
@@ -262,5 +264,38 @@ class ClientRightsTest {
     pass(1);
 
     assertThat(events).hasSize(1);
+  }
+
+  @Test
+  void the_acknowledgements_of_a_reader_do_not_free_orders_that_stopped_workers_need() {
+    pass(3);
+    Subscription worker = await(own().subscribe("orders", SHIPPING, order -> {}));
+    publish(1);
+    worker.close();
+    pass(1);
+    nodes.forEach(node -> await(node.service().node().snapshot()));
+    nodes.forEach(SimNode::kill);
+    nodes.forEach(SimNode::restart);
+    pass(5);
+    Received reader = subscribe(client("web"), SHIPPING);
+    publish(CAPACITY);
+
+    assertThat(reader.sequences).hasSize(CAPACITY);
+    assertThatThrownBy(() -> publish(1)).hasMessageContaining("group shipping");
+    // Backups and alerts use this position.
+    assertThat(await(own().topics("orders")).get(0).groups().get("shipping"))
+        .isEqualTo(new GroupStatus(1, List.of(new GroupStatus.Position(1, CAPACITY, 0))));
+    assertThat(subscribe(own(), SHIPPING).sequences).isEqualTo(reader.sequences);
+  }
+
+  @Test
+  void workers_that_become_readers_keep_freeing_their_partition() {
+    grant("client web consume topic/orders/shipping");
+    Received worker = subscribe(client("web"), SHIPPING);
+    publish(1);
+    grant("client web read topic/orders");
+    publish(2 * CAPACITY);
+
+    assertThat(worker.sequences).hasSize(2 * CAPACITY + 1);
   }
 }

@@ -349,8 +349,9 @@ throw new IllegalArgumentException("bytes must be 1 to " + MAX_BYTES + ", was " 
   }
 
   /**
-   * Changes {@link Subscribe#readOnly} of a subscription, if it exists; may be repeated. As with
-   * {@link Delete}, all members must support it.
+   * Changes {@link Subscribe#readOnly} of a subscription, if it exists; may be repeated. From the
+   * first such command on, the broker notes which groups have consumers. As with {@link Delete}, all
+   * members must support it.
    *
    * @hidden
    */

@@ -214,7 +214,7 @@ public final class BrokerCore {
     return machine.subscriptions(sessions);
   }
 
-  /** Returns whether a subscription has ever been read-only, which 0f55ed9e does not support. */
+  /** Returns whether read-only subscriptions are enabled, which 0f55ed9e does not support. */
   public boolean hasHadReaders() {
     return machine.hasHadReaders();
   }

@@ -321,6 +321,7 @@ public final class BrokerMachine {
       return withSession(unsubscribe.session(), session -> unsubscribe(session, unsubscribe));
     }
     if (command instanceof BrokerCommand.Restrict restrict) {
+      turn.hasHadReaders = true;
       Optional.ofNullable(sessions.get(restrict.session()))
           .map(session -> session.subscriptions.get(restrict.subscription()))
           .ifPresent(subscription -> subscription.restrict(restrict.readOnly()));

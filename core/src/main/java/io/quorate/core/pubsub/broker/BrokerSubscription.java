@@ -73,12 +73,14 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
       return;
     }
     readOnly = mayOnlyRead;
-    turn.hasHadReaders = true;
     for (String topic : topics) {
       Group group = turn.topics.get(topic).groups.get(groupKey());
       if (!readOnly) {
         group.ofReaders = false;
         group.cursors.forEach(cursor -> cursor.provisional = null);
+      } else if (group.members.stream().allMatch(member -> member.readOnly)) {
+        // The workers themselves have turned out to be readers.
+        group.hasConsumers = false;
       }
       group.rebalanceMembers();
       group.cursors.forEach(Readers::followOwner);
@@ -140,11 +142,12 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
     giveCredit();
     recover();
     Cursor cursor = delivery.cursor();
-    if (cursor.provisional != null
+    if (turn.hasHadReaders
         && cursor.owner == this
         && !readOnly
         && settlement.verdict() != BrokerCommand.Verdict.RELEASE) {
       cursor.provisional = null;
+      cursor.group.hasConsumers = true;
     }
     if (cursor.topic.options.kind() == TopicKind.MEMORY) {
       return Outcome.DONE;

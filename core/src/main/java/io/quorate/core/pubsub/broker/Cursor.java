@@ -136,6 +136,9 @@ final class Cursor extends Timed {
   }
 
   GroupStatus.Position status() {
+    if (Readers.isBorrowed(this)) {
+      return new GroupStatus.Position(provisional.parked(), log.countFrom(provisional.parked()), 0);
+    }
     long open = unsettled.values().stream().filter(message -> log.has(message.sequence)).count();
     long inHand =
         unsettled.values().stream().filter(message -> message.state == State.IN_FLIGHT).count();

@@ -27,6 +27,9 @@ final class Group {
   /** True if all members that this group has ever had were read-only. */
   boolean ofReaders;
 
+  /** True if a member that may consume has settled a message since rights are enforced. */
+  boolean hasConsumers;
+
   Group(String key, Topic topic) {
     this.key = key;
     this.topic = topic;

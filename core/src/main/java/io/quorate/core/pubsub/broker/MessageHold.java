@@ -52,7 +52,7 @@ final class MessageHold implements BrokerCore.Hold {
   private static long firstUnsettled(Topic topic, int partition) {
     return topic.groups.values().stream()
         .filter(Readers::holdsMessages)
-        .mapToLong(group -> group.cursors.get(partition).floor())
+        .mapToLong(group -> Readers.workersFloor(group.cursors.get(partition)))
         .filter(floor -> floor >= topic.partitions.get(partition).log.start())
         .min()
         .orElse(NOTHING);

@@ -18,7 +18,7 @@ import java.util.TreeSet;
  * <pre>
  * in a snapshot, in the order of the state:
  * for each subscription   bool readOnly
- * for each group          bool ofReaders, then for each cursor:
+ * for each group          bool ofReaders | bool hasConsumers, then for each cursor:
  *                         bool provisional? | [bool active | varint parked]
  * </pre>
  */
@@ -60,6 +60,16 @@ final class Readers {
     }
   }
 
+  /** Returns whether {@code cursor} is at the position of readers, in a group with consumers. */
+  static boolean isBorrowed(Cursor cursor) {
+    return cursor.provisional != null && cursor.provisional.active && cursor.group.hasConsumers;
+  }
+
+  /** The first sequence that the workers of the group of {@code cursor} still need. */
+  static long workersFloor(Cursor cursor) {
+    return isBorrowed(cursor) ? cursor.provisional.parked : cursor.floor();
+  }
+
   static boolean isSingleReader(Group group) {
     return !group.isNamed() && !group.members.isEmpty() && group.members.first().readOnly;
   }
@@ -89,7 +99,7 @@ final class Readers {
       session.subscriptions.values().forEach(each -> out.bool(each.readOnly));
     }
     for (Group group : groupsOf(turn)) {
-      out.bool(group.ofReaders);
+      out.bool(group.ofReaders).bool(group.hasConsumers);
       for (Cursor cursor : group.cursors) {
         out.bool(cursor.provisional != null);
         if (cursor.provisional != null) {
@@ -107,6 +117,7 @@ final class Readers {
     }
     for (Group group : groupsOf(turn)) {
       group.ofReaders = in.bool();
+      group.hasConsumers = in.bool();
       for (Cursor cursor : group.cursors) {
         cursor.provisional = in.bool() ? new Provisional(in.bool(), in.varint()) : null;
       }

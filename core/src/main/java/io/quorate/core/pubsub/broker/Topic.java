@@ -392,7 +392,7 @@ final class Topic {
     return groups.values().stream()
         .filter(Group::isNamed)
         .filter(Readers::holdsMessages)
-        .min(Comparator.comparingLong(group -> group.cursors.get(partition).floor()))
+        .min(Comparator.comparingLong(group -> Readers.workersFloor(group.cursors.get(partition))))
         .map(
             group ->
                 "; group "
@@ -406,7 +406,7 @@ final class Topic {
     long floor = NO_FLOOR;
     for (Group group : groups.values()) {
       if (Readers.holdsMessages(group)) {
-        floor = Math.min(floor, group.cursors.get(partition).floor());
+        floor = Math.min(floor, Readers.workersFloor(group.cursors.get(partition)));
       }
     }
     return floor;

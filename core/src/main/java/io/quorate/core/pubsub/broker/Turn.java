@@ -27,7 +27,7 @@ final class Turn {
   /** 1, or 2 once messages for later have been used: then older releases cannot go on with it. */
   int level = 1;
 
-  /** True from the first read-only subscription on; snapshots then contain {@link Readers}. */
+  /** True once read-only subscriptions are expected; snapshots then contain {@link Readers}. */
   boolean hasHadReaders;
 
   /** Wall time minus the broker's time. */

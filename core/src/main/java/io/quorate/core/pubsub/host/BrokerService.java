@@ -65,6 +65,7 @@ public final class BrokerService {
 
   public BrokerService(Environment environment, Broker broker, String name) {
     this(environment, broker, name, Optional::empty);
+    sessions.expectReaders();
   }
 
   /**

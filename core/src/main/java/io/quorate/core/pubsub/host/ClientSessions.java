@@ -20,6 +20,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -55,6 +56,7 @@ public final class ClientSessions {
   private final Rights rights;
   private final Broker broker;
   private final Scope scope;
+  private final AtomicBoolean expectsReaders = new AtomicBoolean();
 
   /** By session. Guarded by this, as are the fields below. */
   private final SortedMap<String, Use> uses = new TreeMap<>();
@@ -72,6 +74,18 @@ public final class ClientSessions {
   /** Returns whether any client may be restricted to reading. */
   public boolean needGrants() {
     return rights.needGrants();
+  }
+
+  /**
+   * Lets the broker note which groups have consumers, if the rules allow readers. The broker must
+   * know that before the first reader comes. May be repeated.
+   */
+  public void expectReaders() {
+    if (rights.rules().hasTopicReaders() && supportsReaders() && !expectsReaders.getAndSet(true)) {
+      scope.then(
+          broker.submit(new BrokerCommand.Restrict("none", 0, true)),
+          (done, failure) -> expectsReaders.set(failure == null));
+    }
   }
 
   /** The rights that {@code peer} needs for {@code command}. Notes the use of its session. */
@@ -151,6 +165,7 @@ public final class ClientSessions {
   }
 
   private void review() {
+    expectReaders();
     SortedMap<String, Use> known;
     synchronized (this) {
       known = new TreeMap<>(uses);
