@@ -108,17 +108,12 @@ final class RestoreChecks {
     if (others.isEmpty() && parts.stream().allMatch(part -> count(part) == 0)) {
       return;
     }
+    NewerData newer = new NewerData(isSameCluster());
     for (Part part : parts) {
-      if (isOfOlderRelease(part) && count(part) > 0) {
-        throw new RefusedException(
-            part.node()
-                + " runs an older release, which cannot compare "
-                + part.title()
-                + " with the archive"
-                + FLAGS);
+      if (OlderStore.includes(part)) {
+        new OlderStore(session, targets, part).compare(archive, newer);
       }
     }
-    NewerData newer = new NewerData(isSameCluster());
     others.forEach(title -> newer.add(title, 1, Comparison.NONE));
     List<Part> compared =
         parts.stream()

@@ -41,7 +41,7 @@ final class RestoreRun {
           !behind.isEmpty();
           behind = behind(now, part, index)) {
         try {
-          long least = skip(behind.stream().map(now::leaderOf).toList(), index);
+          long least = skip(part, behind.stream().map(now::leaderOf).toList(), index);
           if (least >= index) {
             break;
           }
@@ -72,16 +72,29 @@ final class RestoreRun {
   }
 
   /** Returns the lowest index that the groups of {@code leaders} have reached. */
-  private long skip(List<Part> leaders, long index) {
+  private long skip(Part component, List<Part> leaders, long index) {
     List<CompletableFuture<Report>> answers =
         leaders.stream()
             .map(
-                leader -> session.begin(leader, "skip", Report.of("index", index), Session.TIMEOUT))
+                leader ->
+                    session.begin(
+                        leader,
+                        skipAction(component, leader),
+                        Report.of("index", index),
+                        Session.TIMEOUT))
             .toList();
     return session.await(Futures.values(answers)).stream()
-        .mapToLong(each -> each.number("index"))
+        .mapToLong(each -> each.number(each.has("index") ? "index" : "lastIndex"))
         .min()
         .orElseThrow();
+  }
+
+  /** Nodes up to 0f55ed9e append one batch of empty entries for each request. */
+  private String skipAction(Part component, Part leader) {
+    return targets.replicasOf(component).stream()
+            .anyMatch(part -> part.node().equals(leader.node()) && !part.status().recoverable())
+        ? "advance"
+        : "skip";
   }
 
   /**

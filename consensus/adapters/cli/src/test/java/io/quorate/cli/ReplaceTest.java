@@ -36,6 +36,8 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Restores into clusters that have newer data, with every kind of component. */
 @Tag("slow")
@@ -289,6 +291,32 @@ class ReplaceTest {
       assertThat(cluster.await(nodes.get("n1").highest.get("ada"))).isEqualTo(7);
       assertThat(cluster.await(nodes.get("n2").models.latest()).orElseThrow().step()).isEqualTo(7);
       assertThat(cluster.quorate("topics").text()).contains("orders 2", "tills (lag 1");
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"--replace", "--merge"})
+  void a_restored_key_is_newer_than_all_its_versions_since_the_backup(String flag) {
+    try (Simulated cluster = new Simulated(8, 3)) {
+      Simulated.Service node = cluster.on(1);
+      var profiles = cluster.await(node.profiles());
+      List<String> stores = List.of("prices", "accounts", "profiles");
+      stores.forEach(store -> put(cluster, store, "ada", 1));
+      backUp(cluster);
+      long price = cluster.await(node.prices().put("ada", 2L));
+      long account = cluster.await(node.accounts().put("ada", 2L));
+      var profile = cluster.await(profiles.put("ada", "2"));
+      cluster.await(node.prices().delete("ada"));
+
+      restore(cluster, flag).text();
+
+      assertThat(stores)
+          .allMatch(store -> cluster.quorate("get " + store + " ada").text().equals("1"));
+      assertThat(cluster.await(node.prices().get("ada")).orElseThrow().version())
+          .isGreaterThan(price);
+      assertThat(cluster.await(node.accounts().get("ada")).orElseThrow().version())
+          .isGreaterThan(account);
+      assertThat(cluster.await(profiles.get("ada")).tag()).isGreaterThan(profile);
     }
   }
 }
