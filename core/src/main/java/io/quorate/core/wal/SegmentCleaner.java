@@ -21,6 +21,9 @@ final class SegmentCleaner {
   /** Garbage of so many segments is not worth copying for. */
   private static final int TOLERATED_SEGMENTS = 3;
 
+  /** The bytes that are read at once. A whole segment may not fit into a small heap. */
+  private static final int WINDOW_BYTES = 256 << 10;
+
   /** A copy that counts once it is durable, if the entry has not moved or gone by then. */
   private record Move(LogContent content, long index, long from, long to, int length) {
     long end() {
@@ -42,10 +45,13 @@ final class SegmentCleaner {
 
   /** The oldest segment cannot be read: it stays. */
   private boolean blocked;
-  /** The segment being copied, its bytes, and the position in them. */
+  /** The segment being copied, a window on its bytes, and the position in that window. */
   private Segment sourceSegment;
   private ByteBuffer source;
   private int sourceAt;
+
+  /** The offset of the window in the segment. */
+  private int windowFrom;
 
   SegmentCleaner(SharedLog shared, SegmentPreparer preparer, Manifest manifest) {
     this.shared = shared;
@@ -204,15 +210,36 @@ final class SegmentCleaner {
     } finally {
       shared.lock.unlock();
     }
-    source = ByteBuffer.allocate(sourceSegment.bytes);
-    sourceSegment.file.read(0, source);
-    source.flip();
-    sourceAt = SegmentHeader.BYTES;
+    source = ByteBuffer.allocate(0);
+    windowFrom = SegmentHeader.BYTES;
+    sourceAt = 0;
     copy();
+  }
+
+  /** Moves the window so that it has the next {@code bytes}, unless the segment ends earlier. */
+  private void load(long bytes) {
+    int left = sourceSegment.bytes - windowFrom - sourceAt;
+    if (bytes > source.limit() - sourceAt && bytes <= left) {
+      windowFrom += sourceAt;
+      sourceAt = 0;
+      source = ByteBuffer.allocate((int) Math.min(left, Math.max(WINDOW_BYTES, bytes)));
+      sourceSegment.file.read(windowFrom, source);
+      source.flip();
+    }
   }
 
   /** Copies until too much waits for the writer or the segment ends. */
   private void copy() {
+    shared.lock.lock();
+    try {
+      if (shared.isStopping() || shared.segments.oldest() != sourceSegment) {
+        // The file may have been closed during a pause.
+        endCopy(true);
+        return;
+      }
+    } finally {
+      shared.lock.unlock();
+    }
     while (copyNext()) {
       sourceAt += RecordFormat.HEADER_BYTES + RecordFormat.length(source, sourceAt);
     }
@@ -220,7 +247,11 @@ final class SegmentCleaner {
 
   /** Copies the record at hand if it counts; says whether to go on with the one behind it. */
   private boolean copyNext() {
-    long position = sourceSegment.base + sourceAt;
+    load(RecordFormat.HEADER_BYTES);
+    if (source.limit() - sourceAt >= RecordFormat.HEADER_BYTES) {
+      load((long) RecordFormat.HEADER_BYTES + RecordFormat.length(source, sourceAt));
+    }
+    long position = sourceSegment.base + windowFrom + sourceAt;
     boolean valid = format.isValid(source, sourceAt, position);
     shared.lock.lock();
     try {
@@ -268,7 +299,7 @@ final class SegmentCleaner {
     if (!valid) {
       blocked = true;
       String path = Segment.path(shared.world.directory(), sourceSegment.number);
-      log.error("segment in use is damaged file={} offset={}", path, sourceAt);
+      log.error("segment in use is damaged file={} offset={}", path, windowFrom + sourceAt);
     }
   }
 }
