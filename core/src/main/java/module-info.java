@@ -36,6 +36,7 @@ module io.quorate.core {
       io.quorate.replication;
   exports io.quorate.core.identity to
       io.quorate.consensus,
+      io.quorate.examples,
       io.quorate.replication;
   exports io.quorate.core.rights to
       io.quorate.cli,

@@ -72,6 +72,13 @@ public record ClusterId(String origin, long number, long drawnMillis, int founde
     return origin.isEmpty();
   }
 
+  /**
+   * Returns whether this is a {@link #fork} of separately opened stores, which have no founders.
+   */
+  public boolean isForkOfStores() {
+    return !isAgreed() && founders != 0;
+  }
+
   /** Returns whether nodes with this id and with {@code other} must refuse each other. */
   public boolean excludes(ClusterId other) {
     return origin.equals(other.origin) && number != other.number;

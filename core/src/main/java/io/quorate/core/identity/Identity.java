@@ -26,8 +26,9 @@ import org.slf4j.LoggerFactory;
  * name. Thread-safe.
  *
  * <p>The file {@code cluster-id} holds the {@link ClusterId} and its CRC32C. A handshake carries
- * the id, and then one byte: 1 if the sender's cluster has a leader. With a leader, the identity of
- * the coordination's log follows as a varint, which 0f55ed9e neither sends nor reads.
+ * the id, and then one byte: 1 if the sender's cluster has a leader. Two fields follow that
+ * 0f55ed9e neither sends nor reads: a varint with the identity of the coordination's log plus 1, or
+ * 0 without a leader, and the sender's {@link Lineage}.
  *
  * <p>Copied directories have the id of their original. But copies that elect a leader among
  * themselves, or are forced to, begin another log. Two logs that have leaders at the same time are
@@ -55,6 +56,7 @@ public final class Identity implements Network.Gate {
   private final Clock clock;
   private final Settings settings;
   private final long startNanos;
+  private final Lineages lineages = new Lineages();
 
   /** The latest refused peers, the oldest first. Guarded by this, as are all fields below. */
   private final Map<NodeId, Contact> foreign = new LinkedHashMap<>();
@@ -170,10 +172,24 @@ public final class Identity implements Network.Gate {
     ClusterId forked = former.fork(name);
     write(ORIGIN, former);
     storage.orElseThrow().delete(PEERS);
+    storage.orElseThrow().delete(Lineages.FILE);
     write(FILE, forked);
     origin = Optional.of(former);
     own = Optional.of(forked);
     return forked;
+  }
+
+  /**
+   * Lets the former peers of a stopped node admit its directory only at a location where they know
+   * it. A forced recovery needs this, since it overwrites the logs of the peers. Blocks.
+   */
+  public synchronized void pin() {
+    lineages.load(storage.orElseThrow());
+    lineages.store(storage.orElseThrow(), lineages.own().pinned());
+  }
+
+  Lineages lineages() {
+    return lineages;
   }
 
   /** Returns whether this node has not joined its cluster since {@link #fork}. */
@@ -265,7 +281,7 @@ public final class Identity implements Network.Gate {
     if (own.isPresent()) {
       ClusterId.CODEC.write(out, own.get());
       out.int8(member.filter(Member::hasLeader).isPresent() ? 1 : 0);
-      ledLog().ifPresent(out::varint);
+      lineages.own().writeTo(out.varint(ledLog().orElse(-1) + 1));
     }
     return out.toByteArray();
   }
@@ -279,14 +295,11 @@ public final class Identity implements Network.Gate {
     ByteReader in = new ByteReader(credentials);
     Contact contact = new Contact(peer, ClusterId.CODEC.read(in), clock.monotonicNanos());
     boolean hasLeader = in.uint8() == 1;
-    if (in.remaining() > 0 && own.equals(Optional.of(contact.id)) && isOtherBranch(in.varint())) {
+    String asCopy =
+        in.remaining() > 0 && own.equals(Optional.of(contact.id)) ? refusalOfCopy(contact, in) : "";
+    if (!asCopy.isEmpty()) {
       noteForeign(contact);
-      return peer
-          + " and "
-          + self
-          + " are in two copies of cluster "
-          + contact.id.text()
-          + " that run separately; see quorate fork";
+      return asCopy;
     }
     if (contact.id.isAgreed() && (heard.isEmpty() || hasLeader && isUnclaimed())) {
       heard = Optional.of(contact);
@@ -304,6 +317,25 @@ public final class Identity implements Network.Gate {
       member.ifPresent(cluster -> cluster.stop(refusal));
     }
     return refusal;
+  }
+
+  /** The reason to refuse a peer that has the id of this cluster; empty if there is none. */
+  private String refusalOfCopy(Contact contact, ByteReader in) {
+    long peersLog = in.varint() - 1;
+    if (peersLog >= 0 && isOtherBranch(peersLog)) {
+      return contact.peer
+          + " and "
+          + self
+          + " are in two copies of cluster "
+          + contact.id.text()
+          + " that run separately; see quorate fork";
+    }
+    return lineages.admit(contact.peer, Lineage.read(in))
+        ? ""
+        : contact.peer
+            + " runs on a copy of its directory; see quorate fork. If the original is gone,"
+            + " stop the copy and delete its file "
+            + Lineages.FILE;
   }
 
   private void noteForeign(Contact contact) {

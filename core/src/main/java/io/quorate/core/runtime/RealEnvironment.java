@@ -18,6 +18,7 @@ import io.quorate.core.callback.OwnedComponents;
 import io.quorate.core.callback.Waits;
 import io.quorate.core.flow.ClosingTime;
 import io.quorate.core.identity.Identity;
+import io.quorate.core.identity.LineageDriver;
 import io.quorate.core.peers.PeerFinder;
 import io.quorate.core.rights.Rights;
 import io.quorate.core.storage.Storage;
@@ -113,6 +114,10 @@ public final class RealEnvironment implements Environment {
         new Rights(options.self(), clock, options.transport().security() instanceof Security.Tls);
     components.shared(Rights.class, () -> rights);
     Optional<RightsFile> rightsFile = RightsFile.read(options, rights);
+    Optional<LineageDriver> lineage =
+        storage.flatMap(
+            files ->
+                NodeLocation.of(options).map(at -> new LineageDriver(identity, files, clock, at)));
     String threadPrefix = "quorate-" + options.self() + "-";
     this.network =
         join.apply(
@@ -132,6 +137,7 @@ public final class RealEnvironment implements Environment {
     replies.use(callbacks.routes());
     this.watchdog =
         new LoopWatchdog(threadPrefix + "watchdog", loops, new Duties(), clock, options.metrics());
+    lineage.ifPresent(driver -> driver.start(this));
     options.transport().peers().ifPresent(peers -> PeerFinder.start(this, peers, storage));
     // From the start, so that a node without this service is known to run an older release.
     Report files = Report.of("directory", options.dataDirectory().map(RealEnvironment::absolute));

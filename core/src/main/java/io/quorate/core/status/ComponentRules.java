@@ -87,8 +87,8 @@ final class ComponentRules {
                     "Nodes of another cluster are refused: " + Words.names(nodes) + ".",
                     "They belong to cluster "
                         + id
-                        + ". They have its directories or former addresses of this one, or the"
-                        + " founders have begun a second cluster.",
+                        + ". They have its directories, copied directories or former addresses of"
+                        + " this one, or the founders have begun a second cluster.",
                     "Decide which cluster has the data. Stop the nodes of the other one, or start"
                         + " them with their own or with empty directories.")));
   }

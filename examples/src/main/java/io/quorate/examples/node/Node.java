@@ -14,6 +14,8 @@ import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.identity.ClusterId;
+import io.quorate.core.identity.Identity;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.TlsOptions;
@@ -241,6 +243,20 @@ final class Node implements AutoCloseable {
    * member.
    */
   private Home home() {
+    Identity identity = Identity.of(environment);
+    boolean isNewFork = identity.isNewFork();
+    if (isNewFork) {
+      Home.find(environment.storage())
+          .ifPresent(copied -> copied.withPeers(new TreeMap<>()).write(environment.storage()));
+    }
+    Home claimed = claimHome(isNewFork);
+    if (isNewFork) {
+      identity.finishFork();
+    }
+    return claimed;
+  }
+
+  private Home claimHome(boolean needsAddresses) {
     if (!options.joins()) {
       SortedSet<NodeId> founders = new TreeSet<>(options.cluster().keySet());
       return new Home(options.id(), founders, new TreeMap<>()).claim(environment.storage());
@@ -254,6 +270,7 @@ final class Node implements AutoCloseable {
     Optional<JoinClient.Cluster> told = seeds.cluster();
     SortedSet<NodeId> founders =
         known
+            .filter(stored -> !needsAddresses)
             .map(Home::founders)
             .or(() -> told.map(JoinClient.Cluster::founders))
             .orElseThrow(
@@ -366,11 +383,15 @@ final class Node implements AutoCloseable {
       SortedMap<NodeId, Address> told = options.addresses();
       SortedMap<NodeId, Address> said = arrivals.addresses();
       SortedMap<NodeId, Address> peers = new TreeMap<>(home.peers());
+      // The registry of a fork has the addresses of the original, so only announced ones count.
+      boolean isFork = Identity.of(environment).id().filter(ClusterId::isForkOfStores).isPresent();
       entries.forEach(
           (id, entry) -> {
             Address now = said.getOrDefault(id, entry.address());
             if (entry.phase() == ClusterEntry.Phase.REMOVED) {
               peers.remove(id);
+            } else if (isFork) {
+              Optional.ofNullable(said.get(id)).ifPresent(address -> peers.put(id, address));
             } else if (!now.equals(entry.address()) || !told.containsKey(id)) {
               peers.put(id, now);
             } else if (said.containsKey(id)) {

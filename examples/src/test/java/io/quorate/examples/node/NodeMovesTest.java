@@ -3,6 +3,11 @@ package io.quorate.examples.node;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonParser;
+import io.quorate.core.Environment;
+import io.quorate.core.EnvironmentOptions;
+import io.quorate.core.NodeId;
+import io.quorate.core.identity.Identity;
+import io.quorate.core.storage.Storage;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
@@ -103,5 +108,44 @@ class NodeMovesTest {
       LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(50));
     }
     assertThat(said).as("address of " + member + " as n" + node + " says").isEqualTo(address);
+  }
+
+  @Test
+  void a_fork_neither_keeps_nor_relearns_the_addresses_of_its_original() throws Exception {
+    cluster = new NodeCluster(directory, 1, 2).patient();
+    cluster.start(1);
+    cluster.awaitReady(1);
+    cluster.join(2, 1);
+    cluster.awaitReady(2);
+    try (Storage files = Storage.directory(cluster.data(1))) {
+      while (!files.exists("cluster-id") || Home.find(files).orElseThrow().peers().isEmpty()) {
+        Thread.sleep(50);
+      }
+    }
+    cluster.kill(1);
+    cluster.kill(2);
+    try (Environment stopped =
+        Environment.real(
+            EnvironmentOptions.of(NodeId.of("n1"), "stopped").withDataDirectory(cluster.data(1)))) {
+      Identity.of(stopped).fork("staging");
+    }
+
+    cluster.start(1);
+    while (cluster
+        .sendAsync(1, "GET", "/status", "")
+        .handle((reply, down) -> down != null)
+        .join()) {
+      Thread.sleep(50);
+    }
+    cluster.awaitStatus(1, "PUT", "/recovery/members", "n1", 204);
+    // The node has read the registry once it lists the second member.
+    while (cluster.status(1).getAsJsonArray("members").size() < 2) {
+      Thread.sleep(50);
+    }
+    cluster.kill(1);
+
+    try (Storage files = Storage.directory(cluster.data(1))) {
+      assertThat(Home.find(files).orElseThrow().peers()).isEmpty();
+    }
   }
 }

@@ -44,7 +44,7 @@ class ServicesTest {
       List.of(
           "raft",
           "topics-quorate-topics",
-          "quorate\\.(founders|identity|list\\.\\w+)",
+          "quorate\\.(founders|identity|lineage|list\\.\\w+)",
           "checkpoint(s|-handover)\\.ranker",
           "dir-(eventual|merging|quorum)-repair\\.\\w+",
           "(eventual|merging)(-handover|-members|-repair)?\\.[\\w-]+",

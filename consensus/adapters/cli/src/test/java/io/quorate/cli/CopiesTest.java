@@ -168,4 +168,39 @@ class CopiesTest {
       nodes.forEach(Cluster::close);
     }
   }
+
+  @Test
+  void a_fork_without_all_voters_recovers_the_log_with_the_newest_term_and_not_the_longest() {
+    try (Simulated cluster = new Simulated(5, 3)) {
+      NodeId deposed =
+          cluster.on(1).cluster().coordination().node().status().leader().orElseThrow();
+      int longest = FOUNDERS.indexOf(deposed.value()) + 1;
+      int newest = longest % 3 + 1;
+      cluster.await(cluster.on(longest).prices().put("mug", 1L));
+      cluster
+          .simulation
+          .network()
+          .partition(
+              List.of(deposed),
+              FOUNDERS.stream().map(NodeId::of).filter(id -> !id.equals(deposed)).toList());
+      IntStream.range(0, 50).forEach(i -> cluster.on(longest).prices().put("mug", 0L));
+      cluster.run(15);
+      cluster.await(cluster.on(newest).prices().put("mug", 300L));
+      cluster.run(1);
+      assertThat(lastIndex(cluster, longest)).isGreaterThan(lastIndex(cluster, newest));
+      IntStream.rangeClosed(1, 3).forEach(node -> copy(cluster, node));
+      cluster.simulation.network().heal();
+
+      cluster.quorate("fork n" + longest + " n" + newest + " --execute").text();
+      cluster.node(longest).restart();
+      cluster.node(newest).restart();
+      cluster.run(40);
+
+      assertThat(price(cluster, longest)).isEqualTo(300);
+    }
+  }
+
+  private static long lastIndex(Simulated cluster, int node) {
+    return cluster.on(node).cluster().coordination().node().status().lastIndex();
+  }
 }

@@ -157,9 +157,12 @@ public final class StoppedNode {
   /** Makes the node the only voter of {@code groups} when it next opens them. */
   public CompletableFuture<Void> orderRecovery(Collection<String> groups) {
     List<String> chosen = List.copyOf(groups);
-    return CompletableFuture.runAsync(
-        () -> chosen.forEach(new RecoveryOrders(storage)::add),
-        environment.blockingExecutor("raft"));
+    return withIdentity(
+        identity -> {
+          identity.pin();
+          chosen.forEach(new RecoveryOrders(storage)::add);
+          return null;
+        });
   }
 
   /**

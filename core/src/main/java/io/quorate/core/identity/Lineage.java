@@ -1,0 +1,74 @@
+package io.quorate.core.identity;
+
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * The locations at which a data directory has run, each with the time of its last run there. This
+ * version vector tells a move from a copy: after a move, the node does not run at its former
+ * location any more. Only times of the same location are compared, so clocks need not agree.
+ *
+ * <pre>
+ * varint count | for each location, the present one last: int64 location | varint millis
+ * </pre>
+ */
+record Lineage(List<Run> runs) {
+  static final Lineage UNKNOWN = new Lineage(List.of());
+
+  private static final int MAX_LOCATIONS = 8;
+
+  /** A digest of host, address and path, and a wall time that never decreases. */
+  record Run(long location, long millis) {}
+
+  Lineage {
+    runs = List.copyOf(runs);
+  }
+
+  static Lineage read(ByteReader in) {
+    List<Run> runs = new ArrayList<>();
+    for (int left = in.varint(MAX_LOCATIONS, "locations"); left > 0; left--) {
+      runs.add(new Run(in.int64(), in.varint()));
+    }
+    return new Lineage(runs);
+  }
+
+  ByteWriter writeTo(ByteWriter out) {
+    out.varint(runs.size());
+    runs.forEach(run -> out.int64(run.location).varint(run.millis));
+    return out;
+  }
+
+  boolean includes(long location) {
+    return runs.stream().anyMatch(run -> run.location == location);
+  }
+
+  /** The time of the last run at {@code location}; 0 if there is none. */
+  long millisAt(long location) {
+    return runs.stream().filter(run -> run.location == location).mapToLong(Run::millis).sum();
+  }
+
+  /** This lineage after a run at {@code location}, with a time of at least {@code millis}. */
+  Lineage at(long location, long millis) {
+    List<Run> next = new ArrayList<>(runs);
+    next.removeIf(run -> run.location == location);
+    next.add(new Run(location, Math.max(millis, millisAt(location))));
+    return new Lineage(next.subList(Math.max(0, next.size() - MAX_LOCATIONS), next.size()));
+  }
+
+  /** This lineage as if it were older than all others, so that it cannot pass for a move. */
+  Lineage pinned() {
+    return new Lineage(runs.stream().map(run -> new Run(run.location, 0)).toList());
+  }
+
+  /**
+   * Returns whether this directory is at a new location, and {@code known} has run since the two
+   * diverged. At a known location, it is the original or a backup that has replaced the original.
+   */
+  boolean isCopyOf(Lineage known) {
+    return !runs.isEmpty()
+        && !known.includes(runs.get(runs.size() - 1).location)
+        && runs.stream().anyMatch(run -> run.millis < known.millisAt(run.location));
+  }
+}

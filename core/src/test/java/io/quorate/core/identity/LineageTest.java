@@ -1,0 +1,81 @@
+package io.quorate.core.identity;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.core.Environment;
+import io.quorate.core.NodeId;
+import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.sim.Simulation;
+import io.quorate.core.sim.SimulationOptions;
+import io.quorate.core.storage.Storage;
+import io.quorate.core.transport.Handler;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.SplittableRandom;
+import org.junit.jupiter.api.Test;
+
+class LineageTest {
+  private static final NodeId PEER = NodeId.of("a");
+  private static final long HOME = 1;
+  private static final long ELSEWHERE = 2;
+  private static final Lineage EARLIER = Lineage.UNKNOWN.at(HOME, 10);
+  private static final Lineage LATER = EARLIER.at(HOME, 20);
+
+  @Test
+  void only_an_outdated_directory_at_a_new_location_is_a_copy() {
+    assertThat(EARLIER.at(ELSEWHERE, 30).isCopyOf(LATER)).isTrue();
+    assertThat(LATER.at(ELSEWHERE, 5).isCopyOf(LATER)).as("moved").isFalse();
+    assertThat(EARLIER.isCopyOf(LATER)).as("put back").isFalse();
+    assertThat(Lineage.UNKNOWN.at(ELSEWHERE, 1).isCopyOf(LATER)).as("empty").isFalse();
+    assertThat(LATER.isCopyOf(LATER.at(ELSEWHERE, 30))).as("the original returns").isFalse();
+  }
+
+  @Test
+  void no_sequence_of_moves_looks_like_a_copy_whatever_the_clocks_say() {
+    SplittableRandom random = new SplittableRandom(1);
+    List<Lineage> history = new ArrayList<>(List.of(EARLIER));
+    for (int i = 0; i < 200; i++) {
+      Lineage next = history.get(i).at(random.nextInt(8), random.nextInt(1_000));
+      assertThat(history).noneMatch(next::isCopyOf);
+      history.add(next);
+    }
+  }
+
+  @Test
+  void the_bytes_are_those_of_the_table() {
+    assertThat(HexFormat.of().formatHex(EARLIER.writeTo(new ByteWriter()).toByteArray()))
+        .isEqualTo("0100000000000000010a");
+  }
+
+  private static Environment start(Simulation simulation, NodeId id, Storage storage) {
+    Environment node = simulation.environment(id);
+    Identity.of(node).adopt(new ClusterId("", 1, 0, 0));
+    new LineageDriver(Identity.of(node), storage, node.clock(), id.value()).start(node);
+    return node;
+  }
+
+  @Test
+  void a_restarted_peer_recognizes_the_snapshot_of_a_running_node() {
+    Storage disk = Storage.inMemory();
+    try (Simulation simulation = Simulation.of(SimulationOptions.seeded(1).withBuggify(false))) {
+      Environment original = start(simulation, PEER, Storage.inMemory());
+      Environment judge = start(simulation, NodeId.of("b"), disk);
+      original
+          .transport()
+          .open("test", original.eventLoop("test"), Handler.NONE)
+          .send(judge.self(), new byte[1]);
+      simulation.run(Duration.ofSeconds(10));
+      Lineage snapshot = Identity.of(original).lineages().own();
+      simulation.run(Duration.ofMinutes(1));
+
+      Lineages restarted = new Lineages();
+      restarted.load(disk);
+
+      assertThat(restarted.admit(PEER, snapshot.at(ELSEWHERE, 1))).isFalse();
+      assertThat(restarted.admit(PEER, Identity.of(original).lineages().own().at(ELSEWHERE, 1)))
+          .isTrue();
+    }
+  }
+}
