@@ -90,10 +90,21 @@ final class Comparisons {
    * have ended. Two at once would send the same cells.
    */
   CompletableFuture<RepairExchange.Result> compare(NodeId peer) {
+    return compare(peer, true);
+  }
+
+  /** As {@link #compare(NodeId)}, but succeeds even if the peer does not store what it lacks. */
+  CompletableFuture<RepairExchange.Result> fetch(NodeId peer) {
+    return compare(peer, false);
+  }
+
+  private CompletableFuture<RepairExchange.Result> compare(NodeId peer, boolean mutual) {
     CompletableFuture<Void> ended = new CompletableFuture<>();
     CompletableFuture<Void> earlier = lastComparisons.put(peer, ended);
     CompletableFuture<RepairExchange.Result> compared =
-        earlier == null ? compareNow(peer) : earlier.thenCompose(its -> compareNow(peer));
+        earlier == null
+            ? compareNow(peer, mutual)
+            : earlier.thenCompose(its -> compareNow(peer, mutual));
     compared.whenComplete(
         (result, failure) -> {
           lastComparisons.remove(peer, ended);
@@ -102,7 +113,7 @@ final class Comparisons {
     return compared;
   }
 
-  private CompletableFuture<RepairExchange.Result> compareNow(NodeId peer) {
+  private CompletableFuture<RepairExchange.Result> compareNow(NodeId peer, boolean mutual) {
     // Everything up to here is in the trees that are about to be compared.
     long through = table.store().durableSequence();
     long startNanos = clock.monotonicNanos();
@@ -116,7 +127,10 @@ final class Comparisons {
               return differing(peer);
             })
         .thenCompose(
-            its -> new Exchanges(tools, peer, pace(), false).run(its.differing(), its.standing()))
+            its -> {
+              Exchanges all = new Exchanges(tools, peer, pace(), false);
+              return (mutual ? all : all.pushingIfPossible()).run(its.differing(), its.standing());
+            })
         .whenComplete(
             (result, failure) -> {
               if (failure != null) {
@@ -125,7 +139,7 @@ final class Comparisons {
               } else {
                 countBytes(result);
                 comparedAtNanos.put(peer, startNanos);
-                if (table.topology().epoch() == epoch) {
+                if (mutual && table.topology().epoch() == epoch) {
                   purge.synced(peer, through);
                   catchUp.heard(peer, result.peer());
                   onCompared.run();

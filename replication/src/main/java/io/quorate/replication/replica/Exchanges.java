@@ -56,6 +56,7 @@ final class Exchanges {
     final Environment environment;
     final EventLoop loop;
     final CellTable table;
+    final PendingWrites pending;
     final Arrival arrival;
     final Endpoint endpoint;
     final LeftOut leftOut;
@@ -66,14 +67,15 @@ final class Exchanges {
     Tools(
         Environment environment,
         EventLoop loop,
-        CellTable table,
+        PendingWrites pending,
         Arrival arrival,
         Endpoint endpoint,
         LeftOut leftOut,
         Intake intake) {
       this.environment = environment;
       this.loop = loop;
-      this.table = table;
+      this.table = pending.table();
+      this.pending = pending;
       this.arrival = arrival;
       this.endpoint = endpoint;
       this.leftOut = leftOut;

@@ -144,6 +144,11 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
   }
 
   @Override
+  public CompletableFuture<Void> retireActor() {
+    return onDisk(incarnation::forgetActor);
+  }
+
+  @Override
   public Generations generations() {
     return generations;
   }

@@ -152,9 +152,7 @@ public final class InitialSync {
             contact -> {
               peer.contact(contact, nowNanos());
               return contact == Repair.Contact.COMPARABLE
-                  ? repair
-                      .compareWith(id)
-                      .thenApply(left -> left == 0 || ++peer.attempts == ATTEMPTS)
+                  ? compare(id, peer).thenApply(left -> left == 0 || ++peer.attempts == ATTEMPTS)
                   : CompletableFuture.completedFuture(false);
             })
         .whenComplete(
@@ -168,6 +166,11 @@ public final class InitialSync {
                 scope.execute(this::tellIfSynced);
               }
             });
+  }
+
+  /** A member with a full disk fails a mutual comparison, but can still give its data. */
+  private CompletableFuture<Integer> compare(NodeId id, Peer peer) {
+    return peer.problem.isEmpty() ? repair.compareWith(id) : repair.fetchFrom(id);
   }
 
   private void tellIfSynced() {

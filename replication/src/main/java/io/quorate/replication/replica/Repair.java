@@ -109,6 +109,9 @@ public final class Repair implements AutoCloseable {
 
     /** Records that changes which this node has made may be missing. */
     void forgetActor();
+
+    /** Completes once no later start can use the present actor. Needs no room on the disk. */
+    CompletableFuture<Void> retireActor();
   }
 
   /**
@@ -149,6 +152,7 @@ public final class Repair implements AutoCloseable {
     this.repaired = metrics.counter("repair_cells_total", "service", options.service());
     LeftOut leftOut = new LeftOut(metrics, options.service());
     Intake intake = new Intake(loop, environment.clock());
+    PendingWrites pending = new PendingWrites(table, loop, disk);
     this.endpoint =
         environment
             .transport()
@@ -156,7 +160,7 @@ public final class Repair implements AutoCloseable {
                 options.service(),
                 loop,
                 new RepairServer(
-                    table,
+                    pending,
                     this::take,
                     sender -> sender,
                     this::standing,
@@ -182,7 +186,7 @@ public final class Repair implements AutoCloseable {
                         loop));
     Pace pace = new Pace(loop, environment.clock(), options.bytesPerSecond());
     this.tools =
-        new Exchanges.Tools(environment, loop, table, this::take, endpoint, leftOut, intake);
+        new Exchanges.Tools(environment, loop, pending, this::take, endpoint, leftOut, intake);
     this.strays = new Strays(tools, options.service() + "-strays", pace, this::standing);
     this.comparisons =
         new Comparisons(
@@ -591,6 +595,11 @@ public final class Repair implements AutoCloseable {
    */
   public CompletableFuture<Integer> compareWith(NodeId peer) {
     return comparisons.compare(peer).thenApply(RepairExchange.Result::missing);
+  }
+
+  /** As {@link #compareWith}, but succeeds even if the peer does not store what it lacks. */
+  CompletableFuture<Integer> fetchFrom(NodeId peer) {
+    return comparisons.fetch(peer).thenApply(RepairExchange.Result::missing);
   }
 
   /**

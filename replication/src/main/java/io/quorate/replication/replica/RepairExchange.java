@@ -106,7 +106,7 @@ final class RepairExchange {
     this.tools = all.tools;
     this.table = tools.table;
     this.set = set;
-    this.reads = new ReadAhead(table::read);
+    this.reads = new ReadAhead(tools.pending::read);
     this.isOldCopy = isOldCopy;
     this.scope = new RepairMessage.Scope(table.topology().epoch(), set);
   }
@@ -185,7 +185,7 @@ final class RepairExchange {
       inTurn(all.cells, () -> wanted.isEmpty() ? push() : fetch(), () -> moving = false);
     }
     if (!listing && !moving && lists + fetches + pushes == 0) {
-      then(durable(lastSequence), done -> result.complete(outcome()));
+      then(tools.pending.durable(lastSequence), done -> result.complete(outcome()));
     }
   }
 
@@ -381,7 +381,7 @@ final class RepairExchange {
       batch.forEach((key, tag) -> wanted.addFirst(new RepairMessage.Version(key, tag)));
     }
     CompletableFuture<Long> taken = Arrivals.takeAll(tools.arrival, cells);
-    all.cells.hold(answer.length, taken.thenCompose(this::durable));
+    all.cells.hold(answer.length, taken.thenCompose(tools.pending::durable));
     return taken.thenAccept(sequence -> lastSequence = Math.max(lastSequence, sequence));
   }
 
@@ -504,12 +504,6 @@ final class RepairExchange {
     CompletableFuture<Void> paid = new CompletableFuture<>();
     all.pace.spend(count, () -> paid.complete(null));
     return paid;
-  }
-
-  private CompletableFuture<Void> durable(long sequence) {
-    CompletableFuture<Void> durable = new CompletableFuture<>();
-    table.store().whenDurable(sequence, () -> durable.complete(null));
-    return durable;
   }
 
   /** Continues with {@code next}. A failure of either step ends all exchanges with the peer. */

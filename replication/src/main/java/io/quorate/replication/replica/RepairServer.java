@@ -45,7 +45,7 @@ final class RepairServer implements Handler {
   private ReadAhead lastReads;
 
   RepairServer(
-      CellTable table,
+      PendingWrites pending,
       Arrival arrival,
       UnaryOperator<NodeId> member,
       Supplier<RepairMessage.Standing> standing,
@@ -56,8 +56,8 @@ final class RepairServer implements Handler {
       LeftOut leftOut,
       Intake intake,
       IntSupplier maxPayloadBytes) {
-    this.table = table;
-    this.lastReads = new ReadAhead(table::read);
+    this.table = pending.table();
+    this.lastReads = new ReadAhead(pending::read);
     this.arrival = arrival;
     this.member = member;
     this.standing = standing;

@@ -44,7 +44,7 @@ final class Strays implements AutoCloseable {
     Environment environment = replica.environment;
     RepairServer server =
         new RepairServer(
-            table,
+            replica.pending,
             this::take,
             sender -> environment.self(),
             standing,
@@ -60,7 +60,7 @@ final class Strays implements AutoCloseable {
         new Exchanges.Tools(
             environment,
             replica.loop,
-            table,
+            replica.pending,
             this::take,
             endpoint,
             replica.leftOut,
