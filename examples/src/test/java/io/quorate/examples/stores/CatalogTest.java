@@ -273,6 +273,35 @@ class CatalogTest {
   }
 
   @Test
+  void a_recreated_store_ignores_the_placements_from_before_its_drop() {
+    start("a b c d e", "quorum/x");
+    fleet.await(fleet.remove("e"));
+    fleet.node("e").crash();
+    deploy();
+    fleet.await(drop("quorum/x"));
+    deploy("quorum/x");
+    fill("quorum/x");
+
+    deploy("quorum/x");
+    fleet.await(fleet.remove("d"));
+
+    assertThat(keys("a", "quorum/x")).isEqualTo(KEYS);
+  }
+
+  @Test
+  void a_node_with_a_pending_write_on_its_full_disk_is_replaced() {
+    start("a b c");
+    deploy("eventual/x");
+    // The store has no segment yet, so its first write waits for room.
+    fleet.running().forEach(node -> fleet.node(node).disk().freeBytes(0));
+    assertThat(fleet.succeeds(fleet.on("a").get("eventual/x").put.apply("k0"))).isFalse();
+
+    fleet.replace("a", "z");
+
+    assertThat(keys("z", "eventual/x")).isEqualTo(1);
+  }
+
+  @Test
   void a_predecessor_can_return_and_its_successor_can_leave() {
     start("a b c d", "quorum/x");
     long held = fleet.report("d", "quorum").number("keys");

@@ -16,6 +16,7 @@ import io.quorate.replication.quorum.PlacementState;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /** Gives a store its first placement, from the list of its cluster. */
@@ -47,6 +48,37 @@ final class Forming {
 
   PlacementRegister register() {
     return register;
+  }
+
+  /** Returns {@code source} with notifications that a read has confirmed. */
+  PlacementRegister confirming(PlacementRegister source) {
+    return new PlacementRegister() {
+      @Override
+      public CompletableFuture<Optional<PlacementState>> read() {
+        return source.read();
+      }
+
+      @Override
+      public CompletableFuture<Boolean> compareAndSet(PlacementState next) {
+        return source.compareAndSet(next);
+      }
+
+      @Override
+      public Watch watch(Consumer<PlacementState> listener) {
+        return source.watch(unconfirmed -> confirm(source, listener));
+      }
+    };
+  }
+
+  /**
+   * Passes the present placement to {@code listener}. A node that replays its log is also notified
+   * of the placements of a dropped store with the same name, whose epochs may be higher.
+   */
+  private void confirm(PlacementRegister source, Consumer<PlacementState> listener) {
+    Background.watch(
+        scope,
+        "read the placement",
+        scope.repeat(source::read, INSISTING).thenAccept(found -> found.ifPresent(listener)));
   }
 
   /**

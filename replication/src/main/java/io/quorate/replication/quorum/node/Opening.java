@@ -83,7 +83,8 @@ final class Opening {
    */
   CompletableFuture<QuorumNode> forming(Forming forming) {
     formsInCluster = true;
-    PlacementRegister register = new ContainedRegister(environment, loop, forming.register());
+    PlacementRegister register =
+        forming.confirming(new ContainedRegister(environment, loop, forming.register()));
     Supplier<CompletableFuture<PlacementState>> first =
         () ->
             scope
