@@ -118,6 +118,14 @@ public final class Survey {
     return foreign;
   }
 
+  /**
+   * Returns whether the cluster manages the component, even if no node has read the catalog yet.
+   */
+  public boolean isManaged(ComponentId id) {
+    return entries().containsKey(id)
+        || memberships().anyMatch(cluster -> cluster.opened().contains(id));
+  }
+
   /** Returns whether the component is new, and waits for nodes that have not opened it. */
   public boolean isPending(String title) {
     ComponentId id = ComponentId.parse(title);

@@ -215,7 +215,7 @@ final class MemberCommands {
       List<String> others =
           survey.groups().stream()
               .filter(each -> survey.storeOf(each).isEmpty())
-              .filter(each -> !survey.entries().containsKey(each.newest().id()))
+              .filter(each -> !survey.isManaged(each.newest().id()))
               .filter(each -> each.replicas().stream().noneMatch(part -> part.replica().listed()))
               .filter(each -> leaving.isEmpty() || each.members().containsAll(leaving))
               .map(Group::name)
