@@ -25,6 +25,9 @@ import org.junit.jupiter.api.Test;
 public final class MutantLab {
   private final ClassLoader loader;
 
+  /** Loads the same packages without the bug. */
+  private final ClassLoader unchanged;
+
   /**
    * Compiles the class with the bug.
    *
@@ -41,6 +44,7 @@ public final class MutantLab {
   /** As the other constructor, for a bug that needs one edit in each of several classes. */
   public MutantLab(List<Mutant> edits, Path sources, String... packages) {
     this.loader = new MutantLoader(edits, sources, List.of(packages));
+    this.unchanged = new MutantLoader(List.of(), sources, List.of(packages));
   }
 
   /** The first test of {@code classes} that fails, and how; empty if none does. */
@@ -71,9 +75,24 @@ public final class MutantLab {
     return failureOf(tests, test);
   }
 
-  /** Message of the first seed that fails; empty if none of {@code [1, seeds]} does. */
+  /**
+   * Message of the first seed that fails; empty if none of {@code [1, seeds]} does.
+   *
+   * @throws IllegalStateException if that seed also fails without the bug
+   */
   public Optional<String> firstFailureOf(Class<?> campaign, String method, int seeds) {
-    return firstFailureOf(campaign, method, seeds, complaint -> true);
+    for (long seed = 1; seed <= seeds; seed++) {
+      Optional<String> failure = failureOf(loader, campaign, method, seed);
+      if (failure.isPresent()) {
+        Optional<String> unrelated = failureOf(unchanged, campaign, method, seed);
+        if (unrelated.isPresent()) {
+          throw new IllegalStateException(
+              "seed " + seed + " also fails without the bug: " + unrelated.get());
+        }
+        return Optional.of("seed " + seed + ": " + failure.get());
+      }
+    }
+    return Optional.empty();
   }
 
   /**
@@ -85,23 +104,26 @@ public final class MutantLab {
   public Optional<String> firstFailureOf(
       Class<?> campaign, String method, int seeds, Predicate<String> expected) {
     Optional<String> other = Optional.empty();
-    try {
-      Method run = here(campaign).getDeclaredMethod(method, long.class);
-      run.setAccessible(true);
-      for (long each = 1; each <= seeds; each++) {
-        long seed = each;
-        Optional<String> failure = failureOf(() -> run.invoke(null, seed));
-        if (failure.isPresent()) {
-          other = failure.map(complaint -> "seed " + seed + ": " + complaint);
-          if (expected.test(failure.get())) {
-            return other;
-          }
+    for (long seed = 1; seed <= seeds; seed++) {
+      Optional<String> failure = failureOf(loader, campaign, method, seed);
+      if (failure.isPresent()) {
+        other = Optional.of("seed " + seed + ": " + failure.get());
+        if (expected.test(failure.get())) {
+          return other;
         }
       }
-    } catch (ReflectiveOperationException e) {
-      throw new IllegalStateException(e);
     }
     return other;
+  }
+
+  private static Optional<String> failureOf(
+      ClassLoader classes, Class<?> campaign, String method, long seed) {
+    return failureOf(
+        () -> {
+          Method run = classes.loadClass(campaign.getName()).getDeclaredMethod(method, long.class);
+          run.setAccessible(true);
+          run.invoke(null, seed);
+        });
   }
 
   private Class<?> here(Class<?> original) {
