@@ -277,11 +277,11 @@ public final class SimNetwork {
   /** All machines that the name leads to. */
   List<SimNode<?>> hosts(String name) {
     List<SimNode<?>> found = new ArrayList<>();
-    if (hosts.containsKey(name)) {
+    if (hosts.containsKey(name) && hosts.get(name).address().host().equals(name)) {
       found.add(hosts.get(name));
     }
     for (NodeId id : names.getOrDefault(name, List.of())) {
-      hosts.values().stream().filter(node -> node.id().equals(id)).forEach(found::add);
+      hosts.values().stream().filter(node -> node.id().equals(id)).distinct().forEach(found::add);
     }
     return found;
   }

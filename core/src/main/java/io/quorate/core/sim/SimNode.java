@@ -25,6 +25,7 @@ public final class SimNode<T> {
   private final SimDisk disk;
   private final ArrayDeque<Event> held = new ArrayDeque<>();
 
+  private Address address;
   private SimEnvironment environment;
   private T service;
   private Throwable bootFailure;
@@ -39,6 +40,7 @@ public final class SimNode<T> {
   SimNode(Simulation simulation, NodeId id, int number, Function<Environment, T> boot) {
     this.simulation = simulation;
     this.id = id;
+    this.address = addressOf(id);
     this.number = number;
     this.boot = boot;
     this.chance = simulation.random("machine", id.value());
@@ -64,7 +66,33 @@ public final class SimNode<T> {
 
   /** Where this node accepts its peers. */
   public Address address() {
-    return addressOf(id);
+    return address;
+  }
+
+  /**
+   * Gives this stopped machine another host name. It then knows only the peers whose addresses it
+   * is given, and they reach it only at its new address. The node's id as {@code host} moves it
+   * back.
+   *
+   * @throws IllegalArgumentException if another machine has or had that name
+   * @throws IllegalStateException if the node is running
+   * @since 0.2.0
+   */
+  public void moveTo(String host) {
+    if (isRunning()) {
+      throw new IllegalStateException("node " + id + " must be stopped before it moves");
+    }
+    Address next = new Address(host, PORT);
+    SimNode<?> owner = simulation.network().host(host);
+    if (owner != null && owner != this) {
+      throw new IllegalArgumentException("host must be an unused name, was " + host);
+    }
+    address = next;
+    simulation.network().addHost(this);
+  }
+
+  boolean hasMoved() {
+    return !address.equals(addressOf(id));
   }
 
   /** Which cluster it says it belongs to; nodes of different ones refuse to connect. */

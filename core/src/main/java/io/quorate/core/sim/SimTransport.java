@@ -181,14 +181,14 @@ final class SimTransport implements Transport, ChecksPeers {
 
   /**
    * The peer called {@code id}; null if there is none. Nodes of one simulation know each other, as
-   * those of {@code Environment.local} do, unless a peer was removed.
+   * those of {@code Environment.local} do, unless a peer was removed or this node has moved.
    */
   private Peer peer(NodeId id) {
     Peer known = peers.get(id);
-    if (known == null && !removed.contains(id) && !id.equals(self())) {
+    if (known == null && !removed.contains(id) && !id.equals(self()) && !node().hasMoved()) {
       SimNode<?> node = simulation.findNode(id);
       if (node != null && node.cluster().equals(node().cluster())) {
-        known = new Peer(id, node.address());
+        known = new Peer(id, SimNode.addressOf(id));
         peers.put(id, known);
       }
     }
