@@ -3,6 +3,7 @@ package io.quorate.life;
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.OperationException;
 import io.quorate.core.storage.StorageException;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.random.RandomGenerator;
 
@@ -54,6 +55,16 @@ public interface Application<S> {
    */
   default boolean openOptional(S service) {
     return false;
+  }
+
+  /**
+   * Chooses an optional store that {@link Step#DROP} then deletes, and returns its {@code
+   * KIND/NAME}. No node has the store open. From now on, the checks should expect it to be empty.
+   *
+   * @since 0.2.0
+   */
+  default Optional<String> abandonOptional() {
+    return Optional.empty();
   }
 
   /**

@@ -16,7 +16,7 @@ final class Backups<S> {
   private Archive archive;
 
   /** An archive, which has all writes that were acknowledged before {@code beganNanos}. */
-  private record Archive(byte[] bytes, long beganNanos, boolean lacksNodes) {}
+  private record Archive(byte[] bytes, long beganNanos, long endedNanos, boolean lacksNodes) {}
 
   Backups(Site<S> site, Faults<S> faults, Console<S> console, Operator<S> operator) {
     this.site = site;
@@ -32,7 +32,11 @@ final class Backups<S> {
       Result result = console.change("backup -");
       if (result.code() == 0) {
         archive =
-            new Archive(result.output(), beganNanos, result.text().contains("The archive lacks"));
+            new Archive(
+                result.output(),
+                beganNanos,
+                site.simulation.nowNanos(),
+                result.text().contains("The archive lacks"));
         site.story.count(Step.BACKUP.title());
         rehearse();
         return;
@@ -66,13 +70,17 @@ final class Backups<S> {
   }
 
   /** Runs the command, and adds the flags that its refusals ask for. */
-  private static Result restore(Console<?> console, Archive archive, String flags) {
-    Result result = console.change("restore -" + flags + " --execute", archive.bytes());
+  private Result restore(Console<S> target, Archive loaded, String flags) {
+    long beganNanos = site.simulation.nowNanos();
+    Result result = target.change("restore -" + flags + " --execute", loaded.bytes());
+    if (target == console && result.code() == 0 && flags.contains("--replace")) {
+      site.life.losses.reverted(loaded.endedNanos(), beganNanos);
+    }
     for (String flag : List.of("--from-cluster=quorate", "--replace")) {
       if (result.code() != 0
           && !flags.contains(flag)
           && result.text().contains(flag.split("=", 2)[0])) {
-        return restore(console, archive, flags + " " + flag);
+        return restore(target, loaded, flags + " " + flag);
       }
     }
     return result;
@@ -88,7 +96,7 @@ final class Backups<S> {
       rebuild();
     } else {
       site.story.tell("the operator restores the archive into the running cluster");
-      site.life.merged = true;
+
       site.openOptionalStores();
       site.loaded = false;
       site.within(120, () -> site.members.stream().allMatch(member -> member.openRequests() == 0));

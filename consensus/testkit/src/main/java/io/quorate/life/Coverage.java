@@ -41,7 +41,7 @@ final class Coverage {
               + skipped
               + " of "
               + (skipped + count.applyAsInt(CHECKED))
-              + " lives, after a forced recovery or a restore that merges");
+              + " lives, after a forced recovery");
     }
     if (count.applyAsInt(SKIPPED_SEED) > 0) {
       gaps.add("seeds skipped: " + count.applyAsInt(SKIPPED_SEED));

@@ -18,9 +18,6 @@ public final class Life {
   /** Counts an event of the application in the table of occurrences. */
   ObjIntConsumer<String> occurred = (kind, times) -> {};
 
-  /** True once an archive has been merged with present data. */
-  boolean merged;
-
   /** The first violation; null if there is none. */
   volatile Violation violation;
 
@@ -62,14 +59,14 @@ public final class Life {
   }
 
   /**
-   * Returns whether data of different times has been mixed, by a forced recovery or by a restore
-   * that merges. An invariant across several keys may then be false. The report counts such a life
-   * as one whose invariant was skipped.
+   * Returns whether data of different times has been mixed by a forced recovery. An invariant
+   * across several keys may then be false. The report counts such a life as one whose invariant was
+   * skipped.
    *
    * @since 0.2.0
    */
   public boolean isMixed() {
-    return merged || wasForced();
+    return wasForced();
   }
 
   /** Returns whether the cluster was healthy at {@code nanos}, and has had no fault since. */

@@ -5,11 +5,18 @@ import io.quorate.core.sim.Simulation;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.ObjLongConsumer;
 
 /** The periods whose writes may be missing, because disks were destroyed or a command said so. */
 final class Losses {
   private final Simulation simulation;
   private final List<Period> periods = new ArrayList<>();
+
+  /** The periods whose writes may not have reached the survivor of a forced recovery. */
+  private final List<Period> unreplicated = new ArrayList<>();
+
+  /** The periods whose writes a restore has deleted. */
+  private final List<Period> reverted = new ArrayList<>();
 
   /** The disks destroyed since the cluster was last found healthy. */
   private int destroyed;
@@ -20,7 +27,7 @@ final class Losses {
   private long healthyNanos;
   private int era;
   private final List<Consumer<List<SimDisk>>> listeners = new ArrayList<>();
-  private boolean forced;
+  private final List<ObjLongConsumer<SimDisk>> recoveryListeners = new ArrayList<>();
 
   /** Writes up to the level {@code strongest} that overlap this period may be lost. */
   private static final class Period {
@@ -39,7 +46,37 @@ final class Losses {
     this.fewestMembers = members;
   }
 
+  private static Period ended(Durability strongest, long fromNanos, long toNanos) {
+    Period period = new Period(strongest, fromNanos);
+    period.toNanos = toNanos;
+    return period;
+  }
+
   boolean excuse(Durability level, long beganNanos, long acknowledgedNanos) {
+    return excuseTraced(level, beganNanos, acknowledgedNanos)
+        || overlap(unreplicated, level, beganNanos, acknowledgedNanos);
+  }
+
+  /** As {@link #excuse}, for a write that was on the survivor's disk in each forced recovery. */
+  boolean excuseTraced(Durability level, long beganNanos, long acknowledgedNanos) {
+    return overlap(periods, level, beganNanos, acknowledgedNanos);
+  }
+
+  /** Returns whether a strong write must be gone. A forced recovery may undo a restore. */
+  boolean isReverted(long beganNanos, long acknowledgedNanos) {
+    return !wereForced()
+        && reverted.stream()
+            .anyMatch(
+                period -> beganNanos > period.fromNanos && acknowledgedNanos < period.toNanos);
+  }
+
+  /** A restore has promised to delete the writes between these times. */
+  void reverted(long fromNanos, long toNanos) {
+    reverted.add(ended(Durability.MAJORITY, fromNanos, toNanos));
+  }
+
+  private static boolean overlap(
+      List<Period> periods, Durability level, long beganNanos, long acknowledgedNanos) {
     return periods.stream()
         .anyMatch(
             period ->
@@ -51,6 +88,11 @@ final class Losses {
   /** Passes the surviving disks to {@code listener} whenever sole copies may have been lost. */
   void listen(Consumer<List<SimDisk>> listener) {
     listeners.add(listener);
+  }
+
+  /** Passes the survivor's disk in each forced recovery, and the time since which it may lag. */
+  void listenToRecoveries(ObjLongConsumer<SimDisk> listener) {
+    recoveryListeners.add(listener);
   }
 
   /** A fault has destroyed a disk, or a command has given one up. */
@@ -65,9 +107,7 @@ final class Losses {
   /** The writes so far that were promised only one disk may be gone. */
   void soleCopiesLost(List<SimDisk> surviving) {
     listeners.forEach(listener -> listener.accept(surviving));
-    Period period = new Period(Durability.ONE_DISK, 0);
-    period.toNanos = simulation.nowNanos();
-    periods.add(period);
+    periods.add(ended(Durability.ONE_DISK, 0, simulation.nowNanos()));
   }
 
   /** Returns whether data with three copies may have lost its majority. */
@@ -75,10 +115,11 @@ final class Losses {
     return destroyed >= (fewestMembers < 3 ? 1 : 2);
   }
 
-  /** A command gives up the writes that may not have reached all replicas. */
-  void forced() {
-    forced = true;
-    named(healthyNanos);
+  /** A command gives up the writes that have not reached {@code survivor}. */
+  void forced(SimDisk survivor) {
+    unreplicated.add(ended(Durability.MAJORITY, healthyNanos, simulation.nowNanos()));
+    recoveryListeners.forEach(listener -> listener.accept(survivor, healthyNanos));
+    era |= 1;
   }
 
   /** A command gives up all writes from {@code fromNanos} until the cluster is healthy again. */
@@ -109,6 +150,6 @@ final class Losses {
   }
 
   boolean wereForced() {
-    return forced;
+    return !unreplicated.isEmpty();
   }
 }

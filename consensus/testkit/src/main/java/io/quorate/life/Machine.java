@@ -49,8 +49,12 @@ final class Machine<S> {
   private long nextStartNanos;
   private String lastExit = "";
 
-  /** An application with its settings. */
-  record Program<S>(Application<S> application, List<NodeId> founders) {}
+  /** An application with its settings. The nodes of another site have other host names. */
+  record Program<S>(Application<S> application, List<NodeId> founders, String hostPrefix) {
+    Program(Application<S> application, List<NodeId> founders) {
+      this(application, founders, "");
+    }
+  }
 
   private final class Process {
     final Environment environment;
@@ -106,7 +110,7 @@ final class Machine<S> {
   }
 
   private String entry(NodeId founder) {
-    return founder + "=" + SimNode.addressOf(founder);
+    return founder + "=" + program.hostPrefix() + SimNode.addressOf(founder);
   }
 
   private void openOptional(Process running) {

@@ -3,11 +3,15 @@ package io.quorate.life;
 import io.quorate.core.NodeId;
 import io.quorate.core.sim.SimDisk;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.random.RandomGenerator;
 
 /** Lost disks, and nodes that start with the wrong files. */
 final class Mishaps<S> {
+  private static final String STAGING = "staging-";
+
   private final Site<S> site;
   private final Faults<S> faults;
   private final Operator<S> operator;
@@ -142,6 +146,52 @@ final class Mishaps<S> {
   /** The application of another cluster. Its checks are not read. */
   private Application<S> guest() {
     return site.applications.apply(new Life(site.simulation, ~site.plan.seed(), 1));
+  }
+
+  /**
+   * Stops some founders, and sends requests to copies of their directories at another site, whose
+   * settings name only that site's hosts. The cluster must not get these writes. Returns whether it
+   * did.
+   */
+  boolean stagingCopy(RandomGenerator random) {
+    if (site.members.stream().allMatch(this::isFounder)) {
+      // Only the directory has the address of a later member.
+      operator.changes.add();
+    }
+    operator.treatment.cure();
+    List<Machine<S>> founders = site.living().stream().filter(this::isFounder).toList();
+    if (founders.isEmpty()) {
+      return false;
+    }
+    List<Machine<S>> hosts =
+        random.nextBoolean()
+            ? founders
+            : Site.pick(founders, 1 + random.nextInt(founders.size()), random);
+    faults.disturb();
+    hosts.forEach(Machine::beginStop);
+    hosts.forEach(Machine::stop);
+    site.story.tell("copies of the directories of " + hosts + " run with the settings of staging");
+    Machine.Program<S> staging = new Machine.Program<>(guest(), site.program.founders(), STAGING);
+    Map<Machine<S>, SimDisk> originals = new LinkedHashMap<>();
+    for (Machine<S> host : hosts) {
+      originals.put(host, host.node.copyOfDisk());
+      host.program = staging;
+      host.node.moveTo(STAGING + host);
+      host.start();
+    }
+    for (int i = 0; i < 60; i++) {
+      Machine<S> host = Site.pick(hosts, random);
+      if (host.runs()) {
+        host.work(random);
+      }
+      site.run(250);
+    }
+    hosts.forEach(Machine::switchOff);
+    hosts.forEach(host -> host.node.moveTo(host.id.value()));
+    // The originals must not get the last packets between the copies.
+    site.run(1_000);
+    originals.forEach(this::giveBack);
+    return true;
   }
 
   private void giveBack(Machine<S> host, SimDisk own) {

@@ -46,7 +46,8 @@ final class NodeChanges<S> {
   }
 
   void replace(Machine<S> old) {
-    Machine<S> fresh = site.newMachine();
+    // A change of zones moves keys to the nodes that stay, which needs room on their disks.
+    Machine<S> fresh = site.newMachine(faults.include(Step.FULL_DISK) ? old.zone : site.nextZone());
     if (!changeInJava(
         "replace " + old + " by " + fresh,
         old,

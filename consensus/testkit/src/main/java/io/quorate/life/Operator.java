@@ -2,8 +2,10 @@ package io.quorate.life;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.random.RandomGenerator;
+import java.util.regex.Pattern;
 
 /** Performs the steps of a plan. The operator uses only the real commands, and believes them. */
 final class Operator<S> {
@@ -109,12 +111,40 @@ final class Operator<S> {
       case LARGE_DATA -> conditions.largeData(random);
       case FILLED_DISKS -> conditions.fillDisks(random);
       case UNOPENED_STORES -> restarts.omitStores(random);
+      case STAGING_COPY -> mishaps.stagingCopy(random);
+      case DROP -> drop(random);
       case NEXT_DAY -> false; // Performed by start.
       default -> {
         begin(step, random);
         yield false;
       }
     };
+  }
+
+  /** Drops a store during a fault. Returns whether the service has one that it does not need. */
+  private boolean drop(RandomGenerator random) {
+    if (site.members.stream().noneMatch(Machine::hasOptionalStores)) {
+      return false;
+    }
+    // A dead member would keep the name in use.
+    treatment.cure();
+    restarts.omitStores(random);
+    Optional<String> entry = site.application.abandonOptional();
+    if (entry.isEmpty()) {
+      return false;
+    }
+    faults.begin(Site.pick(List.of(Step.POWER_FAILURE, Step.PARTITION), random), random);
+    Pattern dropped = Pattern.compile(Pattern.quote(entry.get()) + " +dropped");
+    for (int attempt = 1; ; attempt++) {
+      String answer = console.change("drop " + entry.get() + " --patience=30s --execute").text();
+      faults.endAll();
+      site.run(3_000);
+      if (dropped.matcher(console.ask("catalog").text()).find()) {
+        return true;
+      } else if (attempt == 3) {
+        throw Check.PROGRESS.violated(entry.get() + " is not dropped: " + answer);
+      }
+    }
   }
 
   private Machine<S> nextToLeave(RandomGenerator random) {

@@ -48,6 +48,7 @@ record Rest(long bytesPerSecond, long tasksPerSecond, long largestDiskBytes) {
     long used = largestHeapBytes(site);
     if (used > HEAP_ALLOWANCE) {
       site.story.tell("all nodes restart, to compare their heaps");
+      site.life.calmSinceNanos = Long.MAX_VALUE;
       site.members.forEach(Machine::beginStop);
       site.members.forEach(Machine::stop);
       site.found();

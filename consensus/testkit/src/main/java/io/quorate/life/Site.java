@@ -88,7 +88,7 @@ final class Site<S> implements AutoCloseable {
             .roundTrip("z" + one, "z" + other, Duration.ofMillis(plan.roundTripMillis()));
       }
     }
-    founders.forEach(id -> members.add(machine(id)));
+    founders.forEach(id -> members.add(machine(id, nextZone())));
     simulation.check(this::throwViolation);
     simulation.every(Duration.ofMillis(500), () -> machines.forEach(Machine::supervise));
     simulation.every(
@@ -124,8 +124,12 @@ final class Site<S> implements AutoCloseable {
     }
   }
 
-  private Machine<S> machine(NodeId id) {
-    String zone = plan.zones() == 0 ? "" : "z" + machines.size() % plan.zones();
+  /** Machines take the zones in turn. */
+  String nextZone() {
+    return plan.zones() == 0 ? "" : "z" + machines.size() % plan.zones();
+  }
+
+  private Machine<S> machine(NodeId id, String zone) {
     if (!zone.isEmpty()) {
       simulation.network().zone(zone, id);
     }
@@ -138,7 +142,11 @@ final class Site<S> implements AutoCloseable {
 
   /** Starts a machine that is not a member yet. */
   Machine<S> newMachine() {
-    Machine<S> machine = machine(NodeId.of("n" + (machines.size() + 1)));
+    return newMachine(nextZone());
+  }
+
+  Machine<S> newMachine(String zone) {
+    Machine<S> machine = machine(NodeId.of("n" + (machines.size() + 1)), zone);
     machine.start();
     return machine;
   }

@@ -64,7 +64,16 @@ public enum Step {
   /** The data {@linkplain Application#grow grows} until the disks are full. */
   FILLED_DISKS(0, 10),
   /** The nodes restart without their {@linkplain Application#openOptional optional stores}. */
-  UNOPENED_STORES(0, 15);
+  UNOPENED_STORES(0, 15),
+
+  // Further operations and mistakes.
+  /**
+   * While some founders are down, copies of their directories run with the settings of another
+   * site.
+   */
+  STAGING_COPY(0, 10),
+  /** An {@linkplain Application#abandonOptional optional store} is dropped, and opened again. */
+  DROP(0, 10);
 
   /** The relative frequency. */
   final int weight;

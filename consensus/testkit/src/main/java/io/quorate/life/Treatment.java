@@ -143,7 +143,7 @@ final class Treatment<S> {
 
   private void recover(Machine<S> survivor, String command) {
     survivor.stop();
-    site.life.losses.forced();
+    site.life.losses.forced(survivor.node.disk());
     Result result = console.onFiles(survivor, command);
     if (result.code() != 0) {
       throw Check.HONESTY.violated("the remedy of doctor fails: " + result.text());
@@ -152,10 +152,17 @@ final class Treatment<S> {
     survivor.start();
   }
 
-  /** Replaces or removes a dead node, or runs any other command; returns whether it did. */
+  /**
+   * Replaces or removes a dead node, reopens a job, or runs any other command; returns whether it
+   * did.
+   */
   private boolean tidy(Diagnosis.Finding finding) {
     String command = finding.command().orElse("");
-    if (command.isEmpty() || givesUpData(finding)) {
+    if (finding.remedy().contains("open the job again")) {
+      site.story.count("restart of a failed job");
+      operator.restarts.restartAll();
+      return true;
+    } else if (command.isEmpty() || givesUpData(finding)) {
       return false;
     } else if (!command.startsWith("remove ")) {
       console.change(command);

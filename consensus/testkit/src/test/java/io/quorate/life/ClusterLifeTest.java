@@ -187,9 +187,11 @@ class ClusterLifeTest {
           .isGreaterThanOrEqualTo(500);
     }
     batch.removeIf(life -> life.containsKey("restore") || life.containsKey("new cluster"));
-    System.out.printf(
-        "%d of %d strong writes are excused in lives without a restore%n",
-        sum(batch, "excused writes to settings"), sum(batch, "writes to settings"));
+    for (String store : List.of("settings", "accounts")) {
+      assertThat(sum(batch, "excused writes to " + store))
+          .as("excused writes to %s in lives without a restore", store)
+          .isLessThanOrEqualTo(sum(batch, "writes to " + store) / 20);
+    }
   }
 
   private static int sum(List<Map<String, Integer>> batch, String kind) {
@@ -209,6 +211,13 @@ class ClusterLifeTest {
     "shop, 1",
     "shop, 9",
     "shop, 16",
+    "shop, 30",
+    "shop, 34",
+    "shop, 44",
+    "shop, 54",
+    "shop, 55",
+    "shop, 71",
+    "shop, 75",
     "payments, 9",
     "counter, 14",
     "payments, 14",
@@ -289,6 +298,18 @@ class ClusterLifeTest {
       mishaps.destroy(site.members.subList(0, 1), false);
       mishaps.destroy(site.members.subList(1, 3), false);
       assertThat(site.story.lines()).anyMatch(line -> line.contains("begins a new cluster"));
+    }
+  }
+
+  @Test
+  void add_knows_the_groups_of_a_cluster_that_has_just_restarted() {
+    try (Site<Shop> site = founded(3)) {
+      site.members.forEach(Machine::switchOff);
+      site.members.forEach(Machine::start);
+      site.run(50);
+      assertThat(new Console<>(site).ask("add n4").text())
+          .contains("Change the nodes")
+          .doesNotContain("do not follow the list");
     }
   }
 

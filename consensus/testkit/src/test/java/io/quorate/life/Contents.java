@@ -28,7 +28,7 @@ import java.util.stream.Stream;
  * not refused, and that no later write which the cluster owes has replaced.
  */
 final class Contents {
-  private static final Pattern VALUE = Pattern.compile("<-?\\d+:\\d+>");
+  private static final Pattern VALUE = Pattern.compile("<\\w+:-?\\d+:\\d+>");
 
   /** Leaderless stores order writes by wall clocks, which differ by up to this time. */
   private static final long SKEW_NANOS = 2_000_000_000L;
@@ -58,10 +58,25 @@ final class Contents {
     }
 
     boolean isOwed() {
-      boolean traced = level == Durability.ONE_DISK && value.isPresent();
-      return acknowledgedNanos != NEVER
-          && !destroyed
-          && life.owes(traced ? Durability.TWO_DISKS : level, beganNanos, acknowledgedNanos);
+      if (acknowledgedNanos == NEVER || destroyed) {
+        return false;
+      } else if (isTraced(Durability.MAJORITY)) {
+        return !life.losses.excuseTraced(level, beganNanos, acknowledgedNanos);
+      }
+      return life.owes(
+          isTraced(Durability.ONE_DISK) ? Durability.TWO_DISKS : level,
+          beganNanos,
+          acknowledgedNanos);
+    }
+
+    /** A put can be found on a disk by its value, and a delete cannot. */
+    boolean isTraced(Durability wanted) {
+      return level == wanted && value.isPresent();
+    }
+
+    boolean isVoid() {
+      return refused
+          || level == Durability.MAJORITY && life.losses.isReverted(beganNanos, acknowledgedNanos);
     }
 
     boolean replaces(Write other) {
@@ -76,7 +91,7 @@ final class Contents {
           + " at "
           + beganNanos / 1_000_000
           + " ms"
-          + (refused ? " refused" : isOwed() ? " owed" : "");
+          + (refused ? " refused" : isVoid() ? " reverted" : isOwed() ? " owed" : "");
     }
   }
 
@@ -85,6 +100,7 @@ final class Contents {
     this.life = life;
     this.store = store;
     life.losses.listen(this::keepOnly);
+    life.losses.listenToRecoveries(this::keepOnlyReplicated);
   }
 
   /**
@@ -100,7 +116,7 @@ final class Contents {
     boolean fresh = writes.isEmpty() || random.nextBoolean();
     String key = "k" + (fresh ? writes.size() : random.nextInt(writes.size()));
     Optional<String> value =
-        Optional.of("<" + life.seed() + ":" + begun++ + ">")
+        Optional.of("<" + store + ":" + life.seed() + ":" + begun++ + ">")
             .filter(any -> fresh || random.nextInt(3) > 0);
     Write write = new Write(value, level);
     writes.computeIfAbsent(key, first -> new ArrayList<>()).add(write);
@@ -117,27 +133,48 @@ final class Contents {
         });
   }
 
+  /** Records a drop of the store as a delete of every key. */
+  void clear() {
+    for (List<Write> history : writes.values()) {
+      Write delete = new Write(Optional.empty(), Durability.MAJORITY);
+      delete.acknowledgedNanos = delete.beganNanos;
+      history.add(delete);
+    }
+  }
+
   private Stream<Write> all() {
     return writes.values().stream().flatMap(List::stream);
   }
 
   /** Excuses exactly those writes to one disk whose values are on none of {@code disks}. */
   private void keepOnly(List<SimDisk> disks) {
-    List<Write> weak =
+    List<Write> weak = all().filter(write -> write.isTraced(Durability.ONE_DISK)).toList();
+    trace(weak, disks, path -> path.contains(store));
+  }
+
+  /** Excuses those recent strong writes whose values the survivor of a forced recovery lacks. */
+  private void keepOnlyReplicated(SimDisk survivor, long sinceNanos) {
+    List<Write> recent =
         all()
-            .filter(write -> write.level == Durability.ONE_DISK && write.value.isPresent())
+            .filter(
+                write ->
+                    write.isTraced(Durability.MAJORITY) && write.acknowledgedNanos >= sinceNanos)
             .toList();
-    if (weak.isEmpty()) {
+    trace(recent, List.of(survivor), path -> true);
+  }
+
+  private void trace(List<Write> puts, List<SimDisk> disks, Predicate<String> searched) {
+    if (puts.isEmpty()) {
       return;
     }
     Set<String> surviving = new HashSet<>();
     for (SimDisk disk : disks) {
       disk.paths().stream()
-          .filter(path -> path.contains(store))
+          .filter(searched)
           .flatMap(path -> VALUE.matcher(syncedText(disk, path)).results())
           .forEach(match -> surviving.add(match.group()));
     }
-    weak.forEach(write -> write.destroyed |= !surviving.contains(write.value.orElseThrow()));
+    puts.forEach(write -> write.destroyed |= !surviving.contains(write.value.orElseThrow()));
   }
 
   private static String syncedText(SimDisk disk, String path) {
@@ -193,7 +230,7 @@ final class Contents {
     List<Write> owed = history.stream().filter(isOwed).toList();
     return value.isEmpty() && owed.isEmpty()
         || history.stream()
-            .filter(write -> !write.refused && write.value.equals(value))
+            .filter(write -> !write.isVoid() && write.value.equals(value))
             .anyMatch(write -> owed.stream().noneMatch(later -> later.replaces(write)));
   }
 

@@ -2,6 +2,7 @@ package io.quorate.life;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.core.NodeId;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
 import java.util.List;
@@ -49,6 +50,32 @@ class ContentsTest {
     assertRejected(found -> firstValues.forEach(found::replace));
     assertRejected(found -> firstValues.forEach(found::putIfAbsent));
     assertRejected(found -> found.put("k999", "<2:0>"));
+  }
+
+  @Test
+  void a_forced_recovery_excuses_no_later_write() {
+    life.losses.forced(simulation.node(NodeId.of("survivor"), node -> node).disk());
+    simulation.run(Duration.ofSeconds(1));
+    write(Durability.MAJORITY);
+    assertRejected(Map::clear);
+  }
+
+  @Test
+  void a_write_that_a_restore_has_reverted_must_be_gone() {
+    simulation.run(Duration.ofSeconds(1));
+    write(Durability.MAJORITY);
+    life.losses.named(0);
+    life.losses.reverted(0, simulation.nowNanos());
+    contents.require(Map.of());
+    assertRejected(found -> {});
+  }
+
+  @Test
+  void the_keys_of_a_dropped_store_must_be_gone() {
+    write(Durability.TWO_DISKS);
+    contents.clear();
+    contents.require(Map.of());
+    assertRejected(found -> {});
   }
 
   @Test

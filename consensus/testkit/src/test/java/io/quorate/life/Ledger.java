@@ -26,6 +26,11 @@ final class Ledger {
     return "seed " + life.seed();
   }
 
+  /** The number in the next key. */
+  int next() {
+    return begun;
+  }
+
   /** Passes a new key to {@code write}, and records its acknowledgement. */
   CompletableFuture<?> write(Durability level, Function<String, CompletableFuture<?>> write) {
     String key = "k" + begun++;

@@ -126,7 +126,7 @@ final class ModelsWorkload {
     return answer(shop, "probe");
   }
 
-  /** Each node serves the last release. A restore over present data brings an earlier one back. */
+  /** Each node serves the last release. */
   CompletableFuture<?> check(Shop shop) {
     return answer(shop, "check")
         .thenAccept(
@@ -134,9 +134,7 @@ final class ModelsWorkload {
               Map<String, String> found = new TreeMap<>();
               version.ifPresent(
                   main -> releases.notAfter(main).forEach(key -> found.put(key, releases.value())));
-              if (!life.merged) {
-                releases.require(Check.DATA, found);
-              }
+              releases.require(Check.DATA, found);
             });
   }
 }

@@ -52,6 +52,10 @@ final class OrdersWorkload {
         shop, "orders", ORDERS, order -> shop.booked.put(order.message().text(), orders.value()));
   }
 
+  int nextOrder() {
+    return orders.next();
+  }
+
   /** Creates a topic, and acknowledges each message once {@code handler} has succeeded. */
   static void consume(
       Shop shop,

@@ -12,7 +12,7 @@ final class ShopApplication implements Application<Shop> {
       LifeOptions.defaults().withLoad(Duration.ofMillis(200), 30).withAvailabilityCheck();
 
   private final Life life;
-
+  private final ParcelsWorkload parcels;
   private final StoresWorkload stores;
   private final OrdersWorkload orders;
   private final LocksWorkload locks;
@@ -20,6 +20,9 @@ final class ShopApplication implements Application<Shop> {
 
   /** Present in one of four lives. */
   private final Optional<TrainingWorkload> training;
+
+  /** Present in one of four lives. */
+  private final Optional<PartnerWorkload> partner;
 
   static ClusterLife<Shop> lives() {
     return ClusterLife.of(ShopApplication::new).with(OPTIONS);
@@ -29,6 +32,10 @@ final class ShopApplication implements Application<Shop> {
     this.life = life;
     this.stores = new StoresWorkload(life);
     this.orders = new OrdersWorkload(life);
+    this.parcels = new ParcelsWorkload(life);
+    this.partner =
+        Optional.of(new PartnerWorkload(life, orders::nextOrder))
+            .filter(any -> life.seed() % 4 == 3);
     this.locks = new LocksWorkload(life);
     this.models = new ModelsWorkload(life);
     this.training = Optional.of(new TrainingWorkload(life)).filter(any -> life.seed() % 4 == 1);
@@ -39,6 +46,8 @@ final class ShopApplication implements Application<Shop> {
     Shop shop = new Shop(cluster, life.seed(), life.version(cluster.environment().self()));
     locks.open(shop, end -> orders.read(shop, end));
     cluster.ready().thenRun(() -> orders.open(shop));
+    cluster.ready().thenRun(() -> parcels.open(shop));
+    partner.ifPresent(client -> client.open(cluster.environment()));
     training.ifPresent(job -> job.open(cluster));
     return shop;
   }
@@ -50,6 +59,12 @@ final class ShopApplication implements Application<Shop> {
   }
 
   @Override
+  public Optional<String> abandonOptional() {
+    stores.clear(Shop.OPTIONAL);
+    return Optional.of("quorum/" + Shop.OPTIONAL);
+  }
+
+  @Override
   public CompletableFuture<Integer> grow(Shop shop, RandomGenerator random) {
     return stores.grow(shop, random);
   }
@@ -58,15 +73,18 @@ final class ShopApplication implements Application<Shop> {
   public CompletableFuture<?> checkRestored(Shop restored, long backupNanos) {
     return CompletableFuture.allOf(
         stores.checkRestored(restored, backupNanos),
+        parcels.checkRestored(restored),
         restored.models.isPresent() ? models.probe(restored) : CompletableFuture.allOf());
   }
 
   @Override
   public CompletableFuture<?> work(Shop shop, RandomGenerator random) {
+    partner.ifPresent(client -> client.work(shop, random));
     return switch (random.nextInt(shop.models.isPresent() ? 12 : 10)) {
       case 10, 11 -> models.work(shop, random);
       case 0 -> locks.work(shop);
-      case 1, 2, 3 -> orders.work(shop, random);
+      case 1 -> parcels.work(shop);
+      case 2, 3 -> orders.work(shop, random);
       default -> stores.work(shop, random);
     };
   }

@@ -90,6 +90,10 @@ final class StoresWorkload {
     };
   }
 
+  void clear(String store) {
+    model(store).clear();
+  }
+
   private Contents model(String store) {
     return models.computeIfAbsent(store, first -> new Contents(life, store));
   }

@@ -2,7 +2,9 @@ package io.quorate.life;
 
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.Environment;
+import io.quorate.core.NodeId;
 import io.quorate.replication.training.BatchSource;
+import io.quorate.replication.training.GradientFunction;
 import io.quorate.replication.training.Loss;
 import io.quorate.replication.training.Optimizer;
 import io.quorate.replication.training.StepContext;
@@ -11,27 +13,52 @@ import io.quorate.replication.training.TrainingMaster;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.TrainingWorker;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 
-/** An endless job, each step of which subtracts 1 from its only parameter. */
+/**
+ * An endless job, each step of which subtracts 1 from its only parameter. In every second life, a
+ * short job throws in its last step until a node has seen it fail.
+ */
 final class TrainingWorkload {
-  private static final TrainingOptions JOB =
-      TrainingOptions.of("nightly", "v1", 1, 1)
-          .withLimits(
-              new TrainingOptions.Limits(Duration.ofMinutes(10), Duration.ofSeconds(2), 5, 3));
+  private static final TrainingOptions.Limits LIMITS =
+      new TrainingOptions.Limits(Duration.ofMinutes(10), Duration.ofSeconds(2), 5, 3);
+
+  private static final int SHORT_STEPS = 3;
 
   private final Life life;
 
   /** The time of the last step; 0 before the first one. */
   private long steppedNanos;
 
+  /** The end of the failing job in the last process of each node. */
+  private final Map<NodeId, CompletableFuture<Void>> failingEnds = new TreeMap<>();
+
+  private boolean corrected;
+  private boolean lastStepComputed;
+
   TrainingWorkload(Life life) {
     this.life = life;
   }
 
-  /** Joins the job. The process exits if its part fails. */
+  /** Joins the jobs. The process exits if its part in the endless job fails. */
   void open(Cluster cluster) {
+    join(cluster, "nightly", 1_000_000, this::compute)
+        .whenComplete(
+            (done, failure) -> Optional.ofNullable(failure).ifPresent(any -> cluster.close()));
+    if (life.seed() / 4 % 2 == 1) {
+      failingEnds.put(
+          cluster.environment().self(),
+          join(cluster, "failing", SHORT_STEPS, this::computeOrThrow)
+              .whenComplete((done, failure) -> corrected |= failure != null));
+    }
+  }
+
+  private static CompletableFuture<Void> join(
+      Cluster cluster, String name, long steps, GradientFunction<Long> gradients) {
+    TrainingOptions job = TrainingOptions.of(name, "v1", 1, 1).withLimits(LIMITS);
     Environment node = cluster.environment();
     BatchSource<Long> batches =
         new BatchSource<>() {
@@ -45,16 +72,21 @@ final class TrainingWorkload {
             return 1_000_000;
           }
         };
-    TrainingJob.open(
+    return TrainingJob.open(
             cluster,
-            JOB,
-            TrainingMaster.builder(node, JOB, Optimizer.sgd(1))
-                .initial(new float[1])
-                .steps(1_000_000),
-            TrainingWorker.builder(node, JOB, this::compute, batches).parameters(1))
-        .ended()
-        .whenComplete(
-            (done, failure) -> Optional.ofNullable(failure).ifPresent(any -> cluster.close()));
+            job,
+            TrainingMaster.builder(node, job, Optimizer.sgd(1)).initial(new float[1]).steps(steps),
+            TrainingWorker.builder(node, job, gradients, batches).parameters(1))
+        .ended();
+  }
+
+  private Loss computeOrThrow(
+      float[] parameters, Long step, float[] gradientSum, StepContext context) {
+    if (step == SHORT_STEPS - 1 && !corrected) {
+      throw new IllegalStateException("the batch is malformed");
+    }
+    lastStepComputed |= step == SHORT_STEPS - 1;
+    return new Loss(1, 1);
   }
 
   private Loss compute(float[] parameters, Long step, float[] gradientSum, StepContext context) {
@@ -73,6 +105,14 @@ final class TrainingWorkload {
         .listedNodes()
         .thenAccept(
             nodes -> {
+              CompletableFuture<Void> end = failingEnds.get(cluster.environment().self());
+              if (nodes.size() > 1
+                  && end != null
+                  && !end.isCompletedExceptionally()
+                  && !(end.isDone() && lastStepComputed)) {
+                throw Check.HONESTY.violated(
+                    "the failing job " + (end.isDone() ? "has ended normally" : "does not end"));
+              }
               if (nodes.size() > 1
                   && life.simulation().nowNanos() - steppedNanos > 3_000_000_000L) {
                 throw Check.WORK.violated(
