@@ -20,6 +20,9 @@ import java.util.concurrent.Executor;
  * @param <R> the type of results
  */
 public interface OwnMachine<C, R> extends ShrinkableStateMachine<C, R> {
+  /** The kind of the event loops that apply commands; the name of a group selects one. */
+  String LOOP = "raft-apply";
+
   /** The name of this kind of state machine. It is stored with the data, so it never changes. */
   String kind();
 

@@ -12,6 +12,7 @@ import io.quorate.core.MemoryBudget;
 import io.quorate.core.MemoryShares;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.LoopPool;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
@@ -192,7 +193,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   @Override
   public void joined(Replica<TopicCommand, TopicResult> newReplica) {
     replica = newReplica;
-    applyLoop = replica.environment().eventLoop("raft-apply");
+    applyLoop = LoopPool.loop(replica.environment(), LOOP, replica.group());
     scope = new Scope(applyLoop, replica.environment().clock(), "topics");
     times = openTimes();
     budget = MemoryBudget.of(replica.environment());

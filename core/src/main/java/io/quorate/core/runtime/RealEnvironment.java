@@ -13,6 +13,7 @@ import io.quorate.core.Registration;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.ClosingStage;
+import io.quorate.core.callback.LoopPool;
 import io.quorate.core.callback.OpenReplies;
 import io.quorate.core.callback.OwnedComponents;
 import io.quorate.core.callback.Waits;
@@ -130,6 +131,7 @@ public final class RealEnvironment implements Environment {
                 seeds,
                 new Checks(identity, rights)));
     List<EventLoop> loops = network.eventLoops();
+    components.shared(LoopPool.class, () -> new LoopPool(loops.size()));
     this.blocking = new BlockingExecutors(threadPrefix, closed::get, loops.get(0));
     this.callbacks =
         new CallbackThreads(

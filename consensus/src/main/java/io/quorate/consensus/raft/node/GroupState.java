@@ -64,7 +64,8 @@ final class GroupState<C, R> {
     this.scope = new Scope(node.loop(), environment.clock(), "group " + group.name());
     this.applier =
         new Applier<>(
-            group.executor(node.applyLoop(), CallbackRoutes.of(environment).extensions()),
+            group.executor(
+                node.applyLoop(group.name()), CallbackRoutes.of(environment).extensions()),
             group.readAnywhere(),
             environment.clock()::monotonicNanos,
             new Commands<>(

@@ -10,8 +10,10 @@ import io.quorate.consensus.raft.storage.Journal;
 import io.quorate.consensus.raft.storage.LogOpening;
 import io.quorate.consensus.raft.storage.MemoryJournal;
 import io.quorate.consensus.raft.storage.WalJournal;
+import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
+import io.quorate.core.callback.LoopPool;
 import io.quorate.core.rights.Rights;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.Endpoint;
@@ -49,7 +51,6 @@ final class NodeResources {
   private final GroupMemory memory;
   private final Compaction compaction;
   private final EventLoop loop;
-  private final EventLoop applyLoop;
   private final Storage storage;
   private final Ticker ticker;
   private final Pulse pulse;
@@ -79,7 +80,6 @@ final class NodeResources {
     this.memory = memory;
     this.compaction = compaction;
     this.loop = environment.eventLoop(ClientService.LOOP);
-    this.applyLoop = environment.eventLoop("raft-apply");
     this.storage = options.durable() ? environment.storage() : Storage.inMemory();
     this.ticker =
         new Ticker(
@@ -125,8 +125,8 @@ final class NodeResources {
     return loop;
   }
 
-  EventLoop applyLoop() {
-    return applyLoop;
+  EventLoop applyLoop(String group) {
+    return LoopPool.loop(environment, OwnMachine.LOOP, group);
   }
 
   Executor blocking() {

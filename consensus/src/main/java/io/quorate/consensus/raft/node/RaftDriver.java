@@ -360,7 +360,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     proposals.close(why);
     callers.close(why);
     applier.close(why);
-    group.end(node.applyLoop());
+    group.end(node.applyLoop(group.name()));
     sender.close();
     reader.leadershipLost();
     state.memory().close();
