@@ -20,7 +20,8 @@ import java.util.function.Function;
  * Compares stores and topics with their peers: {@code SpeedTable DIRECTORY SECONDS ROUNDS
  * [TABLE...]}. Each product has its own process, and the products take turns in each row of each
  * round. Each table is printed and saved as {@code DIRECTORY/TABLE.md}; {@code
- * DIRECTORY/ratios.svg} shows all tables in the directory.
+ * DIRECTORY/ratios.svg} shows all tables in the directory. The system property {@code warm-up}
+ * replaces the seconds of each warm-up.
  */
 public final class SpeedTable {
   private record Cell(SpeedRow row, String product) {}
@@ -72,7 +73,7 @@ public final class SpeedTable {
         files.put(product, directory.resolve(product.replaceAll("\\W", "")));
         discard(files.get(product));
         processes.put(product, new ProductProcess(subject, product, files.get(product)));
-        warmUp(product, processes.get(product), seconds);
+        warmUp(product, processes.get(product));
       }
       for (int round = 1; round <= rounds; round++) {
         System.err.printf("%s: round %d of %d%n", subject.word(), round, rounds);
@@ -98,11 +99,12 @@ public final class SpeedTable {
   }
 
   /** Runs the rows twice, since a new row makes the compiler discard some code. */
-  private void warmUp(String product, ProductProcess process, double seconds) throws IOException {
+  private void warmUp(String product, ProductProcess process) throws IOException {
     int rows = subject.rows().size();
-    int steps = subject.warmUp(product) == 0 ? 0 : 2 * rows;
+    double seconds = Integer.getInteger("warm-up", subject.warmUpSeconds(product));
+    int steps = seconds == 0 ? 0 : 2 * rows;
     for (int step = 0; step < steps; step++) {
-      process.measure(step % rows, seconds * subject.warmUp(product) / steps, step == steps - 1);
+      process.measure(step % rows, seconds / steps, step == steps - 1);
     }
   }
 

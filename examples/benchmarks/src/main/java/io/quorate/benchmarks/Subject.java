@@ -6,7 +6,7 @@ import java.util.Locale;
 
 /** A table of {@link SpeedTable}. The first product is compared with each of the others. */
 enum Subject {
-  PROCESSES("Cluster with TLS, three processes", "cluster", "jgroups-raft"),
+  PROCESSES("Cluster with TLS, three processes", "cluster", "jgroups-raft", "sofa-jraft"),
   LEADER("Cluster with TLS, leader", "cluster-leader", "one-group"),
   FOLLOWER("Cluster with TLS, follower", "cluster-follower", "one-group"),
   CLUSTER_SHARDS("Cluster with TLS, shards", "cluster-sharded", "cluster-store"),
@@ -52,7 +52,8 @@ enum Subject {
       }
       case BIG -> add(rows, SpeedRow.What.PUT, 100 << 10, 64);
       case LEADER, FOLLOWER -> add(rows, SpeedRow.What.PUT, 100, 64);
-      case YOUNG, PROCESSES, CLUSTER_SHARDS -> add(rows, SpeedRow.What.PUT, 100, 256);
+      case PROCESSES -> add(rows, SpeedRow.What.PUT, 100, 64, 256);
+      case YOUNG, CLUSTER_SHARDS -> add(rows, SpeedRow.What.PUT, 100, 256);
       case READS -> add(rows, SpeedRow.What.READ, 100, 256);
       case SHARDS -> add(rows, SpeedRow.What.PUT, 100, 64, 1024);
       case LARGE_HEAP, LARGE_DISK -> add(rows, SpeedRow.What.PUT, 200, 256);
@@ -84,15 +85,16 @@ enum Subject {
     return this == DISK ? List.of("-Xmx512m") : List.of();
   }
 
-  /** The length of the warm-up, in rounds of one row. More code and more JVMs compile longer. */
-  int warmUp(String product) {
+  /** The length of the warm-up. More code and more JVMs compile longer. */
+  int warmUpSeconds(String product) {
     return switch (this) {
-      case YCSB_CONSISTENT, YCSB_QUORUM -> product.equals("etcd") ? 8 : 18;
-      case SINGLE -> product.equals("bare") ? 4 : 15;
-      case SHARDS, LEADER, FOLLOWER, CLUSTER_SHARDS -> 12;
-      case DISK -> 4;
-      case YOUNG, PROCESSES -> 0;
-      default -> 8;
+      case YCSB_CONSISTENT, YCSB_QUORUM -> product.equals("etcd") ? 24 : 54;
+      case SINGLE -> product.equals("bare") ? 12 : 45;
+      case SHARDS, LEADER, FOLLOWER, CLUSTER_SHARDS -> 36;
+      case DISK -> 12;
+      case PROCESSES -> 54;
+      case YOUNG -> 0;
+      default -> 24;
     };
   }
 

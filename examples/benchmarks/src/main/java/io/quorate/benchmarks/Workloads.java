@@ -36,8 +36,8 @@ final class Workloads {
       case SINGLE, RAFT, SHARDS, LEADER, FOLLOWER, CLUSTER_SHARDS ->
           raft(Products.all().get(product).start(directory), FEW_KEYS);
       case BIG -> raft(Products.all().get(product).start(directory), BIG_KEYS);
-      case YOUNG -> new YoungMembers(product, directory, 8);
-      case PROCESSES -> new YoungMembers(product, directory, 40);
+      case YOUNG -> MemberProcesses.young(product, directory);
+      case PROCESSES -> new MemberProcesses(subject, product, directory);
       case READS -> filled(product, directory, FEW_KEYS, value);
       case LARGE_HEAP -> filled("quorate", directory, keys, value);
       case LARGE_DISK -> filled("quorate-disk", directory, keys, value);

@@ -20,9 +20,10 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 /** One Kafka broker (KRaft) in a JVM of its own, acks=all, three consumers; it does not fsync. */
 final class KafkaPeer implements TopicPeer {
   /** Batches as large as the broker accepts, no wait for more, and room for all in flight. */
-static final Map<String, Object> TUNED = Map.of("batch.size", 1_000_000, "linger.ms", 0, "buffer.memory", 128L << 20);
+  static final Map<String, Object> TUNED =
+      Map.of("batch.size", 1_000_000, "linger.ms", 0, "buffer.memory", 128L << 20);
 
-private static final String TOPIC = "bench";
+  private static final String TOPIC = "bench";
 
   private final Process broker;
   private final KafkaProducer<byte[], byte[]> producer;

@@ -1,5 +1,6 @@
 package io.quorate.consensus.bench;
 
+import com.alipay.sofa.jraft.Node;
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.Role;
@@ -9,6 +10,7 @@ import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.transport.Address;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -30,6 +32,7 @@ public record RaftMember(
       case "quorate" -> quorate(directory, firstPort, number);
       case "cluster" -> cluster(directory, firstPort, number);
       case "jgroups-raft" -> jgroups(directory, firstPort, number);
+      case "sofa-jraft" -> sofa(directory, firstPort, number);
       default -> throw new IllegalArgumentException("unknown product " + product);
     };
   }
@@ -56,6 +59,12 @@ public record RaftMember(
     ConsistentStore<byte[], byte[]> store =
         ConsistentStore.open(Raft.open(environment), "map", IDS, Codec.BYTES, Codec.BYTES);
     return new RaftMember(() -> store.node().status().role() == Role.LEADER, store::put);
+  }
+
+  private static RaftMember sofa(Path directory, int firstPort, int number) throws Exception {
+    Path at = Files.createDirectories(directory.resolve("jraft-" + number));
+    Node node = SofaJRaftPeer.member(at, PeerState.inHeap(at), firstPort, number).getRaftNode();
+    return new RaftMember(node::isLeader, (key, value) -> SofaJRaftPeer.put(node, key, value));
   }
 
   private static RaftMember jgroups(Path directory, int firstPort, int number) throws Exception {

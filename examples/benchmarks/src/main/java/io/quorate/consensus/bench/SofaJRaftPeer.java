@@ -37,27 +37,10 @@ final class SofaJRaftPeer implements Peer {
 
   SofaJRaftPeer(Path directory, Function<Path, PeerState> newState) throws Exception {
     int basePort = 8_200 + (int) (ProcessHandle.current().pid() % 50) * 4;
-    Configuration members = new Configuration();
-    for (int i = 0; i < 3; i++) {
-      members.addPeer(new PeerId("127.0.0.1", basePort + i));
-    }
-    for (PeerId peer : members.listPeers()) {
-      Path at = directory.resolve("jraft-" + peer.getPort());
-      Files.createDirectories(at);
-      RaftOptions raft = new RaftOptions();
-      raft.setSync(true);
-      raft.setSyncMeta(true);
+    for (int number = 0; number < 3; number++) {
+      Path at = Files.createDirectories(directory.resolve("jraft-" + number));
       PeerState own = newState.apply(at.resolve("state"));
-      NodeOptions options = new NodeOptions();
-      options.setRaftOptions(raft);
-      options.setInitialConf(members);
-      options.setFsm(new Puts(own));
-      options.setSnapshotIntervalSecs(0);
-      options.setLogUri(at.resolve("log").toString());
-      options.setRaftMetaUri(at.resolve("meta").toString());
-      RaftGroupService service = new RaftGroupService("bench", peer, options);
-      service.start();
-      services.add(service);
+      services.add(member(at, own, basePort, number));
       states.add(own);
     }
     int found = -1;
@@ -71,8 +54,34 @@ final class SofaJRaftPeer implements Peer {
     state = states.get(found);
   }
 
+  /** Starts one of three members, with its files in the existing directory {@code at}. */
+  static RaftGroupService member(Path at, PeerState state, int basePort, int number) {
+    Configuration members = new Configuration();
+    for (int i = 0; i < 3; i++) {
+      members.addPeer(new PeerId("127.0.0.1", basePort + i));
+    }
+    RaftOptions raft = new RaftOptions();
+    raft.setSync(true);
+    raft.setSyncMeta(true);
+    NodeOptions options = new NodeOptions();
+    options.setRaftOptions(raft);
+    options.setInitialConf(members);
+    options.setFsm(new Puts(state));
+    options.setSnapshotIntervalSecs(0);
+    options.setLogUri(at.resolve("log").toString());
+    options.setRaftMetaUri(at.resolve("meta").toString());
+    RaftGroupService service =
+        new RaftGroupService("bench", members.listPeers().get(number), options);
+    service.start();
+    return service;
+  }
+
   @Override
   public CompletableFuture<?> put(byte[] key, byte[] value) {
+    return put(leader, key, value);
+  }
+
+  static CompletableFuture<?> put(Node leader, byte[] key, byte[] value) {
     byte[] command = Arrays.copyOf(key, KEY_BYTES + value.length);
     System.arraycopy(value, 0, command, KEY_BYTES, value.length);
     CompletableFuture<Long> future = new CompletableFuture<>();

@@ -14,7 +14,10 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** Nodes as applications open them: a {@link Cluster} with TLS and default options, on loopback. */
+/**
+ * Nodes as applications open them: a {@link Cluster} with TLS and default options, on loopback. The
+ * system property {@code loops} replaces the number of event loops.
+ */
 public final class TlsCluster {
   private TlsCluster() {}
 
@@ -40,6 +43,7 @@ public final class TlsCluster {
     return Cluster.open(
         ClusterOptions.of(name(number), founders)
             .withDirectory(directory.resolve(name(number)))
+            .withEnvironment(its -> its.withLoops(Integer.getInteger("loops", its.loops())))
             .withTls(tls(directory, number)));
   }
 
