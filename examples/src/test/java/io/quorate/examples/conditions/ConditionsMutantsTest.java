@@ -125,7 +125,14 @@ class ConditionsMutantsTest {
           new Fault("store far+narrow", FIXED_WINDOW),
           new Fault("quorum far+narrow", FIXED_WINDOW),
           new Fault("checkpoints far+narrow", FIXED_WINDOW),
-          new Fault("quorum narrow", ALL_SOURCES),
+          new Fault(
+              "quorum narrow",
+              ALL_SOURCES,
+              bug(
+                  "and repairs pass no budget",
+                  "replication.calls.Pipeline",
+                  "window.within(TransferBudget.of(environment).lane(peer, scope, this::proceed));",
+                  "")),
           new Fault("eventual narrow", ALL_SOURCES),
           new Fault(
               "training far",
