@@ -44,6 +44,12 @@
       <artifactId>quorate-models</artifactId>
       <scope>test</scope>
     </dependency>
+    <!-- Injects the bugs that each check must find. -->
+    <dependency>
+      <groupId>io.quorate</groupId>
+      <artifactId>quorate-testkit</artifactId>
+      <scope>test</scope>
+    </dependency>
     <!-- Shows the nodes' logs when a seed is replayed. -->
     <dependency>
       <groupId>org.slf4j</groupId>

@@ -4,6 +4,7 @@ import java.lang.reflect.Method;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * Finds the injected bugs of a module whose text no longer matches the sources, without compiling
@@ -35,14 +36,17 @@ public final class InjectedBugs {
 
   /** A message for each of {@code mutants} whose text does not occur exactly once. */
   public static List<String> stale(List<Mutant> mutants) {
-    List<String> problems = new ArrayList<>();
-    for (Mutant mutant : mutants) {
-      List<MutatedSource> found = MutatedSource.candidates(mutant, sourcesOf(mutant));
-      if (found.size() != 1) {
-        problems.add(MutatedSource.problem(mutant, found));
-      }
-    }
-    return problems;
+    return mutants.stream().flatMap(each -> problemOf(each, sourcesOf(each)).stream()).toList();
+  }
+
+  /**
+   * A message if the text of {@code mutant} does not occur exactly once below {@code sources}.
+   *
+   * @since 0.2.0
+   */
+  public static Optional<String> problemOf(Mutant mutant, Path sources) {
+    List<MutatedSource> found = MutatedSource.candidates(mutant, sources);
+    return found.size() == 1 ? Optional.empty() : Optional.of(MutatedSource.problem(mutant, found));
   }
 
   /** The packages of a module begin with {@code io.quorate} and the name of its folder. */
