@@ -37,6 +37,7 @@ class ConditionsMutantsTest {
       List.of(
           new Fault(
               "training narrow",
+              Check.PROGRESS,
               bug(
                   "a worker waits one second for an answer",
                   "replication.training.node.Channels",
@@ -49,6 +50,7 @@ class ConditionsMutantsTest {
                   "while (")),
           new Fault(
               "quorum busy",
+              Check.PROGRESS,
               bug(
                   "writes go straight to the connection, with each resend",
                   "replication.quorum.node.QuorumNode",
@@ -56,6 +58,7 @@ class ConditionsMutantsTest {
                   "frames.request(to, write);")),
           new Fault(
               "store overloaded",
+              Check.PROGRESS,
               bug(
                   "commands pass no budget",
                   "core.flow.LinkBudget",
@@ -63,6 +66,7 @@ class ConditionsMutantsTest {
                   "return Long.MAX_VALUE;")),
           new Fault(
               "store lossy",
+              Check.PROGRESS,
               bug(
                   "retransmissions are taken for a queue",
                   "core.flow.Window",
@@ -70,6 +74,7 @@ class ConditionsMutantsTest {
                   "false &&")),
           new Fault(
               "quorum slow-disk",
+              Check.BOUNDS,
               bug(
                   "hints are resent with each tick",
                   "replication.quorum.node.Hints",
@@ -77,6 +82,7 @@ class ConditionsMutantsTest {
                   "target.window.releaseAll();")),
           new Fault(
               "quorum far",
+              Check.PROGRESS,
               bug(
                   "late acknowledgements of hints are ignored",
                   "replication.quorum.node.Hints",
@@ -84,6 +90,7 @@ class ConditionsMutantsTest {
                   "true")),
           new Fault(
               "quorum pauses",
+              Check.SAFETY,
               bug(
                   "a pause is taken for a wrong clock",
                   "replication.clock.TagClock",
@@ -91,6 +98,7 @@ class ConditionsMutantsTest {
                   "least")),
           new Fault(
               "sharded narrow",
+              Check.PROGRESS,
               bug(
                   "a read with a huge key is accepted",
                   "consensus.sharded.StoreCodecs",
@@ -103,6 +111,7 @@ class ConditionsMutantsTest {
                   "false")),
           new Fault(
               "sharded far",
+              Check.LATENCY,
               bug(
                   "contenders retry after random pauses",
                   "consensus.sharded.TransactionCall",
@@ -110,6 +119,7 @@ class ConditionsMutantsTest {
                   "retry(footprint)")),
           new Fault(
               "sharded back",
+              Check.PROGRESS,
               bug(
                   "shards ignore the options of their node",
                   "consensus.sharded.ShardedStore",
@@ -117,33 +127,37 @@ class ConditionsMutantsTest {
                   "values, RaftOptions.defaults());")),
           new Fault(
               "topics-outside long",
+              Check.PROGRESS,
               bug(
                   "messages for later pass through one member",
                   "consensus.topic.GuestBroker",
                   "&& !(command instanceof BrokerCommand.Schedule)",
                   "")),
-          new Fault("store far+narrow", FIXED_WINDOW),
-          new Fault("quorum far+narrow", FIXED_WINDOW),
-          new Fault("checkpoints far+narrow", FIXED_WINDOW),
+          new Fault("store far+narrow", Check.PROGRESS, FIXED_WINDOW),
+          new Fault("quorum far+narrow", Check.PROGRESS, FIXED_WINDOW),
+          new Fault("checkpoints far+narrow", Check.PROGRESS, FIXED_WINDOW),
           new Fault(
               "quorum narrow",
+              Check.PROGRESS,
               ALL_SOURCES,
               bug(
                   "and repairs pass no budget",
                   "replication.calls.Pipeline",
                   "window.within(TransferBudget.of(environment).lane(peer, scope, this::proceed));",
                   "")),
-          new Fault("eventual narrow", ALL_SOURCES),
+          new Fault("eventual narrow", Check.PROGRESS, ALL_SOURCES),
           new Fault(
               "training far",
+              Check.LATENCY,
               bug(
                   "a fixed time decides that a request is lost",
                   "core.flow.RoundTrip",
                   "return timeoutNanos;",
                   "return 200_000_000;")),
-          new Fault("training far+narrow", FIXED_WINDOW),
+          new Fault("training far+narrow", Check.PROGRESS, FIXED_WINDOW),
           new Fault(
               "topics-outside pauses",
+              Check.WASTE,
               bug(
                   "a late answer ends a session",
                   "consensus.topic.SessionFollower",
@@ -151,6 +165,7 @@ class ConditionsMutantsTest {
                   "lost(\"no answer in time\");")),
           new Fault(
               "quorum full-disk",
+              Check.PROGRESS,
               bug(
                   "a small store keeps no reserve",
                   "replication.local.SegmentFiles",
@@ -158,6 +173,7 @@ class ConditionsMutantsTest {
                   "maxSegmentBytes")),
           new Fault(
               "membership far",
+              Check.WASTE,
               bug(
                   "probes ignore the distance",
                   "core.membership.Prober",
@@ -165,6 +181,7 @@ class ConditionsMutantsTest {
                   "0")),
           new Fault(
               "training far",
+              Check.LATENCY,
               bug(
                   "a worker polls only after the answer to its result",
                   "replication.training.node.WorkerLane",
@@ -172,6 +189,7 @@ class ConditionsMutantsTest {
                   "-> early = Optional.empty()")),
           new Fault(
               "training far",
+              Check.LATENCY,
               bug(
                   "a small model takes a round trip of its own",
                   "replication.training.core.MasterCore",
@@ -179,16 +197,22 @@ class ConditionsMutantsTest {
                   "task.get()")),
           new Fault(
               "parameters order",
+              Check.PROGRESS,
               bug(
                   "gradients of a former term reach the rows",
                   "replication.parameters.node.RowClient",
                   "term = term < 0 ? plan.term() : term;",
                   "term = plan.term();")));
 
-  /** {@code more} removes further defences against the same fault. */
-  private record Fault(String cell, Mutant bug, List<Mutant> more) {
-    Fault(String cell, Mutant bug, Mutant... more) {
-      this(cell, bug, List.of(more));
+  /** {@code check} must fail. {@code more} removes further defences against the same fault. */
+  private record Fault(String cell, Check check, Mutant bug, List<Mutant> more) {
+    Fault(String cell, Check check, Mutant bug, Mutant... more) {
+      this(cell, check, bug, List.of(more));
+    }
+
+    /** The key of the check among the printed failures of a cell. */
+    String complaint() {
+      return check + "=";
     }
 
     List<Mutant> edits() {
@@ -214,7 +238,12 @@ class ConditionsMutantsTest {
             fault ->
                 DynamicTest.dynamicTest(
                     fault.cell + ": " + fault.bug.name(),
-                    () -> assertThat(failureOf(fault)).as(fault.toString()).isPresent()));
+                    () ->
+                        assertThat(failureOf(fault))
+                            .as(fault.toString())
+                            .get()
+                            .asString()
+                            .contains(fault.complaint())));
   }
 
   @Test
@@ -222,7 +251,7 @@ class ConditionsMutantsTest {
   void a_cell_passes_with_an_edit_that_changes_nothing() {
     Mutant none = bug("none", "core.flow.Window", "final class Window {", "final class Window {");
 
-    assertThat(failureOf(new Fault("training far", none))).isEmpty();
+    assertThat(failureOf(new Fault("training far", Check.LATENCY, none))).isEmpty();
   }
 
   private static Optional<String> failureOf(Fault fault) {
@@ -230,7 +259,11 @@ class ConditionsMutantsTest {
     System.setProperty(CELL, fault.cell);
     Optional<String> failure =
         new MutantLab(fault.edits(), sources, "io.quorate.")
-            .firstFailureOf(ConditionsMutantsTest.class, "runCell", 1);
+            .firstFailureOf(
+                ConditionsMutantsTest.class,
+                "runCell",
+                1,
+                text -> text.contains(fault.complaint()));
     System.out.println(fault.cell + ", " + fault.bug.name() + ": " + failure.orElse("passes"));
     return failure;
   }

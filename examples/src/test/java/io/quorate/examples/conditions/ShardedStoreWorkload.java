@@ -142,6 +142,11 @@ final class ShardedStoreWorkload extends KeyValueWorkload implements Workload.Re
             .thenCompose(key -> get(cluster.victim(), key));
     cluster.run(Duration.ofSeconds(1));
     cluster.require(Check.PROGRESS, read.isDone(), "a read that is too large to send still waits");
+    String answer = read.handle((found, failure) -> String.valueOf(failure)).getNow("");
+    cluster.require(
+        Check.PROGRESS,
+        answer.contains("IllegalArgumentException: key"),
+        "a read of a huge key ends with " + answer);
   }
 
   /** With a longer time-out, a write outlasts an outage. */
