@@ -4,6 +4,7 @@ import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.Arrays;
+import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.zip.CRC32;
 import org.apache.parquet.bytes.BytesInput;
@@ -24,7 +25,8 @@ import org.apache.parquet.io.api.Binary;
 /**
  * Reads one leaf of one row group, with one page and the dictionary in memory. Pages before the
  * wanted row are passed by the offset index or their headers. Without an index, pages of lists must
- * be decompressed, since their headers do not count rows.
+ * be decompressed, since their headers do not count rows. Only the first reader of a chunk passes
+ * them.
  */
 final class ChunkReader implements Page.Chunk {
   private static final int HEADER_BUFFER_BYTES = 256;
@@ -39,16 +41,12 @@ final class ChunkReader implements Page.Chunk {
   private final SharedPages shared;
   private final Leaf leaf;
   private final ColumnChunkMetaData chunk;
+  private final PageStarts starts;
 
   /** The offset of the page after {@link #page}, and the number of rows that have begun. */
   private long offset;
 
   private long rows;
-
-  /** The same for the newest page, at which reading resumes after {@link #release}. */
-  private long resumeOffset;
-
-  private long resumeRows;
 
   /** Null while they are not in memory. */
   private Page page;
@@ -64,19 +62,16 @@ final class ChunkReader implements Page.Chunk {
     this.shared = footer.pages();
     this.leaf = leaf;
     this.chunk = chunk;
-    this.resumeOffset = chunk.getStartingPos();
+    long first = chunk.getStartingPos();
+    this.starts = shared.get(first, PageStarts.class, () -> new PageStarts(first));
     IndexReference index = chunk.getOffsetIndexReference();
-    if (index != null && firstRow > 0) {
+    if (index != null && !starts.covers(firstRow)) {
       try (InputStream in = open(index.getOffset())) {
         for (PageLocation location : Util.readOffsetIndex(in).getPage_locations()) {
-          if (location.getFirst_row_index() <= firstRow) {
-            resumeOffset = location.getOffset();
-            resumeRows = location.getFirst_row_index();
-          }
+          starts.add(location.getOffset(), location.getFirst_row_index());
         }
       }
     }
-    release();
   }
 
   private InputStream open(long from) throws IOException {
@@ -85,15 +80,21 @@ final class ChunkReader implements Page.Chunk {
 
   /** Reads a row of the row group. Rows must be requested in ascending order. */
   Cells read(long row) throws IOException {
+    if (page == null) {
+      PageStarts.Start nearest = starts.before(row);
+      offset = nearest.offset();
+      rows = nearest.rows();
+    }
     while (true) {
       if (!hasEntry(row)) {
         throw new IOException("it ends before row " + row + " of its row group");
       }
-      if (page.beginsRow() && rows++ == row) {
+      if (page.beginsRow() && rows == row) {
         break;
       }
-      page.skip();
+      rows += page.skipRows(row - rows);
     }
+    rows++;
     Cells cells = new Cells();
     page.read(cells);
     // A list may continue on the next page.
@@ -109,14 +110,13 @@ final class ChunkReader implements Page.Chunk {
       if (offset >= chunk.getStartingPos() + chunk.getTotalSize()) {
         return false;
       }
+      starts.add(offset, rows);
       Stored stored = stored(offset, header -> isData(header) && !endsBefore(header, row));
       if (isData(stored.header) && endsBefore(stored.header, row)) {
         rows += rowsOf(stored.header);
       } else if (isData(stored.header)) {
         source = stored;
         page = new Page(leaf, stored.header, stored.body, this);
-        resumeOffset = offset;
-        resumeRows = rows;
       }
       offset = stored.end;
     }
@@ -138,6 +138,10 @@ final class ChunkReader implements Page.Chunk {
   }
 
   private Stored stored(long from, Predicate<PageHeader> needsBody) throws IOException {
+    Optional<Stored> known = shared.find(from, Stored.class);
+    if (known.isPresent()) {
+      return known.get();
+    }
     try (InputStream in = open(from)) {
       long[] position = {from};
       PageHeader header =
@@ -255,8 +259,5 @@ final class ChunkReader implements Page.Chunk {
     source = null;
     page = null;
     dictionary = null;
-
-    offset = resumeOffset;
-    rows = resumeRows;
   }
 }

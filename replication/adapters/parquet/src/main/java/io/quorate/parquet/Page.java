@@ -1,6 +1,7 @@
 package io.quorate.parquet;
 
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import org.apache.parquet.bytes.ByteBufferInputStream;
 import org.apache.parquet.bytes.BytesInput;
 import org.apache.parquet.bytes.BytesUtils;
@@ -9,7 +10,6 @@ import org.apache.parquet.column.Dictionary;
 import org.apache.parquet.column.Encoding;
 import org.apache.parquet.column.ValuesType;
 import org.apache.parquet.column.values.ValuesReader;
-import org.apache.parquet.column.values.rle.RunLengthBitPackingHybridDecoder;
 import org.apache.parquet.format.DataPageHeader;
 import org.apache.parquet.format.DataPageHeaderV2;
 import org.apache.parquet.format.PageHeader;
@@ -21,10 +21,6 @@ final class Page {
     byte[] decompress(byte[] bytes, int from, int size) throws IOException;
 
     Dictionary dictionary() throws IOException;
-  }
-
-  private interface Levels {
-    int next() throws IOException;
   }
 
   private final Leaf leaf;
@@ -49,9 +45,9 @@ final class Page {
       int first = page.getRepetition_levels_byte_length();
       int both = first + page.getDefinition_levels_byte_length();
       left = page.getNum_values();
-      repetitions = levels(column.getMaxRepetitionLevel(), BytesInput.from(body, 0, first));
+      repetitions = levels(column.getMaxRepetitionLevel(), ByteBuffer.wrap(body, 0, first));
       definitions =
-          levels(column.getMaxDefinitionLevel(), BytesInput.from(body, first, both - first));
+          levels(column.getMaxDefinitionLevel(), ByteBuffer.wrap(body, first, both - first));
       in =
           page.isIs_compressed() && body.length > both
               ? BytesInput.from(chunk.decompress(body, both, bytes - both)).toInputStream()
@@ -67,7 +63,7 @@ final class Page {
     }
     values =
         encoding.usesDictionary()
-            ? encoding.getDictionaryBasedValuesReader(column, ValuesType.VALUES, chunk.dictionary())
+            ? new DictionaryValues(chunk.dictionary())
             : encoding.getValuesReader(column, ValuesType.VALUES);
     values.initFromPage(left, in);
     repetition = left > 0 ? repetitions.next() : 0;
@@ -80,16 +76,20 @@ final class Page {
   private Levels levels(
       org.apache.parquet.format.Encoding encoding, ValuesType type, ByteBufferInputStream in)
       throws IOException {
+    int max =
+        type == ValuesType.REPETITION_LEVEL
+            ? leaf.column().getMaxRepetitionLevel()
+            : leaf.column().getMaxDefinitionLevel();
+    if (max == 0 || of(encoding) == Encoding.RLE) {
+      return levels(max, in.slice(max == 0 ? 0 : BytesUtils.readIntLittleEndian(in)));
+    }
     ValuesReader reader = of(encoding).getValuesReader(leaf.column(), type);
     reader.initFromPage(left, in);
     return reader::readInteger;
   }
 
-  private static Levels levels(int max, BytesInput bytes) throws IOException {
-    int width = BytesUtils.getWidthFromMaxInt(max);
-    return max == 0
-        ? () -> 0
-        : new RunLengthBitPackingHybridDecoder(width, bytes.toInputStream())::readInt;
+  private static Levels levels(int max, ByteBuffer bytes) {
+    return new Runs(BytesUtils.getWidthFromMaxInt(max), bytes);
   }
 
   int bytes() {
@@ -105,15 +105,32 @@ final class Page {
     return repetition == 0;
   }
 
-  void skip() throws IOException {
-    if (definitions.next() == leaf.column().getMaxDefinitionLevel()) {
-      values.skip();
+  /**
+   * Passes the rest of a row that has begun, and then up to {@code rows} rows.
+   *
+   * @return the number of rows whose beginning was passed; less than {@code rows} only at the end
+   */
+  int skipRows(long rows) {
+    int before = left;
+    int passed = 0;
+    if (leaf.isList()) {
+      while (hasNext() && (passed < rows || !beginsRow())) {
+        passed += beginsRow() ? 1 : 0;
+        advance();
+      }
+    } else {
+      passed = (int) Math.min(rows, left);
+      left -= passed;
     }
-    advance();
+    int present = definitions.count(before - left, leaf.column().getMaxDefinitionLevel());
+    if (present > 0) {
+      values.skip(present);
+    }
+    return passed;
   }
 
   /** Adds the next entry to the values of its row. */
-  void read(Cells into) throws IOException {
+  void read(Cells into) {
     int level = definitions.next();
     if (beginsRow()) {
       into.firstLevel = level;
@@ -133,7 +150,7 @@ final class Page {
     advance();
   }
 
-  private void advance() throws IOException {
+  private void advance() {
     if (--left > 0) {
       repetition = repetitions.next();
     }

@@ -3,6 +3,7 @@ package io.quorate.parquet;
 import java.io.IOException;
 import java.lang.ref.WeakReference;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
@@ -12,7 +13,7 @@ import java.util.concurrent.ConcurrentHashMap;
 final class SharedPages {
   private static final int MIN_SWEEP_SIZE = 1_024;
 
-  /** Decodes a page. The result must never change. */
+  /** Decodes a page. The result must be thread-safe. */
   interface Decoder<T> {
     T decode() throws IOException;
   }
@@ -22,11 +23,16 @@ final class SharedPages {
   private final Map<Key, WeakReference<Object>> pages = new ConcurrentHashMap<>();
   private volatile int sweepSize = MIN_SWEEP_SIZE;
 
+  <T> Optional<T> find(long offset, Class<T> type) {
+    return Optional.ofNullable(pages.get(new Key(offset, type)))
+        .map(WeakReference::get)
+        .map(type::cast);
+  }
+
   <T> T get(long offset, Class<T> type, Decoder<T> decoder) throws IOException {
-    WeakReference<Object> reference = pages.get(new Key(offset, type));
-    Object known = reference == null ? null : reference.get();
-    if (type.isInstance(known)) {
-      return type.cast(known);
+    Optional<T> known = find(offset, type);
+    if (known.isPresent()) {
+      return known.get();
     }
     T decoded = decoder.decode();
     pages.put(new Key(offset, type), new WeakReference<>(decoded));

@@ -68,7 +68,7 @@ class PandasTest {
   /** All examples. Shards begin within pages, and the memory is too small to keep all pages. */
   private static <E> List<E> epoch(String table, ExampleFormat<E> format) {
     FileBatchOptions options =
-        FileBatchOptions.of(500, 3, 1).withMaxBytes(12_000_000).withInterleave(6);
+        FileBatchOptions.of(500, 3, 1).withMaxBytes(12_000_000);
     DataFolder folder = DataFolder.of(tables.resolve(table));
     try (FileBatches<E> batches = FileBatches.open(node, folder, format, options).join()) {
       List<E> all = new ArrayList<>();

@@ -170,6 +170,21 @@ class ParquetFormatTest {
   }
 
   @Test
+  void a_seek_into_a_page_that_another_reader_holds_reads_no_bytes() throws IOException {
+    write(0, CompressionCodecName.SNAPPY, ROWS, ROWS);
+    ParquetFormat<String> format = ParquetFormat.of(List.of("text"), row -> row.text("text"));
+    DataFolder folder = counted();
+    try (IndexedFormat.Reader<String> first = format.read(folder, "part-0.parquet", 1_000);
+        IndexedFormat.Reader<String> second = format.read(folder, "part-0.parquet", 1_000)) {
+      String text = first.next().orElseThrow();
+      bytesRead.reset();
+
+      assertThat(second.next()).contains(text);
+      assertThat(bytesRead.sum()).isZero();
+    }
+  }
+
+  @Test
   void values_have_their_logical_meaning() throws IOException {
     write(0, CompressionCodecName.SNAPPY);
     ParquetFormat<ParquetRow> format =
