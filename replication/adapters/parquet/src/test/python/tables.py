@@ -105,3 +105,10 @@ for name, values in {"floats": random.random((300, 6)), "pairs": random.random((
 
 # pandas puts up to a million rows into one row group.
 pd.DataFrame({"pixels": [random.bytes(96) for _ in range(400_000)]}).to_parquet(target("large"))
+
+labels = np.arange(200_000) // 1_000
+frame = pd.DataFrame({"label": labels, "name": [f"class {label:03}" for label in labels], "id": np.arange(len(labels)),
+                      "rare": (random.random(len(labels)) < 0.01) * random.integers(0, 100, len(labels))})
+frame.to_parquet(target("order", "sorted.parquet"))
+frame.to_parquet(target("order", "groups.parquet"), row_group_size=30_000, compression="zstd")
+frame.sample(frac=1, random_state=1).to_parquet(target("order", "shuffled.parquet"))

@@ -213,7 +213,7 @@ final class ExampleFiles<E> {
     checksums.put(file, summary.checksum());
     Marks marks = new Marks();
     marks.add(0, FilePosition.BEGIN);
-    return new ExampleIndex.File(file, bytes, summary.examples(), marks.all());
+    return new ExampleIndex.File(file, bytes, summary.examples(), marks.all(), summary.sorted());
   }
 
   private ExampleIndex.File count(
@@ -222,6 +222,7 @@ final class ExampleFiles<E> {
     CRC32C checksum = new CRC32C();
     long bytes = bytes(file);
     long examples = 0;
+    SortedCells sample = new SortedCells();
     Open<E> open =
         open(file, FilePosition.BEGIN, content -> new CheckedInputStream(content, checksum));
     try {
@@ -232,7 +233,10 @@ final class ExampleFiles<E> {
             if (open.bytes instanceof InputStream rest && readsToEnd(rest)) {
               checksums.put(file, checksum.getValue());
             }
-            return new ExampleIndex.File(file, bytes, examples, marks.all());
+            return new ExampleIndex.File(file, bytes, examples, marks.all(), sample.values());
+          }
+          if (examples % SortedCells.STRIDE == 0 && open.reader() instanceof TextReader<E> text) {
+            text.addLineTo(sample);
           }
           marks.add(examples++, position);
         } catch (BrokenExampleException e) {

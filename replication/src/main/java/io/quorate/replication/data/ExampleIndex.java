@@ -24,7 +24,7 @@ public final class ExampleIndex {
    * @param examples the number of examples
    * @param marks positions from which to read, the first example first
    */
-  record File(String name, long bytes, long examples, List<Mark> marks) {
+  record File(String name, long bytes, long examples, List<Mark> marks, SortedValues sorted) {
     File {
       marks = List.copyOf(marks);
     }
@@ -45,6 +45,9 @@ public final class ExampleIndex {
   record Mark(long number, FilePosition position) {}
 
   private static final int VERSION = 1;
+
+  /** The number of the mark that encodes sorted values. Earlier releases never reach that mark. */
+  private static final long SORTED_MARK = Long.MAX_VALUE;
 
   private final List<File> files;
   private final long broken;
@@ -134,6 +137,7 @@ public final class ExampleIndex {
    *  varint    lines left out
    *  varint    files; each text name, varint bytes, examples, count of marks
    *              marks: varint number, offset, line
+   *              last mark of a sorted file: 2^63 - 1, hash and count of its sorted values
    *  int32     CRC32C of all before
    * </pre>
    */
@@ -141,9 +145,15 @@ public final class ExampleIndex {
     ByteWriter out = new ByteWriter().int8(VERSION).varint(broken).varint(files.size());
     for (File file : files) {
       out.text(file.name()).varint(file.bytes()).varint(file.examples());
-      out.varint(file.marks().size());
+      boolean isSorted = file.sorted().count() > 0;
+      out.varint(file.marks().size() + (isSorted ? 1L : 0L));
       for (Mark mark : file.marks()) {
         out.varint(mark.number()).varint(mark.position().offset()).varint(mark.position().line());
+      }
+      if (isSorted) {
+        out.varint(SORTED_MARK)
+            .varint(Integer.toUnsignedLong(file.sorted().hash()))
+            .varint(file.sorted().count());
       }
     }
     return out.int32(Crc.of(out)).toByteArray();
@@ -164,10 +174,17 @@ public final class ExampleIndex {
       final long length = in.varint();
       final long examples = in.varint();
       List<Mark> marks = new ArrayList<>();
+      SortedValues sorted = SortedValues.NONE;
       for (int more = in.count(3, "marks"); more > 0; more--) {
-        marks.add(new Mark(in.varint(), new FilePosition(in.varint(), in.varint())));
+        long number = in.varint();
+        if (number == SORTED_MARK) {
+          int hash = (int) in.varint();
+          sorted = new SortedValues(in.varint(), hash);
+        } else {
+          marks.add(new Mark(number, new FilePosition(in.varint(), in.varint())));
+        }
       }
-      files.add(new File(name, length, examples, marks));
+      files.add(new File(name, length, examples, marks, sorted));
     }
     int expected = Crc.of(bytes, 0, in.position());
     if (in.int32() != expected) {

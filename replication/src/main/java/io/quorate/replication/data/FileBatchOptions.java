@@ -130,8 +130,8 @@ public record FileBatchOptions(
   /**
    * Reads the table at {@code interleave} places at once. A table that is sorted or partitioned by
    * its label needs several places for each label. Each place holds an open file and its buffers. A
-   * table of up to 4 GiB with many partitions gets four places for each, up to four times {@code
-   * interleave}.
+   * table of up to 4 GiB with many partitions or {@link SortedValues} gets four places for each, up
+   * to four times {@code interleave}.
    *
    * @since 0.2.0
    */

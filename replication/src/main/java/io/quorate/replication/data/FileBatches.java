@@ -14,6 +14,8 @@ import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Training data in many files, as batches. Each epoch contains every example once. The examples of
@@ -25,6 +27,7 @@ import java.util.concurrent.RejectedExecutionException;
  * shuffled windows. A limited number of windows is in memory; the next one is read ahead.
  */
 public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(FileBatches.class);
   private static final String INTERLEAVE = "pinned.interleave";
   private static final String VERSION = "pinned.version";
 
@@ -59,7 +62,7 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
     this.environment = environment;
     this.folder = folder;
     this.format = format;
-    this.strands = Interleaving.strands(index, options);
+    this.strands = Interleaving.strands(index, options, log::warn);
     this.files = new ExampleFiles<>(folder, format, strands > 1 ? options.maxBytes() / 8 : 0);
     this.index = index;
     this.options = options;
@@ -161,6 +164,7 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
         + options.window()
         + " wholeFiles="
         + options.wholeFiles()
+        + (options.interleave() > 0 ? " places=" + strands * options.shards() : "")
         + " "
         + INTERLEAVE
         + "="

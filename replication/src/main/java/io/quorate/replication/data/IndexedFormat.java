@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.util.Collections;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 
 /**
@@ -20,10 +21,17 @@ public interface IndexedFormat<E> extends ExampleFormat<E> {
    * @param checksum of that index, by which workers compare their files
    * @param kinds for each column that is read, the kind of its values, such as "numbers". Files are
    *     refused if they have different kinds for one column
+   * @param sorted the order of the rows, as far as the index shows it
    */
-  record Summary(long examples, long checksum, Map<String, String> kinds) {
+  record Summary(long examples, long checksum, Map<String, String> kinds, SortedValues sorted) {
     public Summary {
       kinds = Collections.unmodifiableMap(new TreeMap<>(kinds));
+      Objects.requireNonNull(sorted, "sorted");
+    }
+
+    /** A summary of a file whose order is unknown. */
+    public Summary(long examples, long checksum, Map<String, String> kinds) {
+      this(examples, checksum, kinds, SortedValues.NONE);
     }
 
     /** A summary without columns. */

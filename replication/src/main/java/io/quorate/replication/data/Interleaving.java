@@ -1,15 +1,13 @@
 package io.quorate.replication.data;
 
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
+import java.util.Locale;
+import java.util.function.Consumer;
 
 /**
  * Decides at how many places each shard reads. The result determines the order of the examples, so
  * it must not depend on a worker's memory, and a change of these rules needs a new pinned setting.
  */
 final class Interleaving {
-  private static final Logger log = LoggerFactory.getLogger(FileBatches.class);
-
   /** The least number of examples that justifies a seek. */
   private static final int MIN_STRAND_EXAMPLES = 32;
 
@@ -19,7 +17,8 @@ final class Interleaving {
   /** The compressed bytes that the seeks of an epoch may skip in a few large gzip files. */
   private static final long MAX_SKIPPED_BYTES = 1L << 30;
 
-  private static final int PLACES_OF_A_PARTITION = 4;
+  /** A group is a partition, or the rows with one value of a sorted column. */
+  private static final int PLACES_OF_A_GROUP = 4;
 
   /** Up to this size, extra places are cheap: the whole table fits into a cache. */
   private static final long SMALL_TABLE_BYTES = 4L << 30;
@@ -27,16 +26,15 @@ final class Interleaving {
   private Interleaving() {}
 
   /** Returns the strands of each shard, at least 1. Warns if they may be too few for the table. */
-  static int strands(ExampleIndex index, FileBatchOptions options) {
+  static int strands(ExampleIndex index, FileBatchOptions options, Consumer<String> warn) {
     if (options.interleave() == 0) {
       return 1;
     }
-    long partitions = partitions(index);
+    long groups = Math.max(partitions(index), sortedValues(index));
     boolean small =
         index.files().stream().mapToLong(ExampleIndex.File::bytes).sum() <= SMALL_TABLE_BYTES;
-    long forPartitions =
-        small ? PLACES_OF_A_PARTITION * Math.min(partitions, options.interleave()) : 0;
-    long places = Math.min(Math.max(options.interleave(), forPartitions), affordablePlaces(index));
+    long forGroups = small ? PLACES_OF_A_GROUP * Math.min(groups, options.interleave()) : 0;
+    long places = Math.min(Math.max(options.interleave(), forGroups), affordablePlaces(index));
     long wanted = (places + options.shards() - 1) / options.shards();
     long possible =
         Math.min(
@@ -47,16 +45,23 @@ final class Interleaving {
     long used = (long) strands * options.shards();
 
     if (places < options.interleave()) {
-      log.warn(
-          "large gzip files are read at few places: unpack them if their rows are sorted places={}",
-          used);
-    } else if (2 * partitions > used
+      warn.accept(
+          "large gzip files are read at few places: unpack them if their rows are sorted places="
+              + used);
+    } else if (PLACES_OF_A_GROUP * groups > used
         && index.examples() > (long) options.window() * options.shards()) {
-      log.warn(
-          "steps miss some partitions: if their labels differ, raise"
-              + " FileBatchOptions.withInterleave partitions={} places={}",
-          partitions,
-          used);
+      warn.accept(
+          String.format(
+              Locale.ROOT,
+              "the table seems sorted or partitioned into more groups than a step can mix: if their"
+                  + " labels differ, shuffle the table or raise FileBatchOptions groups=%d"
+                  + " places=%d neededInterleave=%d neededWindow=%d",
+              groups,
+              used,
+              PLACES_OF_A_GROUP * groups,
+              Math.max(
+                  options.window(),
+                  MIN_RUN_EXAMPLES * PLACES_OF_A_GROUP * groups / options.shards())));
     }
     return strands;
   }
@@ -69,6 +74,14 @@ final class Interleaving {
             .mapToLong(ExampleIndex.File::bytes)
             .reduce(1, Math::max);
     return Math.max(MAX_SKIPPED_BYTES / largest, 4L * index.files().size());
+  }
+
+  private static long sortedValues(ExampleIndex index) {
+    return index.files().stream()
+        .map(ExampleIndex.File::sorted)
+        .distinct()
+        .mapToLong(SortedValues::count)
+        .sum();
   }
 
   private static long partitions(ExampleIndex index) {

@@ -15,7 +15,7 @@ import java.util.regex.Pattern;
  * Reads examples that end with a line, and reports the position of each. Lines end with LF, CR LF
  * or CR.
  */
-final class LineReader<E> implements ExampleReader<E> {
+final class LineReader<E> implements TextReader<E> {
   /**
    * Limit for a line: a longer one indicates a file of another kind, or a quote that is never
    * closed.
@@ -106,6 +106,11 @@ final class LineReader<E> implements ExampleReader<E> {
     return new FilePosition(offset, number);
   }
 
+  @Override
+  public void addLineTo(SortedCells sample) {
+    sample.add(line, length, separator);
+  }
+
   /** The column names: the next line that is not blank; empty at the end of the file. */
   String header() throws IOException {
     String text = "";
@@ -150,7 +155,12 @@ final class LineReader<E> implements ExampleReader<E> {
       String names, Predicate<String> isSum, ExampleFormat.Parser<String, T> other) {
     header = names;
     this.isSum = isSum;
-    return new ExampleReader<>() {
+    return new TextReader<>() {
+      @Override
+      public void addLineTo(SortedCells sample) {
+        LineReader.this.addLineTo(sample);
+      }
+
       @Override
       public Optional<T> next() throws IOException {
         return LineReader.this.next(other);

@@ -343,7 +343,11 @@ class FileBatchesTest {
         new ExampleIndex(
             List.of(
                 new ExampleIndex.File(
-                    "a", 300, 2, List.of(new ExampleIndex.Mark(0, new FilePosition(5, 2))))),
+                    "a",
+                    300,
+                    2,
+                    List.of(new ExampleIndex.Mark(0, new FilePosition(5, 2))),
+                    SortedValues.NONE)),
             1,
             Map.of());
     assertThat(index.encode()).asHexString().isEqualTo("0101010161AC02020100050205340179");

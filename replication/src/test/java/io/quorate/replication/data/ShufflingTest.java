@@ -23,7 +23,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Sorted and partitioned tables train as well as shuffled ones. */
 class ShufflingTest {
-  private static final ExampleFormat<Integer> NUMBERS = ExampleFormat.lines(Integer::parseInt);
+  private static final ExampleFormat<Integer> NUMBERS =
+      ExampleFormat.lines(line -> Integer.valueOf(line.substring(line.indexOf(',') + 1)));
   private static final int ROWS = 128_000;
 
   private final Simulation sim = Simulation.seeded(1);
@@ -35,11 +36,17 @@ class ShufflingTest {
   }
 
   private FileBatches<Integer> open(List<Integer> rows, int files, FileBatchOptions options) {
+    return open(rows, 1, files, options);
+  }
+
+  /** Writes each row after its label, which is its remainder. */
+  private FileBatches<Integer> open(
+      List<Integer> rows, int labels, int files, FileBatchOptions options) {
     MemoryFolder folder = new MemoryFolder();
     for (int file = 0; file < files; file++) {
       String text =
           rows.subList(file * rows.size() / files, (file + 1) * rows.size() / files).stream()
-              .map(row -> row + "\n")
+              .map(row -> row % labels + "," + row + "\n")
               .collect(Collectors.joining());
       if (file % 3 == 2) {
         folder.withGzip(file + "/rows.gz", text);
@@ -110,7 +117,8 @@ class ShufflingTest {
     "partitioned, 26, 26, 1, 4, 128",
     "partitioned, 100, 100, 1, 4, 128",
     "sorted, 60, 1, 1, 4, 128",
-    "sorted, 100, 1, 1, 4, 400",
+    "sorted, 100, 1, 1, 4, 128",
+    "sorted, 200, 1, 1, 4, 800",
     "sorted, 10, 1, 1, 1, 128",
     "each file sorted, 10, 128, 128, 4, 128"
   })
@@ -124,11 +132,15 @@ class ShufflingTest {
     FileBatchOptions options =
         FileBatchOptions.of(128 / shards, shards, 1).withInterleave(interleave);
 
-    double best = accuracy(open(shuffled, files, options), options, labels);
-    double interleaved = accuracy(open(ordered, files, options), options, labels);
+    double best = accuracy(open(shuffled, labels, files, options), options, labels);
+    double interleaved = accuracy(open(ordered, labels, files, options), options, labels);
     double control =
         accuracy(
-            open(ordered, files, options.withInterleave(0).withWindow(Math.min(4_096, run / 10))),
+            open(
+                ordered,
+                labels,
+                files,
+                options.withInterleave(0).withWindow(Math.min(4_096, run / 10))),
             options,
             labels);
 

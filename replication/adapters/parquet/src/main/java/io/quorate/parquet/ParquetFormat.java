@@ -55,7 +55,7 @@ public final class ParquetFormat<E> implements IndexedFormat<E> {
     Footer footer = Footer.read(new FolderFile(folder, file), columns);
     // Spark writes files without rows, whose types cannot matter.
     Map<String, String> kinds = footer.rows() == 0 ? Map.of() : footer.columns().kinds();
-    return new Summary(footer.rows(), footer.checksum(), kinds);
+    return new Summary(footer.rows(), footer.checksum(), kinds, SortedColumns.of(footer));
   }
 
   @Override

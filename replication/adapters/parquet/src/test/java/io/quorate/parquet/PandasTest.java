@@ -29,6 +29,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Files of pandas and pyarrow, compared with the reading of these tools. */
@@ -67,8 +68,7 @@ class PandasTest {
 
   /** All examples. Shards begin within pages, and the memory is too small to keep all pages. */
   private static <E> List<E> epoch(String table, ExampleFormat<E> format) {
-    FileBatchOptions options =
-        FileBatchOptions.of(500, 3, 1).withMaxBytes(12_000_000);
+    FileBatchOptions options = FileBatchOptions.of(500, 3, 1).withMaxBytes(12_000_000);
     DataFolder folder = DataFolder.of(tables.resolve(table));
     try (FileBatches<E> batches = FileBatches.open(node, folder, format, options).join()) {
       List<E> all = new ArrayList<>();
@@ -137,6 +137,25 @@ class PandasTest {
     assertThatThrownBy(() -> epoch("units", ParquetFormat.of(List.of("at"), r -> r.integer("at"))))
         .hasMessageMatching(".*column at counts MILLIS in ms.parquet, but \\w+ in .s.parquet.*")
         .hasMessageContaining("instant");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "sorted, label, 200, 200",
+    "groups, label, 200, 200",
+    "sorted, name, 200, 400",
+    "groups, name, 200, 400",
+    "sorted, id, 0, 0",
+    "sorted, rare, 0, 0",
+    "shuffled, label, 0, 0",
+    "shuffled, name, 0, 0"
+  })
+  void the_footer_shows_a_column_that_is_sorted_by_200_labels(
+      String file, String column, long least, long most) throws IOException {
+    DataFolder folder = DataFolder.of(tables.resolve("order"));
+    ParquetFormat<ParquetRow> format = ParquetFormat.of(List.of(column), row -> row);
+
+    assertThat(format.summarize(folder, file + ".parquet").sorted().count()).isBetween(least, most);
   }
 
   @Test
