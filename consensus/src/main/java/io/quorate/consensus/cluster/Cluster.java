@@ -504,7 +504,12 @@ public final class Cluster implements ClusterNode, Lifecycle {
 
   @Override
   public LeaderElection election(String name) {
-    return coordination.election(name, LEASE);
+    return election(name, LEASE);
+  }
+
+  @Override
+  public LeaderElection election(String name, Duration lease) {
+    return coordination.election(name, lease);
   }
 
   @Override

@@ -9,6 +9,7 @@ import io.quorate.core.admin.Operable;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.JobRecord;
 import io.quorate.core.catalog.Spec;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -49,6 +50,16 @@ public interface ClusterNode {
 
   /** Joins the election called {@code name}, in which leaderships never overlap. */
   Election election(String name);
+
+  /**
+   * As {@link #election(String)}, with the time for which the others wait for a silent leader.
+   *
+   * @param lease at least 100 ms
+   * @since 0.2.0
+   */
+  default Election election(String name, Duration lease) {
+    throw new UnsupportedOperationException(getClass().getName() + " has a fixed lease");
+  }
 
   /**
    * The agreed record of a job. The catalog shows its phase, and dropping the job deletes it.

@@ -219,6 +219,23 @@ class JobRecordTest {
     assertAllFail("superseded by run 3");
   }
 
+  @ParameterizedTest
+  @CsvSource({"2, true", "10, false"})
+  void the_lease_decides_whether_a_job_resumes_within_five_seconds(int seconds, boolean resumes) {
+    start("a b c d e");
+    assertThatThrownBy(() -> open("a", master -> master.lease(Duration.ZERO)))
+        .hasMessage("lease must be at least PT0.1S, was PT0S");
+    open("a b c d e", master -> master.lease(Duration.ofSeconds(seconds)));
+    String dead = masterAfter(15);
+    fleet.node(dead).crash();
+    jobs.remove(dead);
+    taken.clear();
+
+    fleet.run(5);
+    assertThat(taken.contains(10L)).isEqualTo(resumes);
+    model(STEPS);
+  }
+
   @Test
   void a_master_waits_for_the_holders_of_the_recorded_checkpoint() {
     start("a b c d e");

@@ -4,6 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.argument.Bounds;
+import io.quorate.core.cluster.ClusterNode;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.training.core.JobDescription;
 import io.quorate.replication.training.core.JobState;
@@ -12,6 +13,7 @@ import io.quorate.replication.training.node.JobJournal;
 import io.quorate.replication.training.node.JobRun;
 import io.quorate.replication.training.node.MasterDriver;
 import io.quorate.replication.training.node.MasterPlan;
+import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.LongFunction;
@@ -33,6 +35,8 @@ import java.util.function.ToDoubleFunction;
  * }</pre>
  */
 public final class MasterBuilder {
+  private static final Duration MIN_LEASE = Duration.ofMillis(100);
+
   private final Environment environment;
   private final TrainingOptions options;
   private final Optimizer optimizer;
@@ -41,6 +45,7 @@ public final class MasterBuilder {
   private float[] initial = {};
   private long term;
   private long run;
+  private Optional<Duration> lease = Optional.empty();
   private long steps = Long.MAX_VALUE;
   private int modelEvery;
   private boolean acceptsOtherSettings;
@@ -104,6 +109,22 @@ public final class MasterBuilder {
   public MasterBuilder run(long number) {
     Bounds.requireAtLeast("run", number, 1);
     this.run = number;
+    return this;
+  }
+
+  /**
+   * The time for which the nodes of a {@link TrainingJob} wait for a silent master before they
+   * elect another; 10 seconds by default. A pause of the master's process that comes near this time
+   * costs the steps since the newest checkpoint.
+   *
+   * @throws IllegalArgumentException if {@code lease} is less than 100 ms
+   * @since 0.2.0
+   */
+  public MasterBuilder lease(Duration lease) {
+    if (Objects.requireNonNull(lease, "lease").compareTo(MIN_LEASE) < 0) {
+      throw new IllegalArgumentException("lease must be at least " + MIN_LEASE + ", was " + lease);
+    }
+    this.lease = Optional.of(lease);
     return this;
   }
 
@@ -207,6 +228,11 @@ public final class MasterBuilder {
   /** Opens the masters and workers of a {@link TrainingJob}. */
   JobFactory jobFactory(WorkerBuilder<?> workers, LongFunction<CheckpointStore> stores) {
     return new JobFactory() {
+      @Override
+      public ClusterNode.Election election(ClusterNode cluster, String name) {
+        return lease.isPresent() ? cluster.election(name, lease.get()) : cluster.election(name);
+      }
+
       @Override
       public CheckpointStore checkpoints(long token) {
         return stores.apply(token);

@@ -76,7 +76,7 @@ final class JobRoles {
     this.ledger = ledger;
     this.factory = factory;
     this.attempt = attempt;
-    this.election = cluster.election("training." + attempt.job);
+    this.election = factory.election(cluster, "training." + attempt.job);
     this.listening = election.listen(next -> scope.execute(() -> become(next)));
   }
 
