@@ -4,6 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.core.Environment;
+import io.quorate.core.NodeId;
+import io.quorate.core.sim.Simulation;
+import io.quorate.delta.DeltaTable;
 import io.quorate.parquet.ParquetFormat;
 import io.quorate.replication.data.DataFolder;
 import io.quorate.replication.data.ExampleFormat;
@@ -11,9 +14,11 @@ import io.quorate.replication.data.FileBatchOptions;
 import io.quorate.replication.data.FileBatches;
 import java.io.IOException;
 import java.io.InputStream;
+import java.lang.management.ManagementFactory;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -265,5 +270,100 @@ class S3FolderTest {
       assertThat(requests.sum()).as("requests for 400 pages").isLessThanOrEqualTo(10);
       assertThat(fetched.sum()).isLessThanOrEqualTo(Files.size(file));
     }
+  }
+
+  @Test
+  void a_delta_table_has_the_rows_of_its_version(@TempDir Path local) throws IOException {
+    put("delta/a b.parquet", parquet(local.resolve("first"), 0, 100));
+    put("delta/c.parquet", parquet(local.resolve("second"), 100, 50));
+    commit(
+        0,
+        """
+        {"protocol": {"minReaderVersion": 1, "minWriterVersion": 2}}
+        {"metaData": {"id": "1", "format": {"provider": "parquet", "options": {}}, \
+        "schemaString": "{\\"type\\": \\"struct\\", \\"fields\\": [{\\"name\\": \\"id\\", \
+        \\"type\\": \\"long\\", \\"nullable\\": true, \\"metadata\\": {}}]}", \
+        "partitionColumns": [], "configuration": {}}}
+        """
+            + action("add", "a%20b.parquet"));
+    DeltaTable first = DeltaTable.of(folder("delta"));
+    commit(1, action("remove", "a%20b.parquet") + action("add", "c.parquet"));
+
+    assertThat(ids(first, local)).isEqualTo(LongStream.range(0, 100).boxed().toList());
+    assertThat(ids(first.atVersion(1), local))
+        .isEqualTo(LongStream.range(100, 150).boxed().toList());
+  }
+
+  private static void commit(int version, String actions) {
+    put(
+        "delta/_delta_log/" + "0".repeat(19) + version + ".json",
+        actions.getBytes(StandardCharsets.UTF_8));
+  }
+
+  private static String action(String kind, String path) {
+    return """
+    {"%s": {"path": "%s", "partitionValues": {}, "size": 1, "modificationTime": 1, \
+    "dataChange": true}}
+    """
+        .formatted(kind, path);
+  }
+
+  private static List<Long> ids(DataFolder table, Path state) {
+    ParquetFormat<Long> format = ParquetFormat.of(List.of("id"), row -> row.integer("id"));
+    try (Environment node = Environment.local(state, "worker").get(0);
+        FileBatches<Long> batches =
+            FileBatches.open(node, table, format, FileBatchOptions.of(1_000, 1, 1)).join()) {
+      return batches.batch(0, 0, 0, 1).stream().sorted().toList();
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void memory_stays_within_its_limit_at_ten_times_the_size(@TempDir Path local) throws IOException {
+    int rows = 5_000;
+    byte[] file = parquet(local.resolve("part"), 0, rows);
+    put("small/0.parquet", file);
+    IntStream.range(0, 10).forEach(part -> put("large/" + part + ".parquet", file));
+    long maxBytes = 8_000_000;
+
+    assertThat(retainedBytes("small", rows, maxBytes)).as("10 MB").isLessThan(2 * maxBytes);
+    assertThat(retainedBytes("large", 10 * rows, maxBytes)).as("100 MB").isLessThan(2 * maxBytes);
+    assertThat(retainedBytes("large", 10 * rows, Long.MAX_VALUE))
+        .as("100 MB without a limit")
+        .isGreaterThan(2 * maxBytes);
+  }
+
+  /** The largest growth of the heap between two steps of an epoch. No thread reads meanwhile. */
+  private static long retainedBytes(String table, int rows, long maxBytes) {
+    ParquetFormat<byte[]> format = ParquetFormat.of(List.of("image"), row -> row.bytes("image"));
+    FileBatchOptions options =
+        FileBatchOptions.of(rows / 20, 4, 1).withWindow(500).withMaxBytes(maxBytes);
+    try (Simulation sim = Simulation.seeded(1)) {
+      Environment node = sim.node(NodeId.of("worker"), environment -> environment).service();
+      try (FileBatches<byte[]> batches =
+          sim.await(
+              FileBatches.open(node, folder(table), format, options), Duration.ofMinutes(1))) {
+        long before = usedBytes();
+        long most = 0;
+        int read = 0;
+        for (int step = 0; step < batches.stepsPerEpoch(); step++) {
+          for (int shard = 0; shard < 4; shard++) {
+            read += batches.batch(0, step, shard, 4).size();
+          }
+          most = Math.max(most, usedBytes() - before);
+        }
+        assertThat(read).isEqualTo(rows);
+        System.out.printf("%s table, maxBytes %,d: %,d bytes retained%n", table, maxBytes, most);
+        return most;
+      }
+    }
+  }
+
+  /** The serial collector removes all garbage only in every fourth full collection. */
+  private static long usedBytes() {
+    for (int i = 0; i < 4; i++) {
+      System.gc();
+    }
+    return ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();
   }
 }
