@@ -8,6 +8,7 @@ import io.quorate.parquet.ParquetFormat;
 import io.quorate.parquet.ParquetRow;
 import io.quorate.python.Python;
 import io.quorate.replication.data.DataFolder;
+import io.quorate.replication.data.ExampleFormat;
 import io.quorate.replication.data.FileBatchOptions;
 import io.quorate.replication.data.FileBatches;
 import java.io.IOException;
@@ -131,5 +132,20 @@ class DeltaTableTest {
     assertThatThrownBy(() -> DeltaTable.of(DataFolder.of(state)))
         .isInstanceOf(IOException.class)
         .hasMessageContaining(reason);
+  }
+
+  @Test
+  void the_example_of_the_manual_reads_the_latest_version() throws IOException {
+    Path folder = tables.resolve("history");
+    FileBatchOptions options = FileBatchOptions.of(1_000, 1, 1);
+    try (Environment environment = Environment.local(state, "worker").get(0)) {
+      DeltaTable table = DeltaTable.of(DataFolder.of(folder));
+      ExampleFormat<Long> format = ParquetFormat.of(List.of("id"), row -> row.integer("id"));
+      FileBatches<Long> ids = FileBatches.open(environment, table, format, options).join();
+
+      try (ids) {
+        assertThat(ids.batch(0, 0, 0, 1)).hasSize(399).noneMatch(id -> id % 3 == 0);
+      }
+    }
   }
 }

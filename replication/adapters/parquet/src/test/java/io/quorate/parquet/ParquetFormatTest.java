@@ -233,4 +233,25 @@ class ParquetFormatTest {
     assertThatThrownBy(() -> open(IDS))
         .hasMessageContaining("notes.csv: not a readable Parquet file");
   }
+
+  private record Item(long id, float[] vector) {}
+
+  @Test
+  void the_example_of_the_manual_reads_records() throws IOException {
+    write(0, CompressionCodecName.SNAPPY);
+    Environment environment = node;
+    FileBatchOptions options = FileBatchOptions.of(10, 1, 1);
+
+    ExampleFormat<Item> format =
+        ParquetFormat.of(
+            List.of("id", "vector"), row -> new Item(row.integer("id"), row.floats("vector")));
+    FileBatches<Item> items =
+        FileBatches.open(environment, DataFolder.of(directory), format, options).join();
+
+    try (items) {
+      assertThat(items.batch(0, 0, 0, 1))
+          .hasSize(10)
+          .allSatisfy(item -> assertThat(item.vector()).containsExactly((float) item.id(), 0.5f));
+    }
+  }
 }
