@@ -149,13 +149,16 @@ final class Backups<S> {
     site.loaded = false;
     for (int attempt = 1; ; attempt++) {
       site.life.losses.named(lostFromNanos);
-      Result result = restore(console, loaded, "");
+      // The probes after a failed attempt have written data, which a merge would keep.
+      Result result = restore(console, loaded, attempt == 1 ? "" : " --replace");
       if (result.code() == 0) {
         break;
       } else if (attempt == 3) {
         throw Check.PROGRESS.violated("a healthy cluster is not restored: " + result.text());
       }
       operator.treatment.cure();
+      // A restore needs stopped writers, and consumers may still handle the probes.
+      site.run(3_000);
     }
     site.story.count(Step.RESTORE.title());
     site.loaded = true;

@@ -221,6 +221,7 @@ class ClusterLifeTest {
     "payments, 9",
     "counter, 14",
     "payments, 14",
+    "payments, 289",
     "report, 14"
   })
   void a_seed_that_once_failed_passes(String service, long seed) {
