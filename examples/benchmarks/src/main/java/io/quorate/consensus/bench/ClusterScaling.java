@@ -31,6 +31,10 @@ import java.util.stream.IntStream;
  */
 public final class ClusterScaling {
   private static final int[] SIZES = {3, 12};
+
+  /** The JIT compiler favours later runs, so the small cluster runs before and after the large. */
+  private static final int[] REAL_SIZES = {3, 12, 3};
+
   private static final int CALLERS_PER_NODE = 64;
   private static final int KEYS = 5_000;
   private static final Duration WARM_UP = Duration.ofSeconds(3);
@@ -52,7 +56,7 @@ public final class ClusterScaling {
           new ClusterScaling().simulate(nodes, false),
           new ClusterScaling().simulate(nodes, true));
     }
-    for (int nodes : arguments.length == 0 ? new int[0] : SIZES) {
+    for (int nodes : arguments.length == 0 ? new int[0] : REAL_SIZES) {
       System.out.printf(
           Locale.ROOT,
           "%d real nodes, sharded puts of 100 B per CPU second of the busiest: %,.0f%n",
