@@ -74,15 +74,22 @@ class ReadmeFiguresTest {
           range(source.with("hazelcast, ops/s").row("YCSB A, 1000 B"));
       case "separate, new processes: Raft writes of 100 B, fsynced" ->
           range(source.row("young: puts, 100 B"));
-      case "one warm JVM: quorum store, fsynced, 50 % reads, 256 in flight" ->
-          range(source.row("50 % reads, 100 B", "256"));
-      case "one warm JVM: Raft writes of 100 B, fsynced, 64 in flight" ->
+      case "three processes: `Cluster.store` with TLS, fsynced puts of 100 B, 64 in flight" ->
           range(source.row("puts, 100 B", "64"));
-      case "the same, one at a time" -> range(source.row("puts, 100 B", "1"));
+      case "the same, 256 in flight" -> range(source.row("puts, 100 B", "256"));
+      case "one JVM: bare Raft group, fsynced puts of 100 B, 64 in flight" ->
+          range(source.row("puts, 100 B", "64"));
+      case "one JVM: quorum store, fsynced, 50 % reads, 256 in flight" ->
+          range(source.row("50 % reads, 100 B", "256"));
+      case "one JVM: sharded puts on three nodes" -> range(source.row("puts, 100 B", "256"));
+      case "tuned topic, three copies, fsynced, messages of 100 B" ->
+          range(source.row("tuned: messages, 100 B", "4096"));
+      case "the same, messages of 1 KiB" -> range(source.row("tuned: messages, 1 KiB", "4096"));
+      case "the same, messages of 16 KiB" -> range(source.row("tuned: messages, 16 KiB", "4096"));
+      case "one warm JVM: Raft writes of 100 B, fsynced, one at a time" ->
+          range(source.row("puts, 100 B", "1"));
       case "one warm JVM: linearizable reads, 256 in flight" ->
           range(source.row("linearizable reads, 100 B", "256"));
-      case "durable topic, messages of 100 B, tuned" ->
-          range(source.row("messages, 100 B", "4096"));
       case "closed circuit breaker that times each call, best of eight iterations" ->
           figures(
               source.row("closed breaker, failure rate and slow calls"), "Quorate", "resilience4j");
