@@ -1,9 +1,8 @@
 package io.quorate.examples.platform;
 
 import io.quorate.consensus.cluster.Cluster;
-import io.quorate.consensus.election.LeaderElection;
 import io.quorate.consensus.store.ConsistentStore;
-import io.quorate.core.NodeId;
+import io.quorate.core.Environment;
 import io.quorate.core.codec.Codec;
 import io.quorate.models.ModelFiles;
 import io.quorate.models.ModelRegistry;
@@ -16,22 +15,19 @@ import io.quorate.replication.quorum.QuorumStore;
 import io.quorate.replication.training.MasterBuilder;
 import io.quorate.replication.training.TrainingJob;
 import io.quorate.replication.training.TrainingListener;
-import io.quorate.replication.training.TrainingMaster;
 import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.Weights;
 import io.quorate.replication.training.WorkerBuilder;
 import io.quorate.resilience.serving.Model;
 import java.io.IOException;
-import java.time.Duration;
-import java.util.Set;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
-/**
- * The application, the same on every node: it leads training, releases models and answers users.
- */
+/** The application, the same on every node: it trains, releases models and answers users. */
 final class Application {
   static final String MODEL = "classifier";
+  static final String JOB = "training";
 
   /** Small, since six nodes share one disk and one heap. */
   private static final LocalOptions CELLS =
@@ -41,12 +37,12 @@ final class Application {
   final ConsistentStore<String, byte[]> facts;
   final QuorumStore<String, byte[]> features;
   final Profiles profiles;
-  final LeaderElection election;
   private final CheckpointStore checkpoints;
   final ModelRegistry<String, float[]> models;
   private final Exam exam;
+  private volatile Optional<TrainingJob> job = Optional.empty();
 
-  Application(Cluster cluster, Set<NodeId> founders, Exam exam) {
+  Application(Cluster cluster, Exam exam) {
     this.cluster = cluster;
     this.exam = exam;
     facts = cluster.store("facts", Codec.STRING, Codec.BYTES);
@@ -54,42 +50,31 @@ final class Application {
     features = QuorumStore.open(cluster, "features", Codec.STRING, Codec.BYTES, small);
     profiles = Profiles.in(features);
     profiles.offer(cluster.environment());
-    // A group of its own elects a successor without waiting for a lease.
-    election = LeaderElection.open(cluster.raft(), "master", founders);
-    checkpoints = CheckpointStore.open(cluster, "training");
+    checkpoints = CheckpointStore.open(cluster, JOB);
     models =
         ModelRegistry.open(
             cluster, files -> load(exam, files), RegistryOptions.defaults(), Application::isNumber);
   }
 
-  /** Leads the training from the newest checkpoint. The node must have been elected. */
-  TrainingMaster train(TrainingOptions options, long steps, TrainingListener listener) {
-    return master(options, steps, listener)
-        .term(election.fencingToken().orElse(0))
-        .checkpoints(checkpoints)
-        .open();
+  /** Joins a job that takes {@code steps} from {@code initial}, and returns its model. */
+  CompletableFuture<TrainingModel> train(
+      TrainingOptions options, float[] initial, long steps, TrainingListener listener) {
+    Environment node = cluster.environment();
+    MasterBuilder master = exam.master(node, options, initial, steps).listener(listener);
+    WorkerBuilder<?> worker = exam.worker(node, options, step -> {});
+    job = Optional.of(TrainingJob.open(cluster, options, master, worker, term -> checkpoints));
+    return job.get().model();
   }
 
-  /** Joins a job that continues from the newest checkpoint, and returns its model. */
-  CompletableFuture<TrainingModel> join(
-      TrainingOptions options, long steps, TrainingListener listener) {
-    MasterBuilder master = master(options, steps, listener);
-    WorkerBuilder<?> worker = exam.worker(cluster.environment(), options, Duration.ZERO);
-    return TrainingJob.open(cluster, options, master, worker, term -> checkpoints).model();
-  }
-
-  private MasterBuilder master(TrainingOptions options, long steps, TrainingListener listener) {
-    return TrainingMaster.builder(cluster.environment(), options, exam.optimizer())
-        .initial(exam.learnt().initial().clone())
-        .steps(steps)
-        .listener(listener);
+  boolean leadsTraining() {
+    return job.flatMap(TrainingJob::master).isPresent();
   }
 
   /** Publishes {@code weights} as {@code version}, and brings it to all users. */
   CompletableFuture<Void> release(String version, Weights weights, ReleaseOptions plan) {
     return models
         .publish(MODEL, version, weights)
-        .thenCompose(published -> models.release(MODEL, version, plan));
+        .thenCompose(published -> models.releaseOnce(MODEL, version, plan));
   }
 
   static Model<String, float[]> load(Exam exam, ModelFiles files) throws IOException {

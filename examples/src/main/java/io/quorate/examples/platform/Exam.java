@@ -3,16 +3,17 @@ package io.quorate.examples.platform;
 import io.quorate.core.Environment;
 import io.quorate.examples.training.Task;
 import io.quorate.replication.training.GradientFunction;
+import io.quorate.replication.training.MasterBuilder;
 import io.quorate.replication.training.Optimizer;
 import io.quorate.replication.training.ParameterLayout;
+import io.quorate.replication.training.TrainingMaster;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.TrainingWorker;
 import io.quorate.replication.training.WorkerBuilder;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
-import java.util.concurrent.locks.LockSupport;
+import java.util.function.LongConsumer;
 
 /**
  * The data that is learned and then used for questions. Safe for use by many threads.
@@ -120,20 +121,25 @@ record Exam(
     return ParameterLayout.of("parameters", learnt.initial().length);
   }
 
-  /** Configures a worker that is late by {@code delay} with each piece of work. */
-  WorkerBuilder<?> worker(Environment environment, TrainingOptions options, Duration delay) {
-    return worker(learnt, environment, options, delay);
+  /** Configures a master that takes {@code steps} from the parameters {@code initial}. */
+  MasterBuilder master(
+      Environment environment, TrainingOptions options, float[] initial, long steps) {
+    return TrainingMaster.builder(environment, options, optimizer()).initial(initial).steps(steps);
+  }
+
+  /** Configures a worker that passes the step of each piece of work to {@code before}. */
+  WorkerBuilder<?> worker(Environment environment, TrainingOptions options, LongConsumer before) {
+    return worker(learnt, environment, options, before);
   }
 
   private static <X> WorkerBuilder<List<X>> worker(
-      Task<X> learnt, Environment environment, TrainingOptions options, Duration delay) {
-    GradientFunction<List<X>> late =
+      Task<X> learnt, Environment environment, TrainingOptions options, LongConsumer before) {
+    GradientFunction<List<X>> gradient =
         (parameters, batch, gradientSum, context) -> {
-          LockSupport.parkNanos(delay.toNanos());
+          before.accept(context.step());
           return learnt.gradient().compute(parameters, batch, gradientSum, context);
         };
-    return TrainingWorker.builder(
-            environment, options, delay.isZero() ? learnt.gradient() : late, learnt.batches())
+    return TrainingWorker.builder(environment, options, gradient, learnt.batches())
         .parameters(learnt.initial().length);
   }
 }

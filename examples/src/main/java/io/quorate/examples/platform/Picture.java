@@ -105,7 +105,7 @@ final class Picture {
     picture.put("role", status.role().name().toLowerCase(Locale.ROOT).replace('_', '-'));
     picture.put("term", status.term());
     picture.put("commitIndex", status.commitIndex());
-    picture.put("leadsTraining", application.election.isLeader());
+    picture.put("leadsTraining", application.leadsTraining());
     picture.put("version", application.version());
     picture.put("mood", node.mood().name().toLowerCase(Locale.ROOT));
     picture.put("breaker", application.profiles.breaker().name().toLowerCase(Locale.ROOT));

@@ -12,8 +12,8 @@ import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
-import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 
@@ -91,18 +91,8 @@ final class PlatformNode implements Handler {
     closed.join();
     EnvironmentOptions options = options(id, region(), directory);
     Environment environment = platform.wiring.add(Environment.real(options));
-    SortedSet<NodeId> founders =
-        new TreeSet<>(platform.nodes().stream().map(PlatformNode::id).toList());
-    Cluster cluster =
-        Cluster.open(
-            environment,
-            new ClusterOptions(
-                options,
-                founders,
-                RaftOptions.defaults(),
-                TopicsOptions.defaults(),
-                Optional.empty()));
-    application = new Application(cluster, founders, platform.exam);
+    List<NodeId> founders = platform.nodes().stream().map(PlatformNode::id).toList();
+    application = new Application(join(environment, options, founders), platform.exam);
     environment.transport().open(PREDICT, environment.eventLoop(PREDICT), this);
     mood = Mood.WELL;
     isUp = true;
@@ -162,6 +152,18 @@ final class PlatformNode implements Handler {
   /** Makes each prediction take this much longer, one after the other. */
   void serviceTime(Duration time) {
     serviceNanos = time.toNanos();
+  }
+
+  /** Opens a node of a cluster whose addresses come from a {@link Wiring}. */
+  static Cluster join(Environment environment, EnvironmentOptions options, List<NodeId> founders) {
+    return Cluster.open(
+        environment,
+        new ClusterOptions(
+            options,
+            new TreeSet<>(founders),
+            RaftOptions.defaults(),
+            TopicsOptions.defaults(),
+            Optional.empty()));
   }
 
   static EnvironmentOptions options(NodeId id, String region, Path directory) {

@@ -31,6 +31,7 @@ final class Story {
   private final Chronicle chronicle;
   private final Exam exam;
   private final Platform platform;
+  private final Path root;
   private final Training training;
   private final Scorecard score = new Scorecard();
 
@@ -41,27 +42,32 @@ final class Story {
     this.chronicle = scene.chronicle;
     this.exam = scene.exam;
     this.platform = platform;
-    this.training =
-        new Training(exam, platform, root, settings.epochsOf(exam), out, chronicle);
+    this.root = root;
+    this.training = new Training(scene, settings.epochsOf(exam), out);
   }
 
   /** Plays it to its end. */
   Scorecard play() throws Exception {
-    publishFirst(train());
-    double rate = settings.rate().orElseGet(() -> new RateSearch(scene).find(score));
-    try (SchedulingDelay delay = new SchedulingDelay()) {
-      serve(rate);
-      scale();
-      delay.addTo(score);
+    try (TrainingCluster trainers = new TrainingCluster()) {
+      publishFirst(train(trainers));
+      double rate = settings.rate().orElseGet(() -> new RateSearch(scene).find(score));
+      try (SchedulingDelay delay = new SchedulingDelay()) {
+        serve(rate);
+        scale();
+        delay.addTo(score);
+      }
     }
     scene.score(score.rows());
     return score;
   }
 
-  private Weights train() throws Exception {
+  private Weights train(TrainingCluster trainers) throws Exception {
     chronicle.title("Three regions, 80 to 220 ms apart: elect, train, survive");
+    trainers.start(root);
     platform.nodes().forEach(PlatformNode::start);
-    Weights first = training.first();
+    Weights first = training.first(trainers).weights(exam.layout());
+    trainers.killAll();
+    // The live page may have killed nodes meanwhile.
     for (PlatformNode node : platform.nodes().stream().filter(x -> !x.isUp()).toList()) {
       node.start();
       chronicle.event(node.id() + " is back");
@@ -121,7 +127,7 @@ final class Story {
     scene.load(load);
     chronicle.event(
         String.format(Locale.ROOT, "users send %,.0f requests per second", rate));
-    TrainingModel trained = training.rest();
+    TrainingModel trained = training.rest(platform);
     chronicle.event("training continued in the background; its last checkpoint becomes model 2");
     Ledger ledger = new Ledger(platform);
     long failedBefore = load.failed();

@@ -58,9 +58,8 @@ class UiServerTest {
     page = new UiServer(0, scene);
     assertThat(post("predict", "{\"text\":\"1,2\",\"region\":\"eu\"}").statusCode()).isEqualTo(503);
     platform.nodes().forEach(PlatformNode::start);
-    Training training =
-        new Training(scene.exam, platform, directory, 2, nowhere, scene.chronicle);
-    Story.release(platform, 1, training.rest().weights(scene.exam.layout()));
+    Training training = new Training(scene, 2, nowhere);
+    Story.release(platform, 1, training.rest(platform).weights(scene.exam.layout()));
     platform.serve();
   }
 
