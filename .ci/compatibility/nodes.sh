@@ -65,7 +65,7 @@ control_nodes() { # control_nodes RELEASE
   ! (mixed Mixed 40 "$1" "$early_field") >"$work/early-$name.log" 2>&1 ||
     fail "control: nobody noticed a field that $name does not know"
   complained 'malformed message at byte' "$work/early-$name.log"
-  ! upgrade "control-$name" "$newer_commands" "$1" "$1" 10 ||
+  ! upgrade "control-$name" "$newer_commands" "$1" "$1" 30 ||
     fail "control: nobody noticed that a new node writes commands that $name cannot read"
   complained 'store command of version [12], [12] expected' "$work/control-$name.log" "$work/control-$name"/*.log
 }
