@@ -46,6 +46,7 @@ public final class Entry {
   public static final int IMPORT = 4;
 
   private static final int MIN_BYTES = 4;
+
   /** The largest size of the fields before the payload. */
   static final int MAX_HEADER_BYTES = 50;
 
