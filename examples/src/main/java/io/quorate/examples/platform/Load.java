@@ -105,6 +105,12 @@ final class Load {
     return (double) inTime.get() / Math.max(1, sent.get());
   }
 
+  /** As {@link #availability}, without the questions that are still in flight. */
+  double availabilitySoFar() {
+    long answered = answered();
+    return (double) answered / Math.max(1, answered + Math.max(0, failed()));
+  }
+
   double answeredPerSecond() {
     long until = stopped ? endedNanos : System.nanoTime();
     return inTime.get() / ((until - beganNanos) / 1e9);

@@ -44,7 +44,7 @@ final class Picture {
           Map.of(
               "answered", load.answered(),
               "failed", load.failed(),
-              "availability", load.availability()));
+              "availability", load.availabilitySoFar()));
     }
     Platform platform = scene.platform();
     if (platform != null) {
