@@ -72,6 +72,7 @@
     <javadoc.strict>true</javadoc.strict>
     <!-- Most tests are over before a better compiler has paid for itself. The campaigns run with all. -->
     <test.jvm.args>-XX:+UseSerialGC -XX:TieredStopAtLevel=1</test.jvm.args>
+    <test.heap>1g</test.heap>
     <!-- One more than the processors of a small machine: many wait for time to pass, or for processes. -->
     <test.forks>3</test.forks>
     <!-- Which tests run, as a tag expression of JUnit: see the profiles quick and campaigns. -->
@@ -258,7 +259,7 @@
             <trimStackTrace>false</trimStackTrace>
             <forkCount>${test.forks}</forkCount>
             <!-- Netty encrypts each TLS key in memory, which otherwise takes longer than most tests. -->
-            <argLine>-ea -Xmx1g -Dio.netty.leakDetection.level=paranoid -Dkeystore.pkcs12.keyPbeIterationCount=1 ${test.jvm.args}</argLine>
+            <argLine>-ea -Xmx${test.heap} -Dio.netty.leakDetection.level=paranoid -Dkeystore.pkcs12.keyPbeIterationCount=1 ${test.jvm.args}</argLine>
             <groups>${test.tags}</groups>
             <!-- Ends a test that hangs, and none that a busy machine slows down. -->
             <properties>

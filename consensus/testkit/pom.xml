@@ -15,6 +15,11 @@
   <name>Quorate cluster test kit</name>
   <description>Simulates a service on a cluster, with faults, an operator and the operator's mistakes</description>
 
+  <properties>
+    <!-- All simulated disks are in the heap, and some lives store much data. -->
+    <test.heap>3g</test.heap>
+  </properties>
+
   <!-- One class is in the package of the command line: use this module on the class path. -->
   <dependencies>
     <dependency>
