@@ -108,13 +108,14 @@ public final class CatalogAgent {
    */
   public CompletableFuture<Void> begin(Function<ComponentId, CompletableFuture<?>> closing) {
     this.closing = closing;
+    // A declaration imports its own entry, so it need not wait for the others.
+    begun.complete(null);
     return insist(() -> imports.fromRecords().thenCompose(done -> store.enrol(self)))
         .thenRun(
             () -> {
               watch = store.watch(() -> scope.execute(this::refresh));
               scope.execute(this::refresh);
               scope.later(RETRY_NANOS, this::importWhileMixed);
-              begun.complete(null);
             });
   }
 

@@ -174,23 +174,29 @@ public final class CatalogStore {
   CompletableFuture<Optional<Entry>> update(ComponentId id, Update update) {
     return entries
         .get(id.toString())
+        .thenCombine(
+            keys.get(begunKey(id)), (found, begun) -> update(id, update, found, begun.isPresent()))
+        .thenCompose(result -> result);
+  }
+
+  /** The two keys are read concurrently, so the write checks both. */
+  private CompletableFuture<Optional<Entry>> update(
+      ComponentId id, Update update, Optional<Versioned<Entry>> found, boolean begun) {
+    Optional<Entry> stored = found.map(Versioned::value);
+    Optional<Entry> next = update.apply(stored, begun);
+    if (next.isEmpty() || next.equals(stored)) {
+      return CompletableFuture.completedFuture(stored);
+    }
+    Transaction<String, byte[]> write = write(id, found, next.get());
+    return (begun ? write.ifPresent(begunKey(id)) : write.ifAbsent(begunKey(id)))
+        .commit()
         .thenCompose(
-            found ->
-                keys.get(BEGUN + ReleasedLayout.nameOf(id))
-                    .thenCompose(
-                        begun -> {
-                          Optional<Entry> stored = found.map(Versioned::value);
-                          Optional<Entry> next = update.apply(stored, begun.isPresent());
-                          return next.isEmpty() || next.equals(stored)
-                              ? CompletableFuture.completedFuture(stored)
-                              : write(id, found, next.get())
-                                  .commit()
-                                  .thenCompose(
-                                      outcome ->
-                                          outcome.held()
-                                              ? CompletableFuture.completedFuture(next)
-                                              : update(id, update));
-                        }));
+            outcome ->
+                outcome.held() ? CompletableFuture.completedFuture(next) : update(id, update));
+  }
+
+  private static String begunKey(ComponentId id) {
+    return BEGUN + ReleasedLayout.nameOf(id);
   }
 
   /** As {@link #update}, for an entry that exists. */
@@ -232,7 +238,7 @@ public final class CatalogStore {
               // The Spring starter keeps placements under the directory of their store.
               own.directories().forEach(directory -> write.delete("placement/" + directory));
               return write
-                  .delete(BEGUN + name)
+                  .delete(begunKey(id))
                   .delete("first/" + name)
                   .delete(JOBS + id)
                   .commit()

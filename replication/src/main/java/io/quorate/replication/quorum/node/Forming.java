@@ -89,39 +89,44 @@ final class Forming {
   CompletableFuture<PlacementState> form(boolean hasFiles) {
     // The list answers only once the catalog names this node as a holder of the store.
     return scope.repeat(
-        () ->
-            cluster
-                .listedNodes()
-                .thenCompose(declared -> register.read())
-                .thenCompose(
-                    found ->
-                        found
-                            .map(CompletableFuture::completedFuture)
-                            .orElseGet(() -> first(hasFiles).thenCompose(register::form))),
-        INSISTING);
+        () -> cluster.listedNodes().thenCompose(nodes -> form(nodes, hasFiles)), INSISTING);
   }
 
-  private CompletableFuture<Placement> first(boolean hasFiles) {
-    return cluster
-        .listedNodes()
+  private CompletableFuture<PlacementState> form(List<ListedNode> nodes, boolean hasFiles) {
+    return register
+        .read()
         .thenCompose(
-            nodes -> {
-              long deadlineNanos = scope.nowNanos() + DESCRIBING_NANOS;
-              return scope.repeat(
-                  () -> cluster.listedNodes().thenApply(now -> described(now, deadlineNanos)),
-                  INSISTING);
-            })
-        .thenApply(
-            nodes -> {
-              Placement ring = NodeChanges.ring(NodeLists.idsOf(nodes));
-              return hasFiles ? ring : ZoneWatch.inZones(ring, NodeLists.zonesOf(nodes));
-            });
+            found ->
+                found
+                    .map(CompletableFuture::completedFuture)
+                    .orElseGet(
+                        () ->
+                            withZones(nodes)
+                                .thenCompose(all -> register.form(first(all, hasFiles)))));
+  }
+
+  private static Placement first(List<ListedNode> nodes, boolean hasFiles) {
+    Placement ring = NodeChanges.ring(NodeLists.idsOf(nodes));
+    return hasFiles ? ring : ZoneWatch.inZones(ring, NodeLists.zonesOf(nodes));
+  }
+
+  /** Reads the list again while it lacks zones, for a limited time. */
+  private CompletableFuture<List<ListedNode>> withZones(List<ListedNode> nodes) {
+    if (!lacksZones(nodes)) {
+      return CompletableFuture.completedFuture(nodes);
+    }
+    long deadlineNanos = scope.nowNanos() + DESCRIBING_NANOS;
+    return scope.repeat(
+        () -> cluster.listedNodes().thenApply(now -> described(now, deadlineNanos)), INSISTING);
+  }
+
+  private boolean lacksZones(List<ListedNode> nodes) {
+    return cluster.environment().zone().isPresent()
+        && nodes.stream().anyMatch(node -> node.address().isEmpty() && node.zone().isEmpty());
   }
 
   private List<ListedNode> described(List<ListedNode> nodes, long deadlineNanos) {
-    if (cluster.environment().zone().isPresent()
-        && scope.nowNanos() - deadlineNanos < 0
-        && nodes.stream().anyMatch(node -> node.address().isEmpty() && node.zone().isEmpty())) {
+    if (lacksZones(nodes) && scope.nowNanos() - deadlineNanos < 0) {
       throw new RefusedException("the list lacks the zones of some nodes");
     }
     return nodes;
