@@ -98,7 +98,15 @@ public record EnvironmentOptions(
   /** Files below {@code dataDirectory}, which is made if need be and must be this node's alone. */
   public EnvironmentOptions withDataDirectory(Path dataDirectory) {
     return new EnvironmentOptions(
-        self, cluster, Optional.of(dataDirectory), transport, loops, metrics, zone, rights, context);
+        self,
+        cluster,
+        Optional.of(dataDirectory),
+        transport,
+        loops,
+        metrics,
+        zone,
+        rights,
+        context);
   }
 
   /** Peers are accepted at {@code listen}; port 0 asks for any free one. */
@@ -157,7 +165,15 @@ public record EnvironmentOptions(
   public EnvironmentOptions withZone(String zone) {
     Text.requireName("zone", zone);
     return new EnvironmentOptions(
-        self, cluster, dataDirectory, transport, loops, metrics, Optional.of(zone), rights, context);
+        self,
+        cluster,
+        dataDirectory,
+        transport,
+        loops,
+        metrics,
+        Optional.of(zone),
+        rights,
+        context);
   }
 
   /**
@@ -180,6 +196,14 @@ public record EnvironmentOptions(
   public EnvironmentOptions withContext(Supplier<Executor> context) {
     Objects.requireNonNull(context, "context");
     return new EnvironmentOptions(
-        self, cluster, dataDirectory, transport, loops, metrics, zone, rights, Optional.of(context));
+        self,
+        cluster,
+        dataDirectory,
+        transport,
+        loops,
+        metrics,
+        zone,
+        rights,
+        Optional.of(context));
   }
 }

@@ -486,8 +486,7 @@ class ArchitectureTest {
         .isNotEmpty()
         .allMatch(
             name ->
-                name.matches(
-                    ".*(Operations|Actions|Backup|Recovery)|Admin|Transfers|StoppedNode"));
+                name.matches(".*(Operations|Actions|Backup|Recovery)|Admin|Transfers|StoppedNode"));
   }
 
   @Test

@@ -215,7 +215,10 @@ public abstract sealed class RangePartitioner<K, N>
    * @param visitor takes each piece, with the epoch to send along
    * @throws StaleEpochException if a piece was refused 64 times in a row
    */
-  public static <K, N> void visit(Supplier<? extends RangePartitioner<K, N>> live, K from, K to,
+  public static <K, N> void visit(
+      Supplier<? extends RangePartitioner<K, N>> live,
+      K from,
+      K to,
       Consumer<Slice<K, N>> visitor) {
     K at = from;
     int retries = 0;

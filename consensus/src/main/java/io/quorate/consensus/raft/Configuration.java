@@ -1,19 +1,13 @@
 package io.quorate.consensus.raft;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.codec.ByteReader;
-import io.quorate.core.codec.ByteWriter;
-import io.quorate.core.codec.Codec;
-import java.util.Arrays;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
-import java.util.Map;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.function.BiPredicate;
 
 /**
  * The members of a group. During a change it is joint: every decision then needs a majority of the

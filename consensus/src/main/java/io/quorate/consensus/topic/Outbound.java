@@ -40,8 +40,8 @@ final class Outbound {
 
   private static final int OVERHEAD_BYTES = 16;
 
-/** The window allows this many times the delay of the node's budget, which must not run dry. */
-private static final int SLACK = 3;
+  /** The window allows this many times the delay of the node's budget, which must not run dry. */
+  private static final int SLACK = 3;
 
   /** Maximum overhead of a command that carries a single message. */
   private static final int PUBLISH_BYTES = 512;
@@ -142,7 +142,7 @@ private static final int SLACK = 3;
   private final Deque<Batch> underWay = new ArrayDeque<>();
 
   /** Keeps few batches in the queue of the group, which counts them against the node's budget. */
-private final LinkBudget.Share window;
+  private final LinkBudget.Share window;
 
   private long lastNumber;
   private Runnable whenEmpty;
@@ -165,7 +165,8 @@ private final LinkBudget.Share window;
     this.options = options;
     this.log = log;
     long startNanos = clock.monotonicNanos();
-this.window = new LinkBudget(() -> (clock.monotonicNanos() - startNanos) / SLACK).share(() -> true);
+    this.window =
+        new LinkBudget(() -> (clock.monotonicNanos() - startNanos) / SLACK).share(() -> true);
   }
 
   /** For one broker of this node on the topics called {@code name}. */
@@ -328,7 +329,8 @@ this.window = new LinkBudget(() -> (clock.monotonicNanos() - startNanos) / SLACK
 
   /** Under overload, the oldest commands would use the link and still end without an answer. */
   private void refuseHopeless() {
-    long endNanos = clock.monotonicNanos() + Math.min(PATIENCE_NANOS / 2, SLACK * window.expectedNanos());
+    long endNanos =
+        clock.monotonicNanos() + Math.min(PATIENCE_NANOS / 2, SLACK * window.expectedNanos());
     while (!underWay.isEmpty() && !queue.isEmpty() && queue.peekFirst().lastNanos - endNanos < 0) {
       queue.pollFirst().abort("overloaded: earlier commands are still under way", null);
     }

@@ -67,25 +67,25 @@ public sealed interface BrokerCommand {
     }
   }
 
-/**
- * Lets a subscription receive small messages beyond its credits, if it exists; may be repeated. As
- * with {@link Delete}, all members must support it.
- *
- * @param bytes the usual size of all outstanding deliveries, at most 4 MiB
- * @hidden
- * @since 0.2.0
- */
-record ReadAhead(String session, long subscription, int bytes) implements BrokerCommand {
-/** The largest value of {@link #bytes}. */
-public static final int MAX_BYTES = 4 << 20;
+  /**
+   * Lets a subscription receive small messages beyond its credits, if it exists; may be repeated. As
+   * with {@link Delete}, all members must support it.
+   *
+   * @param bytes the usual size of all outstanding deliveries, at most 4 MiB
+   * @hidden
+   * @since 0.2.0
+   */
+  record ReadAhead(String session, long subscription, int bytes) implements BrokerCommand {
+    /** The largest value of {@link #bytes}. */
+    public static final int MAX_BYTES = 4 << 20;
 
-public ReadAhead {
-Objects.requireNonNull(session, "session");
-if (bytes < 1 || bytes > MAX_BYTES) {
-throw new IllegalArgumentException("bytes must be 1 to " + MAX_BYTES + ", was " + bytes);
-}
-}
-}
+    public ReadAhead {
+      Objects.requireNonNull(session, "session");
+      if (bytes < 1 || bytes > MAX_BYTES) {
+        throw new IllegalArgumentException("bytes must be 1 to " + MAX_BYTES + ", was " + bytes);
+      }
+    }
+  }
 
   /**
    * Appends messages of a backup; one outcome. As with {@link Delete}, all members must support it.

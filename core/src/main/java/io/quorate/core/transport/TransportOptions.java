@@ -98,8 +98,7 @@ public record TransportOptions(
 
   /** Tells other nodes to reach this one at {@code host}: for machines with several networks. */
   public TransportOptions withAdvertise(String host) {
-    return new TransportOptions(
-        listen, security, limits, timeouts, peers, Optional.of(host), wire);
+    return new TransportOptions(listen, security, limits, timeouts, peers, Optional.of(host), wire);
   }
 
   /**

@@ -45,8 +45,10 @@ final class SegmentCleaner {
 
   /** The oldest segment cannot be read: it stays. */
   private boolean blocked;
+
   /** The segment being copied, a window on its bytes, and the position in that window. */
   private Segment sourceSegment;
+
   private ByteBuffer source;
   private int sourceAt;
 

@@ -43,7 +43,8 @@ final class Scorecard {
     if (allMet()) {
       return "All requirements were met.";
     }
-    boolean onlyTimes = rows.stream().allMatch(row -> row.met || !untimed.contains(row.requirement));
+    boolean onlyTimes =
+        rows.stream().allMatch(row -> row.met || !untimed.contains(row.requirement));
     String advice = " All of them depend on time.%n%s%nRun the demo again on an idle machine.";
     return "Some requirements were not met."
         + slowness.filter(any -> onlyTimes).map(advice::formatted).orElse("");

@@ -22,8 +22,11 @@ final class Story {
   private static final double SCALING_LIMIT = 0.8;
 
   private static final ReleaseOptions QUICK =
-      ReleaseOptions.defaults().withSteps(10, 50).withStepTime(Duration.ofSeconds(1))
-          .withMinCalls(30).withPatience(Duration.ofSeconds(15))
+      ReleaseOptions.defaults()
+          .withSteps(10, 50)
+          .withStepTime(Duration.ofSeconds(1))
+          .withMinCalls(30)
+          .withPatience(Duration.ofSeconds(15))
           .withProbation(300, Duration.ofSeconds(2));
 
   private final Settings settings;

@@ -3,7 +3,6 @@ package io.quorate.examples.readme;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.process.Jvm;
-import io.quorate.examples.JavaProcess;
 import io.quorate.examples.Ports;
 import io.quorate.examples.readme.Readme.Block;
 import java.nio.file.Path;

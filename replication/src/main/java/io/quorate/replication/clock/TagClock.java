@@ -55,9 +55,12 @@ public final class TagClock implements Clock {
   private final long epoch;
   private final long maxDriftMillis;
   private long ceiling;
+
   /** The wall time and the monotonic time at which the ceiling was raised last. */
   private long raisedMillis;
+
   private long raisedNanos;
+
   /** The highest even reading that was given as the present. */
   private long last;
   /** The highest odd reading that was given as the present. */

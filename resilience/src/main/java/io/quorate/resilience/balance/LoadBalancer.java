@@ -130,6 +130,7 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
   private final HealthChecker<T> checker;
 
   private final AtomicLong passedProbes = new AtomicLong();
+
   /** Null without a resolver. */
   private final Following<T> following;
   private final boolean releases;

@@ -97,8 +97,9 @@ final class Member<T> {
   /** True if most recent calls were {@link #fruitless}: its latency and load then mean little. */
   boolean isMostlyFruitless;
 
-/** True if calls were fruitless, and none has given it a latency: it would look the fastest. */
-volatile boolean isUnproven;
+  /** True if calls were fruitless, and none has given it a latency: it would look the fastest. */
+  volatile boolean isUnproven;
+
   boolean ramping;
   long rampFromNanos;
   long rampNanos;
@@ -182,18 +183,18 @@ volatile boolean isUnproven;
   }
 
   /** Returns whether {@link #isUnproven} is out of date. */
-boolean needsReview() {
-return isUnproven != (!latency.isKnown() && fruitless.get() > 0);
-}
+  boolean needsReview() {
+    return isUnproven != (!latency.isKnown() && fruitless.get() > 0);
+  }
 
-/** Updates {@link #isUnproven}; returns whether it has changed. */
-boolean reviewProof() {
-boolean changed = needsReview();
-isUnproven ^= changed;
-return changed;
-}
+  /** Updates {@link #isUnproven}; returns whether it has changed. */
+  boolean reviewProof() {
+    boolean changed = needsReview();
+    isUnproven ^= changed;
+    return changed;
+  }
 
-/** Updates {@link #isMostlyFruitless} after enough calls; returns whether it has changed. */
+  /** Updates {@link #isMostlyFruitless} after enough calls; returns whether it has changed. */
   boolean reviewFruitless() {
     long fruitlessNow = fruitless.get();
     long usefulNow = answered() - ignored.get();

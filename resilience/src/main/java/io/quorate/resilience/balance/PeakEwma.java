@@ -121,11 +121,11 @@ final class PeakEwma {
   }
 
   /** Returns whether a latency was ever recorded or assumed. */
-boolean isKnown() {
-return word != 0;
-}
+  boolean isKnown() {
+    return word != 0;
+  }
 
-/** The average as last recorded; 0 if nothing is known. */
+  /** The average as last recorded; 0 if nothing is known. */
   float nanos() {
     return nanosOf(word);
   }

@@ -380,11 +380,11 @@ final class Roster<T> {
   }
 
   /** As {@link Member#reviewProof}. */
-void reviewProof(Member<T> member) {
-change(nowNanos -> member.reviewProof());
-}
+  void reviewProof(Member<T> member) {
+    change(nowNanos -> member.reviewProof());
+  }
 
-/** As {@link Ejections#ejectIfFailing}. */
+  /** As {@link Ejections#ejectIfFailing}. */
   void ejectIfFailing(Member<T> member) {
     change(nowNanos -> ejections.ejectIfFailing(member, nowNanos));
   }

@@ -69,9 +69,7 @@ final class KafkaPeer implements TopicPeer {
     Map<String, Object> common = Map.of("bootstrap.servers", "127.0.0.1:" + port);
     producer =
         new KafkaProducer<>(
-            with(common, tuning),
-            new ByteArraySerializer(),
-            new ByteArraySerializer());
+            with(common, tuning), new ByteArraySerializer(), new ByteArraySerializer());
     producer.send(new ProducerRecord<>(TOPIC, new byte[1])).get(60, TimeUnit.SECONDS);
     for (int i = 0; i < 3; i++) {
       Map<String, Object> settings =

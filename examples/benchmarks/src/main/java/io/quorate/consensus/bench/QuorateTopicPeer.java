@@ -45,10 +45,7 @@ final class QuorateTopicPeer implements TopicPeer {
         TopicOptions.of(TopicKind.DURABLE).withPartitions(1).withOverflow(Overflow.DROP_OLDEST);
     topics.get(0).create(TOPIC, options).get(30, TimeUnit.SECONDS);
     for (ReplicatedTopics each : topics) {
-      each.subscribe(
-              TOPIC,
-              subscription,
-              delivery -> delivered.incrementAndGet())
+      each.subscribe(TOPIC, subscription, delivery -> delivered.incrementAndGet())
           .get(30, TimeUnit.SECONDS);
     }
     publisher =

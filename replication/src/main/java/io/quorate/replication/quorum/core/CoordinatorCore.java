@@ -159,31 +159,34 @@ public final class CoordinatorCore {
           Cell.value(versions.next(operation.key), operation.expiryMillis, operation.value),
           operation.startNanos);
     } else if (operation.kind != Operation.Kind.GET || admitsRead(operation)) {
-askEnough(operation, operation.startNanos);
-}
-}
+      askEnough(operation, operation.startNanos);
+    }
+  }
 
-/** Refuses a read whose value would wait too long for this node's link, from any replica. */
-private boolean admitsRead(Operation operation) {
-long readers = operation.plan.readers();
-if (readers != 0 && uncrowded(operation, readers) == 0) {
-end(operation, new Outcome.Refused("overloaded: earlier reads still wait for " + operation.plan.nodesOf(readers)));
-return false;
-}
-peers.readBegan();
-return true;
-}
+  /** Refuses a read whose value would wait too long for this node's link, from any replica. */
+  private boolean admitsRead(Operation operation) {
+    long readers = operation.plan.readers();
+    if (readers != 0 && uncrowded(operation, readers) == 0) {
+      end(
+          operation,
+          new Outcome.Refused(
+              "overloaded: earlier reads still wait for " + operation.plan.nodesOf(readers)));
+      return false;
+    }
+    peers.readBegan();
+    return true;
+  }
 
-/** Those of {@code replicas} whose queues are short enough for {@code operation}. */
-private long uncrowded(Operation operation, long replicas) {
-long able = replicas;
-for (int i = 0; i < operation.plan.replicas().size(); i++) {
-if (effects.isOverloaded(operation.plan.replicas().get(i), operation.id)) {
-able &= ~(1L << i);
-}
-}
-return able;
-}
+  /** Those of {@code replicas} whose queues are short enough for {@code operation}. */
+  private long uncrowded(Operation operation, long replicas) {
+    long able = replicas;
+    for (int i = 0; i < operation.plan.replicas().size(); i++) {
+      if (effects.isOverloaded(operation.plan.replicas().get(i), operation.id)) {
+        able &= ~(1L << i);
+      }
+    }
+    return able;
+  }
 
   /**
    * There is a version of {@code key}: later ones that this node writes at {@code ONE} are newer.
@@ -194,7 +197,7 @@ return able;
 
   /** A replica has answered. Answers to what has ended, and second answers, change nothing. */
   public void answered(NodeId from, QuorumMessage.Reply reply, long nowNanos) {
-peers.heard(from, nowNanos);
+    peers.heard(from, nowNanos);
     Operation operation = operations.get(Operation.idOf(reply.operation()));
     if (operation == null
         || operation.wireId() != reply.operation()
@@ -214,7 +217,7 @@ peers.heard(from, nowNanos);
 
   private void answered(
       Operation operation, int replica, QuorumMessage.Reply reply, long nowNanos) {
-operation.owingValue &= ~(1L << replica);
+    operation.owingValue &= ~(1L << replica);
     if (reply instanceof QuorumMessage.Held held) {
       versions.saw(operation.key, held.tag());
       if (operation.phase == Operation.Phase.ASK) {
@@ -308,8 +311,11 @@ operation.owingValue &= ~(1L << replica);
     long needed = needed(operation);
     while (needed != 0) {
       boolean forValue = operation.kind == Operation.Kind.GET && operation.asked == 0;
-long able = forValue ? uncrowded(operation, needed) : needed;
-ask(operation, peers.quickest(operation.plan.replicas(), able == 0 ? needed : able), nowNanos);
+      long able = forValue ? uncrowded(operation, needed) : needed;
+      ask(
+          operation,
+          peers.quickest(operation.plan.replicas(), able == 0 ? needed : able),
+          nowNanos);
       needed = needed(operation);
     }
   }
@@ -333,28 +339,38 @@ ask(operation, peers.quickest(operation.plan.replicas(), able == 0 ? needed : ab
     operation.asked |= 1L << replica;
     operation.sentNanos = nowNanos;
     read(operation, replica, wantsValue && mayAskForValue(operation, nowNanos));
-}
+  }
 
-private void read(Operation operation, int replica, boolean withValue) {
-operation.owingValue |= withValue ? 1L << replica : 0;
-effects.send(operation.plan.replicas().get(replica), new QuorumMessage.Read(operation.wireId(), epoch, operation.key, withValue, operation.level != Consistency.ONE));
-}
+  private void read(Operation operation, int replica, boolean withValue) {
+    operation.owingValue |= withValue ? 1L << replica : 0;
+    effects.send(
+        operation.plan.replicas().get(replica),
+        new QuorumMessage.Read(
+            operation.wireId(),
+            epoch,
+            operation.key,
+            withValue,
+            operation.level != Consistency.ONE));
+  }
 
-/** Repeats the reads of {@code replicas}; only those that owe the value are asked for it. */
-private void readAgain(Operation operation, long replicas) {
-for (long left = replicas; left != 0; left &= left - 1) {
-int replica = Long.numberOfTrailingZeros(left);
-read(operation, replica, (operation.owingValue & 1L << replica) != 0);
-}
-}
+  /** Repeats the reads of {@code replicas}; only those that owe the value are asked for it. */
+  private void readAgain(Operation operation, long replicas) {
+    for (long left = replicas; left != 0; left &= left - 1) {
+      int replica = Long.numberOfTrailingZeros(left);
+      read(operation, replica, (operation.owingValue & 1L << replica) != 0);
+    }
+  }
 
-/**
- * A late value of a replica that answers is probably in a queue. A second copy would make that
- * queue longer, and so cause further copies.
- */
-private boolean mayAskForValue(Operation operation, long nowNanos) {
-return operation.owingValue == 0 || operation.plan.nodesOf(operation.owingValue).stream().noneMatch(replica -> peers.isAnswering(replica, nowNanos)) || peers.takeSpareCopy();
-}
+  /**
+   * A late value of a replica that answers is probably in a queue. A second copy would make that
+   * queue longer, and so cause further copies.
+   */
+  private boolean mayAskForValue(Operation operation, long nowNanos) {
+    return operation.owingValue == 0
+        || operation.plan.nodesOf(operation.owingValue).stream()
+            .noneMatch(replica -> peers.isAnswering(replica, nowNanos))
+        || peers.takeSpareCopy();
+  }
 
   private void decide(Operation operation, long nowNanos) {
     if (!Quota.allMet(operation.plan.read(), operation.answered)) {
@@ -388,12 +404,15 @@ return operation.owingValue == 0 || operation.plan.nodesOf(operation.owingValue)
 
   private void fetch(Operation operation, long holders, long nowNanos) {
     long able = holders & ~operation.refused & ~operation.owingValue;
-if (!operation.fetching && able != 0 && mayAskForValue(operation, nowNanos)) {
-operation.fetching = true;
-operation.sentNanos = nowNanos;
-long untried = able & ~operation.declined();
-read(operation, peers.quickest(operation.plan.replicas(), untried == 0 ? able : untried), true);
-}
+    if (!operation.fetching && able != 0 && mayAskForValue(operation, nowNanos)) {
+      operation.fetching = true;
+      operation.sentNanos = nowNanos;
+      long untried = able & ~operation.declined();
+      read(
+          operation,
+          peers.quickest(operation.plan.replicas(), untried == 0 ? able : untried),
+          true);
+    }
   }
 
   private void beginWrite(Operation operation, long nowNanos) {
@@ -539,17 +558,17 @@ read(operation, peers.quickest(operation.plan.replicas(), untried == 0 ? able : 
     long before = operation.asked;
     askOneMore(operation, nowNanos);
     if (operation.asked == before && mayResend(operation, waitedNanos)) {
-operation.sentNanos = nowNanos;
-readAgain(operation, operation.asked & ~operation.answered | operation.owingValue);
-}
-if (operation.kind == Operation.Kind.GET) {
-// Another holder may be asked for the value now.
-operation.fetching = false;
-decide(operation, nowNanos);
-}
-}
+      operation.sentNanos = nowNanos;
+      readAgain(operation, operation.asked & ~operation.answered | operation.owingValue);
+    }
+    if (operation.kind == Operation.Kind.GET) {
+      // Another holder may be asked for the value now.
+      operation.fetching = false;
+      decide(operation, nowNanos);
+    }
+  }
 
-private void expire(Operation operation) {
+  private void expire(Operation operation) {
     boolean asks = operation.phase == Operation.Phase.ASK;
     long those = asks ? operation.answered : operation.holders;
     String reason =

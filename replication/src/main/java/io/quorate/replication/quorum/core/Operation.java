@@ -85,9 +85,7 @@ public final class Operation {
   int resends;
 
   /** Replicas that were asked for the value and have not answered since. */
-long owingValue;
-
-
+  long owingValue;
 
   /** Replicas that are behind the placement's epoch, and are to be asked again before long. */
   private long lagging;
@@ -151,7 +149,7 @@ long owingValue;
     plans = (plans + 1) % MAX_PLANS;
     reasons = null;
     asked = 0;
-owingValue = 0;
+    owingValue = 0;
     answered = 0;
     holders = 0;
     refused = 0;
@@ -186,7 +184,8 @@ owingValue = 0;
    * time-out, so that a few late answers in the past cannot prevent a resend.
    */
   long resendNanos(Peers peers) {
-    long awaited = phase == Phase.ASK ? asked & ~answered | owingValue : plan.all() & ~(holders | refused);
+    long awaited =
+        phase == Phase.ASK ? asked & ~answered | owingValue : plan.all() & ~(holders | refused);
     long nanos =
         Math.min(peers.timeoutNanos(plan.replicas(), awaited), (deadlineNanos - startNanos) / 3);
     return Math.max(nanos, Peers.MIN_RESEND_NANOS << Math.min(resends, MAX_DOUBLINGS));
