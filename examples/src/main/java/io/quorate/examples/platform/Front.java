@@ -10,6 +10,7 @@ import io.quorate.resilience.Guard;
 import io.quorate.resilience.Hedge;
 import io.quorate.resilience.RealTime;
 import io.quorate.resilience.Retry;
+import io.quorate.resilience.Timer;
 import io.quorate.resilience.balance.BalancerOptions;
 import io.quorate.resilience.balance.HealthChecker;
 import io.quorate.resilience.balance.LoadBalancer;
@@ -26,6 +27,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.LongSupplier;
 
 /**
  * All replicas as their users see them: one call, answered in the user's own region or, if that has
@@ -55,6 +57,12 @@ final class Front implements AutoCloseable {
   /** An answer, the replica that gave it, and whether that is in the user's region. */
   record Answer(Prediction prediction, NodeId replica, boolean isLocal) {}
 
+  /** The sources of time and chance, real or simulated. */
+  record Time(LongSupplier clock, Timer timer, LongSupplier seeds) {
+    static final Time REAL = new Time(RealTime.clock(), RealTime.timer(), RealTime::seed);
+  }
+
+  private final Time time;
   private final Map<NodeId, String> replicas;
   private final Map<String, Endpoint> endpoints = new LinkedHashMap<>();
   private final List<Map<String, LoadBalancer<NodeId>>> allBalancers = new ArrayList<>();
@@ -66,11 +74,14 @@ final class Front implements AutoCloseable {
   private final Set<NodeId> remote = new TreeSet<>();
 
   /** The way from the nodes of {@code users} to {@code replicas}, whose values are regions. */
-  Front(List<Environment> users, Map<NodeId, String> replicas, Chronicle chronicle) {
+  Front(List<Environment> users, Map<NodeId, String> replicas, Chronicle chronicle, Time time) {
+    this.time = time;
     this.replicas = new ConcurrentSkipListMap<>(replicas);
     users.forEach(node -> open(node, chronicle));
     guard =
         Guard.named("predict")
+            .time(time.clock(), time.timer())
+            .seed(time.seeds().getAsLong())
             .deadline(DEADLINE)
             .limit(Bulkhead.of("predict", MOST_AT_ONCE))
             .retry(Retry.idempotent(4))
@@ -92,12 +103,14 @@ final class Front implements AutoCloseable {
     routers.put(
         home,
         new RegionRouter<>(
-            nearestFirst, ROUTES, RealTime.clock(), RealTime.seed(), new Routes(home, chronicle)));
+            nearestFirst, ROUTES, time.clock(), time.seeds().getAsLong(), new Routes(home, chronicle)));
   }
 
   private LoadBalancer<NodeId> balancer(String home, String region) {
     Endpoint endpoint = endpoints.get(home);
     return LoadBalancer.<NodeId>builder()
+        .time(time.clock(), time.timer())
+        .seed(time.seeds().getAsLong())
         .options(BalancerOptions.defaults().withSlowStart(Duration.ofSeconds(1)))
         .health((replica, timeoutNanos) -> probe(endpoint, replica, timeoutNanos), HEALTH)
         .build(

@@ -57,7 +57,7 @@ final class Platform implements AutoCloseable {
   void serve() {
     Map<NodeId, String> regions = new LinkedHashMap<>();
     nodes.forEach(node -> regions.put(node.id(), node.region()));
-    front = new Front(users, regions, chronicle);
+    front = new Front(users, regions, chronicle, Front.Time.REAL);
   }
 
   List<PlatformNode> nodes() {

@@ -80,6 +80,9 @@ final class Story {
 
   private void publishFirst(Weights weights) throws Exception {
     chronicle.title("Publish and serve");
+    for (PlatformNode node : platform.live().toList()) {
+      node.application().features.ready().get(2, TimeUnit.MINUTES);
+    }
     Users users = new Users(exam);
     users.introduce(platform.any().features);
     chronicle.event(

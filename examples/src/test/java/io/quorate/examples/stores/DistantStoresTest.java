@@ -25,14 +25,18 @@ import org.junit.jupiter.api.Test;
 class DistantStoresTest {
   private static <T> Fleet<T> distant(String founders, Function<Cluster, T> open) {
     Fleet<T> fleet = new Fleet<>(1, founders, open).ready();
+    spread(fleet);
+    fleet.run(20);
+    return fleet;
+  }
+
+  private static void spread(Fleet<?> fleet) {
     fleet
         .sim
         .network()
         .roundTrip("eu", "us", Duration.ofMillis(80))
         .roundTrip("us", "ap", Duration.ofMillis(150))
         .roundTrip("eu", "ap", Duration.ofMillis(220));
-    fleet.run(20);
-    return fleet;
   }
 
   private static QuorumStore<String, byte[]> quorum(Cluster cluster) {
@@ -74,6 +78,21 @@ class DistantStoresTest {
       // Half of the values are on another node: 10 MB, for which the link needs 8 s.
       assertThat(Duration.ofNanos(fleet.sim.nowNanos() - beganNanos))
           .isLessThan(Duration.ofSeconds(16));
+    }
+  }
+
+  @Test
+  void a_new_store_opens_in_few_round_trips_and_survives_a_crash_right_afterwards() {
+    try (var fleet = new Fleet<>(1, "eu-1 eu-2 us-1 us-2 ap-1 ap-2", DistantStoresTest::quorum)) {
+      spread(fleet);
+      fleet.await(fleet.on("ap-1").status());
+      assertThat(Duration.ofNanos(fleet.sim.nowNanos())).isLessThan(Duration.ofMillis(6_500));
+
+      fleet.node("ap-1").crash();
+      fleet.run(3);
+      fleet.node("ap-1").restart();
+
+      assertThat(fleet.succeeds(fleet.on("eu-1").putAll(items(40, 10)))).isTrue();
     }
   }
 
