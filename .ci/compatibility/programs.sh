@@ -124,15 +124,19 @@ check_programs() {
 }
 
 examples_of() { # examples_of RELEASE
-  local name code=0 accuracy='0\.621'
+  local name code=0 epochs=2 accuracy='0\.621'
   name=$(short "$1")
-  case $name in fd33471 | 8c4e70f | e35e56a) accuracy='0\.496' ;; esac
+  case $name in
+    fd33471 | 8c4e70f | e35e56a) accuracy='0\.496' ;;
+    # This demo never waits for its feature store. A shorter training races with the store's start, also in that release.
+    0f55ed9) epochs=8 accuracy='0\.734' ;;
+  esac
   javac --release 17 -nowarn -Xlint:-deprecation -proc:none -d "$work/examples-$name" -p "$work/jars:$1/lib" \
     $(find "$1/examples/java" -name '*.java') || fail "the examples of $name do not compile"
   java -cp "$1/examples-classes.jar:$work/jars/*:$work/lib/*:$1/lib/*" io.quorate.examples.Main \
-    platform --seconds 5 --rate 60 --epochs 2 >"$work/platform-$name.txt" 2>&1 || code=$?
-  # Its exit code is 1 if a promise was broken. Those about speed are the machine's as well: they do not count here. Two
-  # epochs are too few to learn much, but always lead to the same parameters, and those to the release's own accuracy.
+    platform --seconds 5 --rate 60 --epochs "$epochs" >"$work/platform-$name.txt" 2>&1 || code=$?
+  # Its exit code is 1 if a promise was broken. Those about speed are the machine's as well: they do not count here. The
+  # training always leads to the same parameters, and those to the release's own accuracy.
   if [ "$code" -gt 1 ] || ! grep -Eq '^acknowledged writes lost: 0 .* yes$' "$work/platform-$name.txt" ||
     ! grep -Eq "^accuracy on held-out data.* $accuracy " "$work/platform-$name.txt"; then
     tail -60 "$work/platform-$name.txt"
