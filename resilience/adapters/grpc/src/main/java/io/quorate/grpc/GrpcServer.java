@@ -34,6 +34,8 @@ import javax.net.ssl.SSLContext;
  * @since 0.2.0
  */
 public final class GrpcServer implements AutoCloseable {
+  private static final int MAX_CONNECTIONS = 4_096;
+
   /** Clients queue further calls. */
   private static final int MAX_CALLS_PER_CONNECTION = 1_024;
 
@@ -60,6 +62,10 @@ public final class GrpcServer implements AutoCloseable {
    * @throws UncheckedIOException if the port cannot be bound
    */
   public static GrpcServer open(InferenceService service, int port) {
+    return open(service, port, MAX_CONNECTIONS);
+  }
+
+  static GrpcServer open(InferenceService service, int port, int maxConnections) {
     if (port < 0 || port > 65_535) {
       throw new IllegalArgumentException("port must be 0 to 65535, was " + port);
     }
@@ -70,6 +76,8 @@ public final class GrpcServer implements AutoCloseable {
         NettyServerBuilder.forAddress(address)
             .executor(decoders)
             .addService(new Operations(service, decoders).definition())
+            .addTransportFilter(new ConnectionLimit(maxConnections))
+            .handshakeTimeout(options.clientTimeout().toNanos(), TimeUnit.NANOSECONDS)
             .addStreamTracerFactory(Upload.factory())
             .maxInboundMessageSize(options.maxRequestBytes())
             .maxConcurrentCallsPerConnection(MAX_CALLS_PER_CONNECTION)

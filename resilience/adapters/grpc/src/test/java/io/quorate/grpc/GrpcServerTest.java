@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.grpc.CallOptions;
 import io.grpc.ManagedChannel;
+import io.grpc.StatusRuntimeException;
 import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.ClientCalls;
 import io.quorate.core.MetricsRegistry;
@@ -272,5 +273,41 @@ class GrpcServerTest {
     proceed.complete(null);
     assertThat(outcome(running)).isEqualTo("OK");
     assertThat(drained).succeedsWithin(MINUTE);
+  }
+
+  @Test
+  void a_connection_beyond_the_limit_is_closed_until_another_one_ends() {
+    try (GrpcServer limited = GrpcServer.open(http.service(), 0, 1)) {
+      ManagedChannel first =
+          NettyChannelBuilder.forAddress(limited.address()).usePlaintext().build();
+      ManagedChannel second =
+          NettyChannelBuilder.forAddress(limited.address()).usePlaintext().build();
+      try {
+        assertThat(isLive(first)).isTrue();
+        assertThat(isLive(second)).isFalse();
+        assertThat(isLive(first)).isTrue();
+
+        first.shutdownNow();
+
+        long deadlineNanos = System.nanoTime() + MINUTE.toNanos();
+        while (!isLive(second) && System.nanoTime() - deadlineNanos < 0) {
+          second.resetConnectBackoff();
+        }
+        assertThat(isLive(second)).isTrue();
+      } finally {
+        first.shutdownNow();
+        second.shutdownNow();
+      }
+    }
+  }
+
+  private static boolean isLive(ManagedChannel channel) {
+    try {
+      ClientCalls.blockingUnaryCall(
+          channel.newCall(Payload.method("ServerLive"), CallOptions.DEFAULT), () -> new byte[0]);
+      return true;
+    } catch (StatusRuntimeException closed) {
+      return false;
+    }
   }
 }
