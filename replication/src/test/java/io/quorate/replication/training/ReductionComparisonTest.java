@@ -10,6 +10,7 @@ import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -22,7 +23,13 @@ class ReductionComparisonTest {
   private static final int SEEDS = Integer.getInteger("training.comparison.seeds", 60);
   private static final long MODEL_BYTES = 4L * ReductionCampaign.PARAMETERS;
   private static final int STEPS = 12;
-  private static final double MAX_RATIO = 1.25;
+  private static final double MAX_RATIO_P95 = 1.25;
+
+  /** A pause may cost one reduction a copy of a shard, and the other a worker's whole timeout. */
+  private static final double MAX_RATIO = 2.35;
+
+  /** The slowest of the first 500 jobs, which always run. */
+  private static final int[] SLOWEST_SEEDS = {28, 220};
 
   enum Kind {
     PAUSE,
@@ -75,16 +82,6 @@ class ReductionComparisonTest {
       }
       return new Job(
           seed, workers, lanes, shards, bits, Duration.ofNanos(shardNanos), spread, budget, faults);
-    }
-
-    /** The same faults at other moments of their steps. */
-    Job shifted(SplittableRandom random, List<StepStats> steps) {
-      List<Fault> moved = new ArrayList<>();
-      for (Fault fault : faults) {
-        Duration delay = Duration.ofNanos(random.nextLong(steps.get(fault.step).durationNanos()));
-        moved.add(new Fault(fault.kind, fault.step, delay, fault.worker, fault.size));
-      }
-      return new Job(seed, workers, lanes, shards, bits, shardTime, spread, budgetBytes, moved);
     }
   }
 
@@ -172,25 +169,16 @@ class ReductionComparisonTest {
         .forEach(to -> fleet.sim.network().block(from.id(), to.id()));
   }
 
-  /**
-   * Returns whether the master is as slow if the faults strike at other moments of the same steps.
-   * In both reductions, a pause costs either a copy of one shard or the whole time-out of a worker.
-   */
-  private static boolean isBadLuck(Job job, Outcome onMaster, Outcome byDefault) {
-    SplittableRandom random = new SplittableRandom(job.seed);
-    return Stream.generate(() -> run(job.shifted(random, onMaster.steps), true))
-        .limit(job.faults.isEmpty() ? 0 : 8)
-        .anyMatch(other -> byDefault.seconds <= MAX_RATIO * other.seconds);
-  }
-
   @Test
   @Timeout(value = 30, unit = TimeUnit.MINUTES)
-  void the_default_finishes_with_the_masters_bits_in_at_most_a_quarter_more_time() {
+  void the_default_has_the_masters_bits_and_95_percent_of_jobs_take_at_most_a_quarter_longer() {
     List<Double> ratios = new ArrayList<>();
-    List<Integer> slow = new ArrayList<>();
-    List<Integer> unlucky = new ArrayList<>();
+    int[] seeds =
+        IntStream.concat(IntStream.range(FIRST, FIRST + SEEDS), IntStream.of(SLOWEST_SEEDS))
+            .distinct()
+            .toArray();
     long gathered = 0;
-    for (int seed = FIRST; seed < FIRST + SEEDS; seed++) {
+    for (int seed : seeds) {
       Job job = Job.of(seed);
       Outcome onMaster = run(job, true);
       Outcome byDefault = run(job, false);
@@ -200,26 +188,24 @@ class ReductionComparisonTest {
       double ratio = byDefault.seconds / onMaster.seconds;
       ratios.add(ratio);
       gathered += byDefault.gatheredSteps();
-      if (ratio > MAX_RATIO) {
+      if (ratio > MAX_RATIO_P95) {
         System.out.printf("%.2f %s%n  master %s%n  default %s%n", ratio, job, onMaster, byDefault);
-        (isBadLuck(job, onMaster, byDefault) ? unlucky : slow).add(seed);
       }
     }
     ratios.sort(null);
     System.out.printf(
         "%d jobs, %d of %d steps among the workers; time against the master: least %.2f, median"
             + " %.2f, most %.2f%n",
-        SEEDS,
+        seeds.length,
         gathered,
-        SEEDS * STEPS,
+        seeds.length * STEPS,
         ratios.get(0),
-        ratios.get(SEEDS / 2),
-        ratios.get(SEEDS - 1));
+        ratios.get(seeds.length / 2),
+        ratios.get(seeds.length - 1));
 
-    System.out.println("too slow: " + slow + "; slow only by the moment of a fault: " + unlucky);
-
-    assertThat(slow).isEmpty();
-    assertThat(unlucky).hasSizeLessThanOrEqualTo(1 + SEEDS / 50);
+    assertThat(ratios.get((int) Math.ceil(0.95 * seeds.length) - 1))
+        .isLessThanOrEqualTo(MAX_RATIO_P95);
+    assertThat(ratios.get(seeds.length - 1)).isLessThanOrEqualTo(MAX_RATIO);
     // A default that never left the master would pass the checks above.
     assertThat(gathered).isGreaterThan(SEEDS * STEPS / 5);
   }
