@@ -112,12 +112,12 @@ final class HintLog {
       // It will be delivered again after a restart, which does no harm.
       dropped++;
     }
-    Set<Key> keys = keysOf.getOrDefault(target, Set.of());
-    if (keys.remove(key)) {
+    Set<Key> keys = keysOf.get(target);
+    if (keys != null && keys.remove(key)) {
       count--;
-    }
-    if (keys.isEmpty()) {
-      keysOf.remove(target);
+      if (keys.isEmpty()) {
+        keysOf.remove(target);
+      }
     }
   }
 
