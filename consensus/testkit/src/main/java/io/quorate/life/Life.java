@@ -3,7 +3,9 @@ package io.quorate.life;
 import io.quorate.core.NodeId;
 import io.quorate.core.sim.Simulation;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.ObjIntConsumer;
 
 /** One simulated life, as an {@link Application} sees it. */
@@ -17,6 +19,9 @@ public final class Life {
 
   /** Counts an event of the application in the table of occurrences. */
   ObjIntConsumer<String> occurred = (kind, times) -> {};
+
+  /** The completed work whose effects are outside the cluster, on whichever machine it ran. */
+  Set<String> effects = new TreeSet<>();
 
   /** The first violation; null if there is none. */
   volatile Violation violation;

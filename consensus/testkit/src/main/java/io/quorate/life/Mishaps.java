@@ -6,6 +6,8 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.random.RandomGenerator;
 
 /** Lost disks, and nodes that start with the wrong files. */
@@ -132,7 +134,9 @@ final class Mishaps<S> {
                   ? " runs a second cluster with the same names"
                   : " starts with the directory of another cluster"));
 
-      host.program = new Machine.Program<>(guest(), alone ? founders : site.program.founders());
+      host.program =
+          new Machine.Program<>(
+              guest(staging.life.effects), alone ? founders : site.program.founders());
       host.node.replaceDisk(twin.node.disk());
       host.start();
       site.run(random.nextLong(3_000, 15_000));
@@ -144,8 +148,10 @@ final class Mishaps<S> {
   }
 
   /** The application of another cluster. Its checks are not read. */
-  private Application<S> guest() {
-    return site.applications.apply(new Life(site.simulation, ~site.plan.seed(), 1));
+  private Application<S> guest(Set<String> effects) {
+    Life life = new Life(site.simulation, ~site.plan.seed(), 1);
+    life.effects = effects;
+    return site.applications.apply(life);
   }
 
   /**
@@ -171,7 +177,8 @@ final class Mishaps<S> {
     hosts.forEach(Machine::beginStop);
     hosts.forEach(Machine::stop);
     site.story.tell("copies of the directories of " + hosts + " run with the settings of staging");
-    Machine.Program<S> staging = new Machine.Program<>(guest(), site.program.founders(), STAGING);
+    Machine.Program<S> staging =
+        new Machine.Program<>(guest(new TreeSet<>()), site.program.founders(), STAGING);
     Map<Machine<S>, SimDisk> originals = new LinkedHashMap<>();
     for (Machine<S> host : hosts) {
       originals.put(host, host.node.copyOfDisk());

@@ -33,8 +33,6 @@ final class LocksWorkload {
    */
   private final SortedSet<Integer> owedJobs = new TreeSet<>();
 
-  private final SortedSet<Integer> endedJobs = new TreeSet<>();
-
   private record Holder(SimNode<?> node, int incarnation, int era, DistributedLock.Held held) {
     boolean holds() {
       return node.isRunning() && node.incarnation() == incarnation && held.isHeld();
@@ -84,7 +82,7 @@ final class LocksWorkload {
   private void bill(Shop shop, int job) {
     life.simulation().takeTime(Duration.ofSeconds(2));
     shop.accounts.put("job" + job, "");
-    endedJobs.add(job);
+    life.effects.add("job" + job);
   }
 
   private final class Manager {
@@ -210,7 +208,7 @@ final class LocksWorkload {
       // The record of a job is not in a backup, and a forced recovery may lose it.
       if (life.era() == 0
           && life.simulation().nowNanos() > (job + 1) * 1_000_000_000L
-          && !endedJobs.contains(job)) {
+          && !life.effects.contains("job" + job)) {
         throw Check.WORK.violated("the daily job of second " + job + " has not run");
       }
     }
