@@ -23,6 +23,9 @@ final class AgreedIdentity {
   private static final Logger log = LoggerFactory.getLogger(Cluster.class);
   private static final String KEY = "id";
 
+  /** The id that this one has replaced. A restore asks the coordination whether this key exists. */
+  private static final String INHERITED = "inherited";
+
   private final Environment environment;
   private final Identity identity;
   private final Scope scope;
@@ -91,7 +94,7 @@ final class AgreedIdentity {
     }
     Transaction<String, ClusterId> write = store.transaction().evenIfFull();
     return found
-        .map(other -> write.ifVersion(KEY, other.version()))
+        .map(other -> write.ifVersion(KEY, other.version()).put(INHERITED, other.value()))
         .orElseGet(() -> write.ifAbsent(KEY))
         .put(KEY, own.orElseGet(() -> ClusterId.draw(environment, "", founders)))
         .commit()

@@ -46,6 +46,9 @@ final class CoordinationOperations implements Operable {
   private static final int RELEASE_ATTEMPTS = 20;
   private static final String OWNERS = "owner/";
 
+  /** Exists once a restore or a fork has given this cluster data that others may have too. */
+  private static final byte[] INHERITED = Codec.STRING.encode("cluster/inherited");
+
   private final ConsistentStore<byte[], byte[]> all;
   private final ConsistentStore<String, String> owners;
   private final OpenJobs jobs;
@@ -97,7 +100,9 @@ final class CoordinationOperations implements Operable {
                       Report.of("lock", arguments.text("lock"))
                           .with("holder", found.map(Versioned::value)));
       case "release" -> release(arguments, RELEASE_ATTEMPTS);
-      case "jobs" -> rows(view("daily/", Codec.STRING), CoordinationOperations::lastRuns);
+      case "inherit" -> all.transaction().evenIfFull().put(INHERITED, new byte[0]).commit().thenApply(done -> Report.EMPTY);
+ case "inherited" -> all.get(INHERITED).thenApply(found -> Report.of("inherited", found.isPresent()));
+ case "jobs" -> rows(view("daily/", Codec.STRING), CoordinationOperations::lastRuns);
       case "limits" -> rows(view("limit/", Codec.LONG), CoordinationOperations::limits);
       default -> throw new RefusedException("a coordination has no action " + Text.quote(action));
     };

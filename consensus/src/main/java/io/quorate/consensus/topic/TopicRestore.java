@@ -148,18 +148,18 @@ final class TopicRestore {
 
   private Comparison compareMessages(BrokerCommand.Load load, BrokerCore core) {
     long equal = 0;
-    long replaced = 0;
+    long replaced = 0; long displaced = 0;
     for (int i = 0; i < load.messages().size(); i++) {
       BrokerCore.Item saved = new BrokerCore.Item(load.sequences().get(i), load.messages().get(i));
       List<BrokerCore.Item> next =
           core.read(load.topic(), OptionalInt.of(load.partition()), saved.sequence(), 0);
       if (next.contains(saved)) {
         equal++;
-      } else if (!next.isEmpty() && compacted.contains(load.topic())) {
+      } else if (next.stream().anyMatch(other -> other.sequence() == saved.sequence())) { displaced++; } else if (!next.isEmpty() && compacted.contains(load.topic())) {
         replaced++;
       }
     }
-    return new Comparison(equal, replaced, 0);
+    return new Comparison(equal, replaced, 0, displaced);
   }
 
   private static String topicOf(BrokerCommand command) {

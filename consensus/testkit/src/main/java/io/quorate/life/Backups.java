@@ -149,8 +149,7 @@ final class Backups<S> {
     site.loaded = false;
     for (int attempt = 1; ; attempt++) {
       site.life.losses.named(lostFromNanos);
-      // The probes after a failed attempt have written data, which a merge would keep.
-      Result result = restore(console, loaded, attempt == 1 ? "" : " --replace");
+      Result result = restore(console, loaded, "");
       if (result.code() == 0) {
         break;
       } else if (attempt == 3) {

@@ -73,12 +73,16 @@ public interface Recoverable {
    *
    * @param changed items with another value, which a restore would overwrite
    * @param missing absent items, except those that may have expired
+   * @param displaced items whose place another item has taken, which a restore would keep
    */
-  record Comparison(long equal, long changed, long missing) {
+  record Comparison(long equal, long changed, long missing, long displaced) {
     /** The comparison of no items. */
     public static final Comparison NONE = new Comparison(0, 0, 0);
 
-    /** The comparison of one item that is present. */
+    /** Creates a comparison without displaced items. */
+ public Comparison(long equal, long changed, long missing) { this(equal, changed, missing, 0); }
+
+ /** The comparison of one item that is present. */
     public static Comparison ofPresent(boolean isEqual) {
       return isEqual ? new Comparison(1, 0, 0) : new Comparison(0, 1, 0);
     }
@@ -90,7 +94,7 @@ public interface Recoverable {
 
     /** The sum of both comparisons. */
     public Comparison plus(Comparison other) {
-      return new Comparison(equal + other.equal, changed + other.changed, missing + other.missing);
+      return new Comparison(equal + other.equal, changed + other.changed, missing + other.missing, displaced + other.displaced);
     }
   }
 }

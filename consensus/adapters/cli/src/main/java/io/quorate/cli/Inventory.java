@@ -1,5 +1,6 @@
 package io.quorate.cli;
 
+import java.util.Optional;
 import io.quorate.core.RefusedException;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.status.Detail;
@@ -69,6 +70,11 @@ record Inventory(Survey survey) {
   /** The part through which to save or restore a component. */
   Part best(List<Part> parts) {
     return parts.get(0).kind().equals("group") ? leaderOf(parts.get(0).name()) : survey.best(parts);
+  }
+
+  /** A part of the coordination, if the cluster has one on a node of this release. */
+  Optional<Part> coordination() {
+    return survey.components(part -> part.kind().equals("coordination") && part.status().recoverable()).stream().findFirst().map(survey::best);
   }
 
   Part leaderOf(String group) {

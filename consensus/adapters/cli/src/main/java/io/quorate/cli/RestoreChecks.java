@@ -108,7 +108,8 @@ final class RestoreChecks {
     if (others.isEmpty() && parts.stream().allMatch(part -> count(part) == 0)) {
       return;
     }
-    NewerData newer = new NewerData(isSameCluster());
+    
+NewerData newer = new NewerData(isSameCluster() || wasRestoredOrForked());
     for (Part part : parts) {
       if (OlderStore.includes(part)) {
         new OlderStore(session, targets, part).compare(archive, newer);
@@ -117,7 +118,9 @@ final class RestoreChecks {
     others.forEach(title -> newer.add(title, 1, Comparison.NONE));
     List<Part> compared =
         parts.stream()
-            .filter(part -> part.status().recoverable() && (count(part) > 0 || isSameCluster()))
+            .filter(part -> part.status().recoverable())
+// A state machine without commands has no newer data.
+.filter(part -> count(part) > 0 || !part.kind().equals("group"))
             .toList();
     Map<String, List<Report>> answers = compare(compared);
     for (Part part : compared) {
@@ -128,7 +131,7 @@ final class RestoreChecks {
               .map(
                   each ->
                       new Comparison(
-                          each.number("equal"), each.number("changed"), each.number("missing")))
+                          each.number("equal"), each.number("changed"), each.number("missing"), each.number("displaced")))
               .reduce(Comparison.NONE, Comparison::plus));
     }
     Optional<String> mix = newer.mix();
@@ -137,11 +140,12 @@ final class RestoreChecks {
     }
   }
 
-  /** A new cluster numbers its messages and checkpoints on its own, so they cannot be matched. */
+  private boolean wasRestoredOrForked() {
+ return targets.inventory().coordination().filter(part -> session.act(part, "inherited", Report.EMPTY).flag("inherited")).isPresent(); }
+
+  /** The rows of tables count through the checkpoints that name them. */
   private boolean isCompared(Part part) {
-    return Layer.SCANNED.includes(part)
-        || Layer.CAPTURED.includes(part)
-        || isSameCluster() && !Layer.TABLES.includes(part);
+    return !Layer.TABLES.includes(part);
   }
 
   private static boolean isOfOlderRelease(Part part) {

@@ -103,6 +103,7 @@ final class RestoreRun {
    * @param emptied further components whose data is deleted
    */
   void write(boolean replace, List<Part> emptied) throws IOException {
+ targets.inventory().coordination().ifPresent(part -> session.act(part, "inherit", Report.EMPTY));
     try {
       if (replace) {
         // Without messages, running consumers cannot change the stores during the restore.

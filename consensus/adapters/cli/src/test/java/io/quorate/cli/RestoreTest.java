@@ -270,4 +270,57 @@ class RestoreTest {
       assertThat(cluster.quorate("get prices mug").text()).isEqualTo("250");
     }
   }
+
+  @Test
+  void the_messages_of_another_cluster_are_newer_data() {
+    try (Simulated source = new Simulated(1, 3);
+        Simulated target = new Simulated(2, 3)) {
+      topic(source, "orders", ONE_PARTITION, 1);
+      source.quorate("backup " + archive()).text();
+      MessageBus bus = topic(target, "orders", ONE_PARTITION, 0);
+      target.await(bus.publish("orders", Message.of("under the sequence of an archived one")));
+      assertThat(restore(target, "").text(Main.FAILED)).contains("--replace", "--merge");
+
+      target.await(bus.delete("orders"));
+      topic(target, "orders", ONE_PARTITION, 2);
+      target.await(target.on(1).prices().put("mug", 0L));
+      assertThat(restore(target, "").text(Main.FAILED)).contains("keep newer data in topics");
+      assertThat(target.quorate("get prices mug").text()).isEqualTo("0");
+    }
+  }
+
+  @Test
+  void a_missing_key_is_a_deletion_in_a_cluster_that_was_restored_or_forked() {
+    try (Simulated source = new Simulated(1, 3);
+        Simulated target = new Simulated(2, 3)) {
+      source.await(source.on(1).prices().delete("mug"));
+source.await(source.on(1).prices().put("pending", 1L));
+      source.quorate("backup " + archive()).text();
+      target.await(target.on(1).prices().put("started", 1L));
+      restore(target, "").text();
+      IntStream.rangeClosed(1, 3).forEach(node -> source.node(node).stop());
+      source.run(5);
+      source.quorate("fork n1 n2 n3 --execute").text();
+      IntStream.rangeClosed(1, 3).forEach(node -> source.node(node).restart());
+      source.run(20);
+
+      for (Simulated heir : List.of(target, source)) {
+        heir.await(heir.on(1).prices().delete("pending"));
+        heir.await(heir.on(1).prices().put("paid", 1L));
+        assertThat(restore(heir, "").text(Main.FAILED)).contains("mix two states");
+      }
+    }
+  }
+
+  @Test
+  void a_total_that_is_equal_by_chance_does_not_hide_a_mix() {
+    try (Simulated source = new Simulated(1, 3);
+        Simulated target = new Simulated(2, 3)) {
+      source.await(source.on(1).prices().transaction().put("total", 1L).put("ada", 1L).commit());
+      target.await(target.on(1).prices().transaction().put("total", 1L).put("bob", 1L).commit());
+      source.quorate("backup " + archive()).text();
+
+      assertThat(restore(target, "").text(Main.FAILED)).contains("mix two states");
+    }
+  }
 }
