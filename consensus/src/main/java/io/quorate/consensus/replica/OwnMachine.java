@@ -155,4 +155,7 @@ public interface OwnMachine<C, R> extends ShrinkableStateMachine<C, R> {
   default boolean mayRest() {
     return true;
   }
+
+  /** Moves to the upper {@link VersionRange} at the entry {@code index}, if there are versions. */
+  default void raiseVersions(long index) {}
 }

@@ -48,7 +48,10 @@ final class Archive {
    * @param omissions sentences that name the data which the archive lacks
    */
   record Header(String cluster, long millis, String identity, List<String> omissions) {
-    String origin() {
+    /** Returns whether the archive is known to come from the surveyed cluster. */
+ boolean isOf(Survey survey) { return !identity.isEmpty() && identity.equals(identityOf(survey)); }
+
+ String origin() {
       return "cluster " + cluster + (identity.isEmpty() ? "" : " (" + identity + ")");
     }
   }

@@ -44,8 +44,7 @@ final class RestoreChecks {
   }
 
   private boolean isSameCluster() {
-    return !archive.header().identity().isEmpty()
-        && archive.header().identity().equals(Archive.identityOf(survey));
+    return archive.header().isOf(survey);
   }
 
   /** The title of a target that is not empty. */

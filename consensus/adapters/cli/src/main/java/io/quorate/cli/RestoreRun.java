@@ -1,5 +1,6 @@
 package io.quorate.cli;
 
+import io.quorate.consensus.replica.VersionRange;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
@@ -33,8 +34,13 @@ final class RestoreRun {
 
   /** Versions are log indexes, so each log first grows to the index that it had in the archive. */
   void continueVersions() {
+ long unrecorded = archive.header().isOf(targets.inventory().survey()) ? 0 : VersionRange.UPPER;
     for (Part part : targets.in(Layer.CAPTURED)) {
-      long index = archive.end().indexes().getOrDefault(part.title(), 0L);
+      long version = archive.end().indexes().getOrDefault(part.title(), unrecorded);
+      if (VersionRange.startOf(version) > 0) {
+        raiseVersions(part);
+      }
+      long index = VersionRange.indexOf(version);
       Inventory now = targets.inventory();
       int failures = 0;
       for (List<String> behind = behind(now, part, index);
@@ -62,6 +68,16 @@ final class RestoreRun {
           now = new Inventory(session.survey());
         }
       }
+    }
+  }
+
+  /** Replicas of earlier releases cannot read the entry, and their restores begin versions again. */
+  private void raiseVersions(Part store) {
+    if (targets.replicasOf(store).stream().allMatch(part -> part.status().recoverable())) {
+      Inventory now = new Inventory(session.survey());
+      now.groupsOf(store).forEach(group -> session.act(now.leaderOf(group), "raise-versions", Report.EMPTY));
+    } else {
+      out.say("The versions of " + store.title() + " begin again, since some nodes run an earlier release. Upgrade them and restore again to avoid that.");
     }
   }
 

@@ -1,5 +1,9 @@
 package io.quorate.cli;
 
+import io.quorate.consensus.store.WatchOptions;
+import io.quorate.consensus.store.StoreEvent;
+import io.quorate.consensus.coordination.Coordination;
+import io.quorate.core.NodeId;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.cluster.Cluster;
@@ -317,6 +321,43 @@ class ReplaceTest {
       assertThat(cluster.await(node.accounts().get("ada")).orElseThrow().version())
           .isGreaterThan(account);
       assertThat(cluster.await(profiles.get("ada")).tag()).isGreaterThan(profile);
+    }
+  }
+
+  @Test
+  void versions_exceed_every_log_index_after_an_archive_that_does_not_record_them() throws IOException {
+    Files.write(directory.resolve("archive"), Base64.getMimeDecoder().decode(RELEASED_ARCHIVE));
+    long last;
+    try (Simulated cluster = new Simulated(9, 3, this::open)) {
+      List<StoreEvent<String, Long>> events = new ArrayList<>();
+      var remote = Coordination.remote(cluster.simulation.environment(NodeId.of("web")), List.of(NodeId.of("n1"))).store("prices", Codec.STRING, Codec.LONG);
+      cluster.await(remote.watch(WatchOptions.all(), events::add).begun());
+      restore(cluster, "--from-cluster quorate --replace").text();
+
+      long restored = cluster.await(remote.get("ada")).orElseThrow().version();
+      assertThat(restored).isGreaterThan(1L << 50);
+      assertThat(cluster.await(cluster.on(1).accounts().get("ada")).orElseThrow().version()).isGreaterThan(1L << 50);
+      long next = cluster.await(remote.compareAndSet("ada", restored, 8L)).orElseThrow();
+      for (var store : List.of(remote, cluster.on(2).prices())) {
+        assertThat(cluster.await(store.get("ada", Read.atLeast(next))).orElseThrow().value()).isEqualTo(8);
+      }
+      cluster.run(2);
+      assertThat(events).startsWith(new StoreEvent.Put<>("ada", 7L, restored)).endsWith(new StoreEvent.Put<>("ada", 8L, next));
+
+      // One node starts from a snapshot, and the others from their logs.
+      cluster.await(cluster.on(1).cluster().coordination().node().snapshot());
+      IntStream.rangeClosed(1, 3).forEach(node -> cluster.node(node).crash());
+      IntStream.rangeClosed(1, 3).forEach(node -> cluster.node(node).restart());
+      cluster.run(20);
+      work(cluster, 8);
+      last = cluster.await(cluster.on(1).prices().put("ada", 9L));
+      assertThat(last).isGreaterThan(next);
+      cluster.quorate("verify").text();
+      backUp(cluster);
+    }
+    try (Simulated third = new Simulated(10, 3, this::open)) {
+      restore(third, "--from-cluster quorate --replace").text();
+      assertThat(third.await(third.on(1).prices().get("ada")).orElseThrow().version()).isGreaterThan(last);
     }
   }
 }

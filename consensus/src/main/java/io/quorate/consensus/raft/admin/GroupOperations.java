@@ -1,5 +1,6 @@
 package io.quorate.consensus.raft.admin;
 
+import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.consensus.raft.Configuration;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.RaftStatus;
@@ -187,7 +188,8 @@ public final class GroupOperations implements Operable {
       case "found" -> inspection.found(nodes(arguments, "voters"));
       case "capture" -> capture(arguments.number("index"));
       case "advance" -> inspection.advance(arguments.number("index"));
-      case "skip" ->
+      case "raise-versions" -> inspection.append(List.of(Proposal.raiseVersions())).thenApply(index -> Report.EMPTY);
+case "skip" ->
           inspection.skip(arguments.number("index")).thenApply(last -> Report.of("index", last));
       case "checksum" -> checksum.copy();
       default -> throw new RefusedException("a group has no action " + Text.quote(action));

@@ -152,6 +152,9 @@ public final class Commands<C, R> {
         return;
       }
     }
+    if (entry.kind == Entry.RAISE_VERSIONS && machine instanceof OwnMachine<C, R> store) {
+      store.raiseVersions(index);
+    }
     if (entry.kind == Entry.SESSION) {
       sessions.open(index, timeMillis);
       ByteReader payload = entry.payloadReader();

@@ -45,6 +45,9 @@ public final class Entry {
   /** A piece of a state that replaces the present one. Releases up to 0f55ed9e refuse it. */
   public static final int IMPORT = 4;
 
+  /** Moves a store's versions above those of all archives up to 0f55ed9e, which cannot read it. */
+  public static final int RAISE_VERSIONS = 5;
+
   private static final int MIN_BYTES = 4;
 
   /** The largest size of the fields before the payload. */
@@ -68,7 +71,7 @@ public final class Entry {
     this.from = from;
     this.length = bodyFrom - from + body;
     this.kind = in.uint8();
-    if (kind > IMPORT) {
+    if (kind > RAISE_VERSIONS) {
       throw in.malformed("an entry of kind " + kind);
     }
     this.term = in.varint();

@@ -26,6 +26,10 @@ public record Proposal(int kind, long session, long sequence, long lowestPending
     return new Proposal(Entry.NOOP, 0, 0, 0, EMPTY);
   }
 
+  public static Proposal raiseVersions() {
+    return new Proposal(Entry.RAISE_VERSIONS, 0, 0, 0, EMPTY);
+  }
+
   public static Proposal command(byte[] payload) {
     return new Proposal(Entry.COMMAND, 0, 0, 0, payload);
   }

@@ -1,5 +1,6 @@
 package io.quorate.consensus.raft.node;
 
+import io.quorate.consensus.replica.VersionRange;
 import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.Read;
@@ -77,7 +78,8 @@ public final class Callers<C, R> implements CommandRetries.Routes<R>, ReadQueue.
   private boolean mayServeHere(Reader<?, ?> reader) {
     return reader.usesLease()
         ? board.mayRead(nowNanos())
-        : reader.mode instanceof Read.AtLeast atLeast && board.hasApplied(atLeast.index());
+        : reader.mode instanceof Read.AtLeast atLeast
+            && board.hasApplied(VersionRange.indexOf(atLeast.index()));
   }
 
   ReadQueue reads() {

@@ -1,5 +1,6 @@
 package io.quorate.consensus.raft.node;
 
+import io.quorate.consensus.replica.VersionRange;
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.apply.Applier;
@@ -163,7 +164,10 @@ public final class ReadQueue {
       return;
     }
     // A node that is catching up hears the leader too, while its state is older than the bound.
-    long index = reader.mode instanceof Read.AtLeast atLeast ? atLeast.index() : asker.heardIndex();
+    long index =
+        reader.mode instanceof Read.AtLeast atLeast
+            ? VersionRange.indexOf(atLeast.index())
+            : asker.heardIndex();
     reader.delay = "index " + index + " not applied here";
     asker.serve(index, reader);
   }

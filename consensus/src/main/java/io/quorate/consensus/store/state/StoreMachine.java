@@ -1,5 +1,6 @@
 package io.quorate.consensus.store.state;
 
+import io.quorate.consensus.replica.VersionRange;
 import io.quorate.consensus.raft.Applied;
 import io.quorate.consensus.raft.Frozen;
 import io.quorate.consensus.replica.EncodedCommands;
@@ -95,7 +96,7 @@ public final class StoreMachine
     return lines;
   }
 
-  /** The index of the last command or expiry. */
+  /** The index of the last command or expiry, in the {@link VersionRange} of this store. */
   public long index() {
     return index;
   }
@@ -220,12 +221,21 @@ public final class StoreMachine
 
   @Override
   public StoreResult applyEncoded(long index, long logId, long timeMillis, ByteReader command) {
-    this.index = index;
+    advanceTo(index);
     this.logId = logId;
     this.timeMillis = timeMillis;
-    StoreResult result = StoreCommand.apply(command, index, target);
+    StoreResult result = StoreCommand.apply(command, this.index, target);
     settleLines();
     return result;
+  }
+
+  private void advanceTo(long logIndex) {
+    index = VersionRange.startOf(index) + logIndex;
+  }
+
+  @Override
+  public void raiseVersions(long logIndex) {
+    index = VersionRange.UPPER + logIndex;
   }
 
   @Override
@@ -260,7 +270,7 @@ public final class StoreMachine
     for (byte[] key = records.firstExpired(timeMillis);
         key != null;
         key = records.firstExpired(timeMillis)) {
-      index = at.index();
+      advanceTo(at.index());
       remove(key, true);
       removedBytes.addAndGet(2L * (key.length + TOMBSTONE_BYTES));
     }
@@ -310,7 +320,7 @@ public final class StoreMachine
   @Override
   public void restore(InputStream in) throws IOException {
     DataInputStream data = new DataInputStream(in);
-    int format = data.readByte();
+    int format = data.readByte() & ~StoreSnapshot.UPPER_VERSIONS;
     index = data.readLong();
     records.restore(format, data);
     recent.jumpedTo(index);

@@ -1,5 +1,6 @@
 package io.quorate.consensus.store.state;
 
+import io.quorate.consensus.replica.VersionRange;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
@@ -26,6 +27,10 @@ import java.util.List;
 final class StoreSnapshot {
   static final int RECORDS = 1;
   static final int FILES = 2;
+
+  /** Added to the format in the upper {@link VersionRange}, so that older releases refuse it. */
+  static final int UPPER_VERSIONS = 0x40;
+
   private static final int BLOCK_BYTES = 8 << 10;
 
   /** The files of a state that is on disk. */
@@ -42,7 +47,7 @@ final class StoreSnapshot {
   private static DataOutputStream begin(OutputStream out, int format, long index)
       throws IOException {
     DataOutputStream data = new DataOutputStream(out);
-    data.writeByte(format);
+    data.writeByte(VersionRange.startOf(index) == 0 ? format : format | UPPER_VERSIONS);
     data.writeLong(index);
     return data;
   }
