@@ -1,5 +1,7 @@
 package io.quorate.consensus.topic;
 
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.ParameterizedTest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -297,5 +299,49 @@ class ClientRightsTest {
     publish(2 * CAPACITY);
 
     assertThat(worker.sequences).hasSize(2 * CAPACITY + 1);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"16, 0", "1, 60"})
+  void a_reader_frees_no_orders_of_workers_that_have_never_received_one(int credits, int seconds) {
+    pass(3);
+    Subscription worker = await(own().subscribe("orders", SHIPPING.withCredits(credits), order -> {}));
+    pass(seconds);
+    worker.close();
+    subscribe(client("web"), SHIPPING);
+    publish(CAPACITY);
+
+    assertThatThrownBy(() -> publish(1)).hasMessageContaining("group shipping");
+    assertThat(subscribe(own(), SHIPPING).sequences).hasSize(CAPACITY).startsWith(0L);
+  }
+
+  @Test
+  void workers_that_may_only_read_keep_working_in_a_group_that_a_member_has_created() {
+    pass(3);
+    await(own().createGroup("orders", "shipping", StartPosition.EARLIEST));
+    pass(60);
+    Received worker = subscribe(client("web"), SHIPPING);
+    publish(2 * CAPACITY);
+
+    assertThat(worker.sequences).hasSize(2 * CAPACITY);
+  }
+
+  @Test
+  void a_reader_that_creates_a_group_does_not_choose_the_start_of_its_workers() {
+    publish(2);
+    subscribe(client("web"), SHIPPING.withStart(StartPosition.LATEST));
+
+    assertThat(subscribe(own(), SHIPPING.withStart(StartPosition.EARLIEST)).sequences).containsExactly(0L, 1L);
+  }
+
+  @Test
+  void a_reader_that_fails_in_the_group_of_stopped_workers_creates_no_dead_letter() {
+    pass(3);
+    await(own().subscribe("orders", SHIPPING, order -> {})).close();
+    await(client("web").subscribe("orders", SHIPPING, order -> Integer.parseInt(order.message().text())));
+    publish(1);
+
+    assertThat(await(own().topics("failed")).get(0).partitions().get(0).messages()).isZero();
+    assertThat(subscribe(own(), SHIPPING).sequences).containsExactly(0L);
   }
 }

@@ -44,6 +44,9 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
   /** True if the subscriber may only read; see {@link Readers}. Never set in {@link #wish}. */
   boolean readOnly;
 
+  /** Counts up to {@link Readers#SIGNS_OF_A_WORKER}, while this subscriber may consume. */
+  int signsOfWork;
+
   /**
    * Tags of the deliveries that the bus has reported as begun in {@link Note}s. Like the next two
    * fields, not part of the captured state.
@@ -73,17 +76,39 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
       return;
     }
     readOnly = mayOnlyRead;
+ signsOfWork = readOnly ? 0 : Readers.SIGNS_OF_A_WORKER;
     for (String topic : topics) {
       Group group = turn.topics.get(topic).groups.get(groupKey());
       if (!readOnly) {
         group.ofReaders = false;
+ group.hasConsumers = true;
         group.cursors.forEach(cursor -> cursor.provisional = null);
-      } else if (group.members.stream().allMatch(member -> member.readOnly)) {
+      } else if (group.members.stream().noneMatch(BrokerSubscription::isWorker)) {
         // The workers themselves have turned out to be readers.
         group.hasConsumers = false;
       }
       group.rebalanceMembers();
       group.cursors.forEach(Readers::followOwner);
+    }
+  }
+
+  /** Returns whether this subscriber may consume, and has not joined only to create its group. */
+  boolean isWorker() {
+    return signsOfWork == Readers.SIGNS_OF_A_WORKER;
+  }
+
+  /**
+   * Notes that this subscriber has joined or renewed its session. {@code createGroup} joins too, but
+   * has one credit and leaves at once.
+   */
+  void noteAlive() {
+    noteSignsOfWork(wish.credits() > 1 ? Readers.SIGNS_OF_A_WORKER : signsOfWork + 1);
+  }
+
+  private void noteSignsOfWork(int signs) {
+    if (turn.hasHadReaders && !readOnly && !isWorker()) {
+      signsOfWork = signs;
+      topics.forEach(topic -> turn.topics.get(topic).groups.get(groupKey()).hasConsumers |= isWorker());
     }
   }
 
@@ -147,7 +172,7 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
         && !readOnly
         && settlement.verdict() != BrokerCommand.Verdict.RELEASE) {
       cursor.provisional = null;
-      cursor.group.hasConsumers = true;
+ noteSignsOfWork(Readers.SIGNS_OF_A_WORKER);
     }
     if (cursor.topic.options.kind() == TopicKind.MEMORY) {
       return Outcome.DONE;

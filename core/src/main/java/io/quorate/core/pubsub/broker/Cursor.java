@@ -257,7 +257,7 @@ final class Cursor extends Timed {
         entry.timestampMillis(),
         entry.message(),
         Optional.ofNullable(
-            entry.replyTo() != null && Readers.mayReply(group) ? entry.replyTo() : null),
+            entry.replyTo() != null && Readers.mayReply(this) ? entry.replyTo() : null),
         heldFrom);
   }
 
@@ -357,7 +357,7 @@ final class Cursor extends Timed {
   void giveUp(Unsettled message, String reason) {
     Entry entry = log.get(message.sequence);
     String target = topic.options.redelivery().deadLetterTopic().orElse("");
-    if (entry != null && !target.isEmpty() && !Readers.isSingleReader(group)) {
+    if (entry != null && !target.isEmpty() && !Readers.onlyWatches(this)) {
       Message letter =
           new DeadLetterReason(
                   topic.name,

@@ -27,7 +27,7 @@ final class Group {
   /** True if all members that this group has ever had were read-only. */
   boolean ofReaders;
 
-  /** True if a member that may consume has settled a message since rights are enforced. */
+  /** True if a {@linkplain BrokerSubscription#isWorker worker} has been a member. */
   boolean hasConsumers;
 
   Group(String key, Topic topic) {

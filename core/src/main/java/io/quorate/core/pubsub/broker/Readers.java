@@ -17,12 +17,15 @@ import java.util.TreeSet;
  *
  * <pre>
  * in a snapshot, in the order of the state:
- * for each subscription   bool readOnly
+ * for each subscription   bool readOnly | int8 signsOfWork
  * for each group          bool ofReaders | bool hasConsumers, then for each cursor:
  *                         bool provisional? | [bool active | varint parked]
  * </pre>
  */
 final class Readers {
+  /** A subscriber with a single credit is a worker once it has joined and renewed twice. */
+  static final int SIGNS_OF_A_WORKER = 3;
+
   /**
    * The second position of a cursor that readers have used.
    *
@@ -60,6 +63,18 @@ final class Readers {
     }
   }
 
+  /** The reader that has created a group does not decide which messages its workers skip. */
+  static void beginWorkersAt(Cursor cursor, long sequence) {
+    if (cursor.provisional != null && sequence < cursor.provisional.parked) {
+      cursor.provisional = new Provisional(cursor.provisional.active, sequence);
+    }
+  }
+
+  /** Returns whether the owner of {@code cursor} only watches messages that others handle. */
+  static boolean onlyWatches(Cursor cursor) {
+    return isSingleReader(cursor.group) || isBorrowed(cursor);
+  }
+
   /** Returns whether {@code cursor} is at the position of readers, in a group with consumers. */
   static boolean isBorrowed(Cursor cursor) {
     return cursor.provisional != null && cursor.provisional.active && cursor.group.hasConsumers;
@@ -70,7 +85,7 @@ final class Readers {
     return isBorrowed(cursor) ? cursor.provisional.parked : cursor.floor();
   }
 
-  static boolean isSingleReader(Group group) {
+  private static boolean isSingleReader(Group group) {
     return !group.isNamed() && !group.members.isEmpty() && group.members.first().readOnly;
   }
 
@@ -86,17 +101,17 @@ final class Readers {
                 .noneMatch(other -> other.isNamed() && !other.ofReaders));
   }
 
-  /** Returns whether {@code group} may answer requests, of which only the first answer counts. */
-  static boolean mayReply(Group group) {
-    return !isSingleReader(group)
-        || group.topic.groups.values().stream()
+  /** Returns whether the owner may answer requests, of which only the first answer counts. */
+  static boolean mayReply(Cursor cursor) {
+    return !onlyWatches(cursor)
+        || cursor.topic.groups.values().stream()
             .allMatch(other -> other.members.isEmpty() || isSingleReader(other));
   }
 
   static byte[] encode(Turn turn, Collection<BrokerSession> sessions) {
     ByteWriter out = new ByteWriter();
     for (BrokerSession session : sessions) {
-      session.subscriptions.values().forEach(each -> out.bool(each.readOnly));
+      session.subscriptions.values().forEach(each -> out.bool(each.readOnly).int8(each.signsOfWork));
     }
     for (Group group : groupsOf(turn)) {
       out.bool(group.ofReaders).bool(group.hasConsumers);
@@ -113,7 +128,7 @@ final class Readers {
   static void restore(ByteReader in, Turn turn, Collection<BrokerSession> sessions) {
     turn.hasHadReaders = true;
     for (BrokerSession session : sessions) {
-      session.subscriptions.values().forEach(each -> each.readOnly = in.bool());
+      for (BrokerSubscription each : session.subscriptions.values()) { each.readOnly = in.bool(); each.signsOfWork = in.uint8(); }
     }
     for (Group group : groupsOf(turn)) {
       group.ofReaders = in.bool();

@@ -123,8 +123,13 @@ final class Topic {
   void join(BrokerSubscription member, StartPosition start) {
     boolean isNew = !groups.containsKey(member.groupKey());
     Group group = group(member.groupKey(), start);
+    if (group.ofReaders && !member.readOnly) {
+      group.cursors.forEach(cursor -> Readers.beginWorkersAt(cursor, startOf(cursor.partition, start)));
+    }
     group.ofReaders = member.readOnly && (isNew || group.ofReaders);
     group.join(member);
+    member.noteAlive();
+    group.hasConsumers |= member.isWorker();
   }
 
   private long startOf(int partition, StartPosition start) {
