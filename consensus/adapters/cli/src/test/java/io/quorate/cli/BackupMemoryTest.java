@@ -1,5 +1,10 @@
 package io.quorate.cli;
 
+import io.quorate.consensus.raft.StateMachine;
+import io.quorate.consensus.raft.Frozen;
+import io.quorate.consensus.raft.Applied;
+import java.util.Arrays;
+import java.io.InputStream;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.cluster.Cluster;
@@ -58,7 +63,7 @@ class BackupMemoryTest {
     assertThat(Files.readString(log))
         .containsSubsequence("restored; now the control", "OutOfMemoryError")
         .doesNotContain("damaged");
-    assertThat(Files.size(directory.resolve("archive"))).isGreaterThan(3L * KEYS * VALUE_BYTES);
+    assertThat(Files.size(directory.resolve("archive"))).isGreaterThan(4L * KEYS * VALUE_BYTES);
   }
 
   /**
@@ -83,7 +88,10 @@ class BackupMemoryTest {
                 Codec.LONG,
                 Codec.BYTES,
                 QuorumOptions.in("quorum").withOnDisk(true));
-        cluster.ready().join();
+        var machine = cluster.raft().group("large").open(new LargeMachine(), Codec.LONG, Codec.LONG);
+ cluster.follow(machine);
+ cluster.ready().join();
+ machine.submit(1L).join();
         for (long key = 0; key < KEYS; key++) {
           byte[] value = valueOf(key);
           CompletableFuture.allOf(
@@ -92,12 +100,14 @@ class BackupMemoryTest {
         }
         quorate(address, "backup archive");
         CompletableFuture.allOf(strong.delete(7L), sharded.delete(7L), quorum.delete(7L)).join();
-        quorate(address, "restore archive");
+        machine.submit(1L).join();
+quorate(address, "restore archive");
         quorate(address, "restore archive --replace --execute");
         assertThat(strong.get(7L).join().orElseThrow().value()).isEqualTo(valueOf(7));
         assertThat(sharded.get(7L).join().orElseThrow().value()).isEqualTo(valueOf(7));
         assertThat(quorum.count().join()).isEqualTo(KEYS);
-        System.out.println("restored; now the control");
+        assertThat(machine.submit(0L).join()).isEqualTo(1);
+System.out.println("restored; now the control");
         strong.backup(new ByteArrayOutputStream()).join();
       }
     }
@@ -114,6 +124,31 @@ class BackupMemoryTest {
               options -> options.connect(Map.of("QUORATE_NODE", address)),
               (line + " --silence=20s").split(" "))
           .text();
+    }
+  }
+
+  /** A sum whose snapshot is as large as one of the stores, like that of a state on disk. */
+  private static final class LargeMachine implements StateMachine<Long, Long> {
+    private long sum;
+
+    @Override
+    public Long apply(Applied at, Long amount) { sum += amount; return sum; }
+
+    @Override
+    public Frozen freeze() {
+      byte[] end = Codec.LONG.encode(sum);
+      return out -> {
+        for (long key = 0; key < KEYS; key++) { out.write(Service.valueOf(key)); }
+        out.write(end);
+      };
+    }
+
+    @Override
+    public void restore(InputStream in) throws IOException {
+      for (long key = 0; key < KEYS; key++) {
+        assertThat(Arrays.mismatch(in.readNBytes(VALUE_BYTES), Service.valueOf(key))).isEqualTo(-1);
+      }
+      sum = Codec.LONG.decode(in.readAllBytes());
     }
   }
 }

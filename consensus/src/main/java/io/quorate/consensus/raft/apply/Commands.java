@@ -70,7 +70,7 @@ public final class Commands<C, R> {
 
   private long timeMillis;
 
-  public Commands(Group<C, R> group, long sessionTimeoutMillis, Metrics metrics) {
+  public Commands(Group<C, R> group, long sessionTimeoutMillis, Metrics metrics, StateImport imported) {
     this.group = group.name();
     this.machine = group.machine();
     this.encoded = machine instanceof EncodedCommands<?> same ? same : null;
@@ -79,7 +79,7 @@ public final class Commands<C, R> {
     this.own = group.isOwn();
     this.sessions = new Sessions<>(sessionTimeoutMillis);
     this.metrics = metrics;
-    this.imported = new StateImport(machine);
+    this.imported = imported;
   }
 
   public String group() {
@@ -270,7 +270,7 @@ public final class Commands<C, R> {
   }
 
   public void restore(InputStream state, ByteReader table, Applied at) throws IOException {
-    imported.abandon();
+    imported.discard();
     machine.restore(state);
     sessions.read(table, results);
     table.expectEnd();

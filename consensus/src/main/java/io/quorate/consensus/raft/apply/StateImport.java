@@ -1,5 +1,8 @@
 package io.quorate.consensus.raft.apply;
 
+import java.io.BufferedOutputStream;
+import java.io.OutputStream;
+import io.quorate.core.storage.Storage;
 import io.quorate.consensus.raft.Applied;
 import io.quorate.consensus.raft.StateMachine;
 import io.quorate.consensus.raft.core.Entry;
@@ -20,7 +23,7 @@ import java.util.Optional;
 
 /**
  * Replaces the state of a user's machine by a backup, which arrives in entries of the kind {@link
- * Entry#IMPORT}. Each replica collects the pieces, and restores them at the last one. No snapshot
+ * Entry#IMPORT}. Each replica collects the pieces in a file, and restores them at the last one. No snapshot
  * is taken in between, so a replay always begins before the first piece.
  *
  * <pre>
@@ -29,16 +32,25 @@ import java.util.Optional;
  */
 public final class StateImport {
   private static final int VERSION = 1;
+ private static final int BUFFER_BYTES = 1 << 20;
 
   /** The log time without a piece after which an import is abandoned. */
   private static final long IDLE_MILLIS = 300_000;
 
   private final StateMachine<?, ?> machine;
-  private final List<InputStream> pieces = new ArrayList<>();
+  private final Spool archived;
+  private final Spool former;
+
+  /** The number of pieces in {@link #archived}. */
+  private long pieces;
+
   private long id;
   private long deadlineMillis;
 
-  StateImport(StateMachine<?, ?> machine) {
+  /** The paths of the temporary files begin with {@code prefix}. */
+ public StateImport(StateMachine<?, ?> machine, Storage storage, String prefix) {
+ this.archived = new Spool(storage, prefix + "archived.tmp");
+ this.former = new Spool(storage, prefix + "former.tmp");
     this.machine = machine;
   }
 
@@ -49,17 +61,16 @@ public final class StateImport {
   }
 
   boolean isInProgress() {
-    return !pieces.isEmpty();
+    return pieces > 0;
   }
 
-  /** Drops the pieces, since a snapshot from after the import replaces the state. */
-  void abandon() {
-    pieces.clear();
+  /** Ends the import in progress, if any, and deletes its files. */
+ void discard() { if (isInProgress()) { pieces = 0; archived.clear(); former.clear(); }
   }
 
   void timePassed(long timeMillis) {
     if (isInProgress() && timeMillis > deadlineMillis) {
-      pieces.clear();
+      discard();
     }
   }
 
@@ -70,12 +81,13 @@ public final class StateImport {
     long number = in.varint();
     boolean last = in.bool();
     if (number == 0) {
-      pieces.clear();
+      discard();
       id = of;
-    } else if (of != id || number != pieces.size()) {
+    } else if (of != id || number != pieces) {
       return Optional.of("the restore has stalled for too long, or another one has begun");
     }
-    pieces.add(new ByteArrayInputStream(in.bytes(in.remaining())));
+    pieces++;
+ archived.write(in.array(), in.position(), in.remaining());
     deadlineMillis = at.timeMillis() + IDLE_MILLIS;
     if (!last) {
       return Optional.empty();
@@ -87,21 +99,20 @@ public final class StateImport {
     } catch (IOException e) {
       throw new Commands.Accident(e);
     } finally {
-      pieces.clear();
+      discard();
     }
   }
 
   /** A backup that the machine cannot read would otherwise stop all replicas at every start. */
   private Optional<String> replace() throws IOException {
-    ByteArrayOutputStream former = new ByteArrayOutputStream();
-    machine.freeze().writeTo(former);
+    try (OutputStream out = new BufferedOutputStream(former, BUFFER_BYTES)) { machine.freeze().writeTo(out); }
     try {
-      machine.restore(new SequenceInputStream(Collections.enumeration(pieces)));
+      archived.readInto(machine::restore);
       return Optional.empty();
     } catch (StorageException | FileSystemException e) {
       throw new Commands.Accident(e);
     } catch (IOException | RuntimeException e) {
-      machine.restore(new ByteArrayInputStream(former.toByteArray()));
+      former.readInto(machine::restore);
       return Optional.of("the state machine cannot read the backup, and keeps its state: " + e);
     }
   }

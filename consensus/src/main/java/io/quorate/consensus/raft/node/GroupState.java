@@ -1,5 +1,7 @@
 package io.quorate.consensus.raft.node;
 
+import io.quorate.consensus.raft.storage.SnapshotFiles;
+import io.quorate.consensus.raft.apply.StateImport;
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.raft.apply.Applier;
@@ -69,7 +71,7 @@ final class GroupState<C, R> {
             group.readAnywhere(),
             environment.clock()::monotonicNanos,
             new Commands<>(
-                group, node.options().sessionTimeout().toMillis(), environment.metrics()),
+                group, node.options().sessionTimeout().toMillis(), environment.metrics(), new StateImport(group.machine(), node.storage(), SnapshotFiles.importPrefix(group.name()))),
             driver::applierStopped);
     this.journal = new JournalKeeper(() -> group.isShrinkable() && node.compaction().isDiskLow());
     this.memory = node.memory().open();

@@ -63,6 +63,7 @@ public final class SnapshotFiles {
 
   private static final String INCOMING = UNFINISHED + ".tmp";
   private static final String WRITING = "writing.tmp";
+  private static final String IMPORT = "import-";
   private static final String PREFIX = "snapshot-";
   private static final Pattern PUBLIC_NAME =
       Pattern.compile("(" + PREFIX + "[0-9]{19}-[0-9]{19})-([0-9a-f]{8})");
@@ -106,6 +107,11 @@ public final class SnapshotFiles {
     return Home.ROOT + "/" + group;
   }
 
+  /** The beginning of the paths of a restore's temporary files, which each start deletes. */
+  public static String importPrefix(String group) {
+    return directory(group) + "/" + IMPORT;
+  }
+
   /**
    * The newest snapshot, checked; what a crash left unfinished is removed.
    *
@@ -117,7 +123,7 @@ public final class SnapshotFiles {
     storage.createDirectories(directory);
     List<String> all = storage.list(directory);
     all.stream()
-        .filter(name -> name.startsWith(UNFINISHED) || name.equals(WRITING))
+        .filter(name -> name.startsWith(UNFINISHED) || name.startsWith(IMPORT) || name.equals(WRITING))
         .forEach(name -> storage.delete(directory + "/" + name));
     List<String> names = all.stream().filter(name -> name.startsWith(PREFIX)).toList();
     if (names.isEmpty()) {
@@ -330,7 +336,7 @@ public final class SnapshotFiles {
   /** The names of the files that the group has written, with the snapshots last. */
   public List<String> ownFiles() {
     List<String> prefixes =
-        List.of(PREFIX, DAMAGED, UNFINISHED, WRITING, RunFile.PREFIX, KIND_PREFIX);
+        List.of(PREFIX, DAMAGED, UNFINISHED, WRITING, IMPORT, RunFile.PREFIX, KIND_PREFIX);
     return storage.list(directory).stream()
         .filter(name -> prefixes.stream().anyMatch(name::startsWith))
         .sorted()

@@ -1,5 +1,11 @@
 package io.quorate.consensus.raft.apply;
 
+import org.junit.jupiter.api.AfterEach;
+import io.quorate.core.storage.CorruptionException;
+import io.quorate.core.storage.Storage;
+import io.quorate.core.sim.Simulation;
+import io.quorate.core.NodeId;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.raft.Applied;
@@ -15,9 +21,12 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class StateImportTest implements StateMachine<String, String> {
-  private static final Applied AT = new Applied(1, 1, 0);
+  private static final NodeId NODE = NodeId.of("a");
+private static final Applied AT = new Applied(1, 1, 0);
 
-  private final StateImport imported = new StateImport(this);
+  private final Simulation simulation = Simulation.seeded(1);
+ private final Storage storage = simulation.environment(NODE).storage();
+ private final StateImport imported = new StateImport(this, storage, "");
   private String state = "old";
 
   @Override
@@ -36,7 +45,9 @@ class StateImportTest implements StateMachine<String, String> {
     state = Codec.STRING.decode(in.readAllBytes());
   }
 
-  private Optional<String> take(long id, long number, boolean last, String text) {
+  @AfterEach void close() { simulation.close(); }
+
+private Optional<String> take(long id, long number, boolean last, String text) {
     return imported.take(
         new ByteReader(StateImport.piece(id, number, last, Codec.STRING.encode(text)).payload()),
         AT);
@@ -68,5 +79,32 @@ class StateImportTest implements StateMachine<String, String> {
 
     assertThat(imported.isInProgress()).isFalse();
     assertThat(take(1, 1, true, "b")).isPresent();
+  }
+
+  @Test
+  void the_pieces_wait_in_a_file_until_the_last_one() {
+    take(1, 0, false, "a");
+    assertThat(storage.list("")).containsExactly("archived.tmp");
+
+    take(1, 1, true, "b");
+    assertThat(storage.list("")).isEmpty();
+  }
+
+  @Test
+  void a_damaged_file_stops_the_replica_before_its_state_changes() {
+    take(1, 0, false, "a");
+    storage.replace("archived.tmp", Codec.STRING.encode("x"));
+
+    assertThatThrownBy(() -> take(1, 1, true, "b")).hasCauseInstanceOf(CorruptionException.class);
+    assertThat(state).isEqualTo("old");
+  }
+
+  @Test
+  void a_replica_with_a_full_disk_reaches_the_same_state() {
+    take(1, 0, false, "a");
+    simulation.node(NODE).disk().freeBytes(0);
+
+    assertThat(take(1, 1, true, "b".repeat(10_000))).isEmpty();
+    assertThat(state).isEqualTo("a" + "b".repeat(10_000));
   }
 }
