@@ -11,6 +11,8 @@ module io.quorate.consensus {
   exports io.quorate.consensus.raft;
   exports io.quorate.consensus.raft.node to
       io.quorate.cli;
+  exports io.quorate.consensus.replica to
+      io.quorate.cli;
   exports io.quorate.consensus.sharded;
   exports io.quorate.consensus.store;
   exports io.quorate.consensus.topic;

@@ -100,9 +100,15 @@ final class CoordinationOperations implements Operable {
                       Report.of("lock", arguments.text("lock"))
                           .with("holder", found.map(Versioned::value)));
       case "release" -> release(arguments, RELEASE_ATTEMPTS);
-      case "inherit" -> all.transaction().evenIfFull().put(INHERITED, new byte[0]).commit().thenApply(done -> Report.EMPTY);
- case "inherited" -> all.get(INHERITED).thenApply(found -> Report.of("inherited", found.isPresent()));
- case "jobs" -> rows(view("daily/", Codec.STRING), CoordinationOperations::lastRuns);
+      case "inherit" ->
+          all.transaction()
+              .evenIfFull()
+              .put(INHERITED, new byte[0])
+              .commit()
+              .thenApply(done -> Report.EMPTY);
+      case "inherited" ->
+          all.get(INHERITED).thenApply(found -> Report.of("inherited", found.isPresent()));
+      case "jobs" -> rows(view("daily/", Codec.STRING), CoordinationOperations::lastRuns);
       case "limits" -> rows(view("limit/", Codec.LONG), CoordinationOperations::limits);
       default -> throw new RefusedException("a coordination has no action " + Text.quote(action));
     };

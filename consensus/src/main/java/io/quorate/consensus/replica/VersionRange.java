@@ -2,8 +2,8 @@ package io.quorate.consensus.replica;
 
 /**
  * The two ranges of a store's versions. A version is the index of the entry that wrote the value.
- * Archives up to 0f55ed9e do not tell how far their log had come, so a store that restores one moves
- * to the upper range, where a version is that index plus {@link #UPPER}.
+ * Archives up to 0f55ed9e do not tell how far their log had come, so a store that restores one
+ * moves to the upper range, where a version is that index plus {@link #UPPER}.
  */
 public final class VersionRange {
   /** A log with a million entries a second reaches this in 35 years. JSON represents it exactly. */

@@ -5,6 +5,6 @@ package io.quorate.consensus.store;
  *
  * @param version never used for another value of the key, not even after deletion or restart; later
  *     versions are higher. Versions begin again in a store that is set up again with empty disks,
- *     unless the command {@code restore} continues them: see {@link ConsistentStore#logId}
+ *     unless the command {@code restore} continues them, which may raise them above the log's indexes: see {@link ConsistentStore#logId}
  */
 public record Versioned<V>(V value, long version) {}

@@ -12,10 +12,12 @@ import io.quorate.core.pubsub.TopicStatus;
 import java.io.InputStream;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
 
 /** Secures and replaces replicated topics: all, or those in the argument {@code only}. */
 record TopicRecovery(TopicPages pages) implements Recoverable {
@@ -43,14 +45,27 @@ record TopicRecovery(TopicPages pages) implements Recoverable {
 
   @Override
   public CompletableFuture<Long> count(Report arguments) {
+    AtomicLong count = new AtomicLong();
     return pages
         .status("**")
-        .thenApply(
-            all ->
-                selected(all, arguments).stream()
-                    .flatMap(topic -> topic.partitions().stream())
-                    .mapToLong(TopicStatus.Stored::messages)
-                    .sum());
+        .thenCompose(
+            all -> pages.each(selected(all, arguments), topic -> addMessages(topic, count)))
+        .thenApply(done -> count.get());
+  }
+
+  /** Adds the stored and the delayed messages of {@code topic} to {@code count}. */
+  private CompletableFuture<Void> addMessages(TopicStatus topic, AtomicLong count) {
+    topic.partitions().forEach(partition -> count.addAndGet(partition.messages()));
+    return pages.repeat(
+        0L,
+        from ->
+            pages
+                .page(topic.topic(), OptionalInt.empty(), from)
+                .thenApply(
+                    page -> {
+                      count.addAndGet(page.size());
+                      return page.stream().map(item -> item.sequence() + 1).max(Long::compare);
+                    }));
   }
 
   private static List<TopicStatus> selected(List<TopicStatus> all, Report arguments) {

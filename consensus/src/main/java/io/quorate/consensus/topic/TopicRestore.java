@@ -8,6 +8,7 @@ import io.quorate.core.codec.BlockStream;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BrokerCore;
+import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.Refusal;
 import io.quorate.core.pubsub.Retention;
@@ -40,6 +41,9 @@ final class TopicRestore {
 
   /** The own options of the topics whose size limits are lifted for this restore. */
   private final SortedMap<String, TopicOptions> widened = new TreeMap<>();
+
+  /** The number of each topic's first delayed message that the comparison has not matched. */
+  private final SortedMap<String, Long> unmatched = new TreeMap<>();
 
   private long messages;
   private Comparison comparison = Comparison.NONE;
@@ -137,25 +141,49 @@ final class TopicRestore {
         && create.options().retention().compacted()) {
       compacted.add(create.topic());
     }
-    if (!(command instanceof BrokerCommand.Load load) || load.sequences().size() < 2) {
-      return CompletableFuture.allOf();
-    }
     return pages
         .node()
-        .read(machine -> compareMessages(load, machine.core()), Read.LOCAL)
+        .read(machine -> compareWith(command, machine.core()), Read.LOCAL)
         .thenAccept(more -> comparison = comparison.plus(more));
+  }
+
+  private Comparison compareWith(BrokerCommand command, BrokerCore core) {
+    if (command instanceof BrokerCommand.Load load && load.sequences().size() > 1) {
+      return compareMessages(load, core);
+    }
+    return command instanceof BrokerCommand.Schedule delayed
+        ? compareDelayed(delayed, core)
+        : Comparison.NONE;
+  }
+
+  /** The archived messages that still wait have kept their order, and precede all newer ones. */
+  private Comparison compareDelayed(BrokerCommand.Schedule saved, BrokerCore core) {
+    long equal = 0;
+    for (Message message : saved.messages()) {
+      List<BrokerCore.Item> next =
+          core.read(
+              saved.topic(), OptionalInt.empty(), unmatched.getOrDefault(saved.topic(), 0L), 0);
+      if (!next.isEmpty() && next.get(0).message().equals(message)) {
+        unmatched.put(saved.topic(), next.get(0).sequence() + 1);
+        equal++;
+      }
+    }
+    return new Comparison(equal, 0, 0);
   }
 
   private Comparison compareMessages(BrokerCommand.Load load, BrokerCore core) {
     long equal = 0;
-    long replaced = 0; long displaced = 0;
+    long replaced = 0;
+    long displaced = 0;
     for (int i = 0; i < load.messages().size(); i++) {
       BrokerCore.Item saved = new BrokerCore.Item(load.sequences().get(i), load.messages().get(i));
       List<BrokerCore.Item> next =
           core.read(load.topic(), OptionalInt.of(load.partition()), saved.sequence(), 0);
       if (next.contains(saved)) {
         equal++;
-      } else if (next.stream().anyMatch(other -> other.sequence() == saved.sequence())) { displaced++; } else if (!next.isEmpty() && compacted.contains(load.topic())) {
+      } else if (next.stream().anyMatch(other -> other.sequence() == saved.sequence())) {
+        displaced++;
+      } else if (!next.isEmpty() && compacted.contains(load.topic())) {
         replaced++;
       }
     }

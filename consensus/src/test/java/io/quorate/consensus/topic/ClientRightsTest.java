@@ -1,7 +1,5 @@
 package io.quorate.consensus.topic;
 
-import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.ParameterizedTest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -44,6 +42,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Clients of three simulated members, whose rights are limited and change. */
 class ClientRightsTest {
@@ -305,7 +305,8 @@ class ClientRightsTest {
   @CsvSource({"16, 0", "1, 60"})
   void a_reader_frees_no_orders_of_workers_that_have_never_received_one(int credits, int seconds) {
     pass(3);
-    Subscription worker = await(own().subscribe("orders", SHIPPING.withCredits(credits), order -> {}));
+    Subscription worker =
+        await(own().subscribe("orders", SHIPPING.withCredits(credits), order -> {}));
     pass(seconds);
     worker.close();
     subscribe(client("web"), SHIPPING);
@@ -331,14 +332,17 @@ class ClientRightsTest {
     publish(2);
     subscribe(client("web"), SHIPPING.withStart(StartPosition.LATEST));
 
-    assertThat(subscribe(own(), SHIPPING.withStart(StartPosition.EARLIEST)).sequences).containsExactly(0L, 1L);
+    assertThat(subscribe(own(), SHIPPING.withStart(StartPosition.EARLIEST)).sequences)
+        .containsExactly(0L, 1L);
   }
 
   @Test
   void a_reader_that_fails_in_the_group_of_stopped_workers_creates_no_dead_letter() {
     pass(3);
     await(own().subscribe("orders", SHIPPING, order -> {})).close();
-    await(client("web").subscribe("orders", SHIPPING, order -> Integer.parseInt(order.message().text())));
+    await(
+        client("web")
+            .subscribe("orders", SHIPPING, order -> Integer.parseInt(order.message().text())));
     publish(1);
 
     assertThat(await(own().topics("failed")).get(0).partitions().get(0).messages()).isZero();

@@ -80,9 +80,11 @@ public interface Recoverable {
     public static final Comparison NONE = new Comparison(0, 0, 0);
 
     /** Creates a comparison without displaced items. */
- public Comparison(long equal, long changed, long missing) { this(equal, changed, missing, 0); }
+    public Comparison(long equal, long changed, long missing) {
+      this(equal, changed, missing, 0);
+    }
 
- /** The comparison of one item that is present. */
+    /** The comparison of one item that is present. */
     public static Comparison ofPresent(boolean isEqual) {
       return isEqual ? new Comparison(1, 0, 0) : new Comparison(0, 1, 0);
     }
@@ -94,7 +96,11 @@ public interface Recoverable {
 
     /** The sum of both comparisons. */
     public Comparison plus(Comparison other) {
-      return new Comparison(equal + other.equal, changed + other.changed, missing + other.missing, displaced + other.displaced);
+      return new Comparison(
+          equal + other.equal,
+          changed + other.changed,
+          missing + other.missing,
+          displaced + other.displaced);
     }
   }
 }

@@ -132,7 +132,8 @@ final class Transfers {
   private static Report describe(Recoverable.Comparison comparison) {
     return Report.of("equal", comparison.equal())
         .with("changed", comparison.changed())
-        .with("missing", comparison.missing()).with("displaced", comparison.displaced());
+        .with("missing", comparison.missing())
+        .with("displaced", comparison.displaced());
   }
 
   private <T> CompletableFuture<T> call(Supplier<CompletableFuture<T>> method) {

@@ -49,9 +49,11 @@ final class Archive {
    */
   record Header(String cluster, long millis, String identity, List<String> omissions) {
     /** Returns whether the archive is known to come from the surveyed cluster. */
- boolean isOf(Survey survey) { return !identity.isEmpty() && identity.equals(identityOf(survey)); }
+    boolean isOf(Survey survey) {
+      return !identity.isEmpty() && identity.equals(identityOf(survey));
+    }
 
- String origin() {
+    String origin() {
       return "cluster " + cluster + (identity.isEmpty() ? "" : " (" + identity + ")");
     }
   }

@@ -1,6 +1,5 @@
 package io.quorate.cli;
 
-import java.util.Optional;
 import io.quorate.core.RefusedException;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.status.Detail;
@@ -8,6 +7,7 @@ import io.quorate.core.status.Group;
 import io.quorate.core.status.Part;
 import io.quorate.core.status.Survey;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.LongStream;
@@ -74,7 +74,11 @@ record Inventory(Survey survey) {
 
   /** A part of the coordination, if the cluster has one on a node of this release. */
   Optional<Part> coordination() {
-    return survey.components(part -> part.kind().equals("coordination") && part.status().recoverable()).stream().findFirst().map(survey::best);
+    return survey
+        .components(part -> part.kind().equals("coordination") && part.status().recoverable())
+        .stream()
+        .findFirst()
+        .map(survey::best);
   }
 
   Part leaderOf(String group) {

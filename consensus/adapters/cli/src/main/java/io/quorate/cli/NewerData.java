@@ -9,22 +9,29 @@ import java.util.TreeSet;
 /** The effects that a merging restore would have on data that is newer than its archive. Pure. */
 final class NewerData {
   /** True if the cluster and the archive share data, so that a missing item counts as deleted. */
- private boolean related;
+  private boolean related;
 
   private final SortedSet<String> missing = new TreeSet<>();
   private final SortedSet<String> reverted = new TreeSet<>();
   private final SortedSet<String> kept = new TreeSet<>();
 
-  NewerData(boolean related) { this.related = related;
+  NewerData(boolean related) {
+    this.related = related;
   }
 
   /** Adds a component with {@code present} items, and its comparison with the archive. */
   void add(String title, long present, Comparison comparison) {
-    if (comparison.changed() > 0 || comparison.displaced() > 0) { reverted.add(title); }
- if (comparison.missing() > 0) { missing.add(title); }
- // A total may be equal by chance, although each side has counted its own items.
- related |= comparison.equal() > 0;
- if (related) { reverted.addAll(missing); }
+    if (comparison.changed() > 0 || comparison.displaced() > 0) {
+      reverted.add(title);
+    }
+    if (comparison.missing() > 0) {
+      missing.add(title);
+    }
+    // A total may be equal by chance, although each side has counted its own items.
+    related |= comparison.equal() > 0;
+    if (related) {
+      reverted.addAll(missing);
+    }
     if (present > comparison.equal() + comparison.changed()) {
       kept.add(title);
     }

@@ -107,8 +107,8 @@ final class RestoreChecks {
     if (others.isEmpty() && parts.stream().allMatch(part -> count(part) == 0)) {
       return;
     }
-    
-NewerData newer = new NewerData(isSameCluster() || wasRestoredOrForked());
+
+    NewerData newer = new NewerData(isSameCluster() || wasRestoredOrForked());
     for (Part part : parts) {
       if (OlderStore.includes(part)) {
         new OlderStore(session, targets, part).compare(archive, newer);
@@ -118,8 +118,8 @@ NewerData newer = new NewerData(isSameCluster() || wasRestoredOrForked());
     List<Part> compared =
         parts.stream()
             .filter(part -> part.status().recoverable())
-// A state machine without commands has no newer data.
-.filter(part -> count(part) > 0 || !part.kind().equals("group"))
+            // A state machine without commands has no newer data.
+            .filter(part -> count(part) > 0 || !part.kind().equals("group"))
             .toList();
     Map<String, List<Report>> answers = compare(compared);
     for (Part part : compared) {
@@ -130,7 +130,10 @@ NewerData newer = new NewerData(isSameCluster() || wasRestoredOrForked());
               .map(
                   each ->
                       new Comparison(
-                          each.number("equal"), each.number("changed"), each.number("missing"), each.number("displaced")))
+                          each.number("equal"),
+                          each.number("changed"),
+                          each.number("missing"),
+                          each.number("displaced")))
               .reduce(Comparison.NONE, Comparison::plus));
     }
     Optional<String> mix = newer.mix();
@@ -140,7 +143,12 @@ NewerData newer = new NewerData(isSameCluster() || wasRestoredOrForked());
   }
 
   private boolean wasRestoredOrForked() {
- return targets.inventory().coordination().filter(part -> session.act(part, "inherited", Report.EMPTY).flag("inherited")).isPresent(); }
+    return targets
+        .inventory()
+        .coordination()
+        .filter(part -> session.act(part, "inherited", Report.EMPTY).flag("inherited"))
+        .isPresent();
+  }
 
   /** The rows of tables count through the checkpoints that name them. */
   private boolean isCompared(Part part) {

@@ -34,7 +34,7 @@ final class RestoreRun {
 
   /** Versions are log indexes, so each log first grows to the index that it had in the archive. */
   void continueVersions() {
- long unrecorded = archive.header().isOf(targets.inventory().survey()) ? 0 : VersionRange.UPPER;
+    long unrecorded = archive.header().isOf(targets.inventory().survey()) ? 0 : VersionRange.UPPER;
     for (Part part : targets.in(Layer.CAPTURED)) {
       long version = archive.end().indexes().getOrDefault(part.title(), unrecorded);
       if (VersionRange.startOf(version) > 0) {
@@ -71,13 +71,20 @@ final class RestoreRun {
     }
   }
 
-  /** Replicas of earlier releases cannot read the entry, and their restores begin versions again. */
+  /**
+   * Replicas of earlier releases cannot read the entry, and their restores begin versions again.
+   */
   private void raiseVersions(Part store) {
     if (targets.replicasOf(store).stream().allMatch(part -> part.status().recoverable())) {
       Inventory now = new Inventory(session.survey());
-      now.groupsOf(store).forEach(group -> session.act(now.leaderOf(group), "raise-versions", Report.EMPTY));
+      now.groupsOf(store)
+          .forEach(group -> session.act(now.leaderOf(group), "raise-versions", Report.EMPTY));
     } else {
-      out.say("The versions of " + store.title() + " begin again, since some nodes run an earlier release. Upgrade them and restore again to avoid that.");
+      out.say(
+          "The versions of "
+              + store.title()
+              + " begin again, since some nodes run an earlier release. Upgrade them and restore"
+              + " again to avoid that.");
     }
   }
 
@@ -119,7 +126,10 @@ final class RestoreRun {
    * @param emptied further components whose data is deleted
    */
   void write(boolean replace, List<Part> emptied) throws IOException {
- targets.inventory().coordination().ifPresent(part -> session.act(part, "inherit", Report.EMPTY));
+    targets
+        .inventory()
+        .coordination()
+        .ifPresent(part -> session.act(part, "inherit", Report.EMPTY));
     try {
       if (replace) {
         // Without messages, running consumers cannot change the stores during the restore.

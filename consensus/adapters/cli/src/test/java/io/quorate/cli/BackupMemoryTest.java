@@ -1,14 +1,12 @@
 package io.quorate.cli;
 
-import io.quorate.consensus.raft.StateMachine;
-import io.quorate.consensus.raft.Frozen;
-import io.quorate.consensus.raft.Applied;
-import java.util.Arrays;
-import java.io.InputStream;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.cluster.ClusterOptions;
+import io.quorate.consensus.raft.Applied;
+import io.quorate.consensus.raft.Frozen;
+import io.quorate.consensus.raft.StateMachine;
 import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.consensus.store.StoreOptions;
 import io.quorate.core.codec.Codec;
@@ -16,8 +14,10 @@ import io.quorate.replication.quorum.QuorumOptions;
 import io.quorate.replication.quorum.QuorumStore;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SplittableRandom;
@@ -88,10 +88,11 @@ class BackupMemoryTest {
                 Codec.LONG,
                 Codec.BYTES,
                 QuorumOptions.in("quorum").withOnDisk(true));
-        var machine = cluster.raft().group("large").open(new LargeMachine(), Codec.LONG, Codec.LONG);
- cluster.follow(machine);
- cluster.ready().join();
- machine.submit(1L).join();
+        var machine =
+            cluster.raft().group("large").open(new LargeMachine(), Codec.LONG, Codec.LONG);
+        cluster.follow(machine);
+        cluster.ready().join();
+        machine.submit(1L).join();
         for (long key = 0; key < KEYS; key++) {
           byte[] value = valueOf(key);
           CompletableFuture.allOf(
@@ -101,13 +102,13 @@ class BackupMemoryTest {
         quorate(address, "backup archive");
         CompletableFuture.allOf(strong.delete(7L), sharded.delete(7L), quorum.delete(7L)).join();
         machine.submit(1L).join();
-quorate(address, "restore archive");
+        quorate(address, "restore archive");
         quorate(address, "restore archive --replace --execute");
         assertThat(strong.get(7L).join().orElseThrow().value()).isEqualTo(valueOf(7));
         assertThat(sharded.get(7L).join().orElseThrow().value()).isEqualTo(valueOf(7));
         assertThat(quorum.count().join()).isEqualTo(KEYS);
         assertThat(machine.submit(0L).join()).isEqualTo(1);
-System.out.println("restored; now the control");
+        System.out.println("restored; now the control");
         strong.backup(new ByteArrayOutputStream()).join();
       }
     }
@@ -132,13 +133,18 @@ System.out.println("restored; now the control");
     private long sum;
 
     @Override
-    public Long apply(Applied at, Long amount) { sum += amount; return sum; }
+    public Long apply(Applied at, Long amount) {
+      sum += amount;
+      return sum;
+    }
 
     @Override
     public Frozen freeze() {
       byte[] end = Codec.LONG.encode(sum);
       return out -> {
-        for (long key = 0; key < KEYS; key++) { out.write(Service.valueOf(key)); }
+        for (long key = 0; key < KEYS; key++) {
+          out.write(Service.valueOf(key));
+        }
         out.write(end);
       };
     }

@@ -1,17 +1,17 @@
 package io.quorate.cli;
 
-import io.quorate.consensus.store.WatchOptions;
-import io.quorate.consensus.store.StoreEvent;
-import io.quorate.consensus.coordination.Coordination;
-import io.quorate.core.NodeId;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.raft.Applied;
 import io.quorate.consensus.raft.Frozen;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.StateMachine;
+import io.quorate.consensus.store.StoreEvent;
+import io.quorate.consensus.store.WatchOptions;
+import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
@@ -325,24 +325,32 @@ class ReplaceTest {
   }
 
   @Test
-  void versions_exceed_every_log_index_after_an_archive_that_does_not_record_them() throws IOException {
+  void versions_exceed_every_log_index_after_an_archive_that_does_not_record_them()
+      throws IOException {
     Files.write(directory.resolve("archive"), Base64.getMimeDecoder().decode(RELEASED_ARCHIVE));
     long last;
     try (Simulated cluster = new Simulated(9, 3, this::open)) {
       List<StoreEvent<String, Long>> events = new ArrayList<>();
-      var remote = Coordination.remote(cluster.simulation.environment(NodeId.of("web")), List.of(NodeId.of("n1"))).store("prices", Codec.STRING, Codec.LONG);
+      var remote =
+          Coordination.remote(
+                  cluster.simulation.environment(NodeId.of("web")), List.of(NodeId.of("n1")))
+              .store("prices", Codec.STRING, Codec.LONG);
       cluster.await(remote.watch(WatchOptions.all(), events::add).begun());
       restore(cluster, "--from-cluster quorate --replace").text();
 
       long restored = cluster.await(remote.get("ada")).orElseThrow().version();
       assertThat(restored).isGreaterThan(1L << 50);
-      assertThat(cluster.await(cluster.on(1).accounts().get("ada")).orElseThrow().version()).isGreaterThan(1L << 50);
+      assertThat(cluster.await(cluster.on(1).accounts().get("ada")).orElseThrow().version())
+          .isGreaterThan(1L << 50);
       long next = cluster.await(remote.compareAndSet("ada", restored, 8L)).orElseThrow();
       for (var store : List.of(remote, cluster.on(2).prices())) {
-        assertThat(cluster.await(store.get("ada", Read.atLeast(next))).orElseThrow().value()).isEqualTo(8);
+        assertThat(cluster.await(store.get("ada", Read.atLeast(next))).orElseThrow().value())
+            .isEqualTo(8);
       }
       cluster.run(2);
-      assertThat(events).startsWith(new StoreEvent.Put<>("ada", 7L, restored)).endsWith(new StoreEvent.Put<>("ada", 8L, next));
+      assertThat(events)
+          .startsWith(new StoreEvent.Put<>("ada", 7L, restored))
+          .endsWith(new StoreEvent.Put<>("ada", 8L, next));
 
       // One node starts from a snapshot, and the others from their logs.
       cluster.await(cluster.on(1).cluster().coordination().node().snapshot());
@@ -353,11 +361,13 @@ class ReplaceTest {
       last = cluster.await(cluster.on(1).prices().put("ada", 9L));
       assertThat(last).isGreaterThan(next);
       cluster.quorate("verify").text();
+      Files.delete(directory.resolve("archive"));
       backUp(cluster);
     }
     try (Simulated third = new Simulated(10, 3, this::open)) {
       restore(third, "--from-cluster quorate --replace").text();
-      assertThat(third.await(third.on(1).prices().get("ada")).orElseThrow().version()).isGreaterThan(last);
+      assertThat(third.await(third.on(1).prices().get("ada")).orElseThrow().version())
+          .isGreaterThan(last);
     }
   }
 }

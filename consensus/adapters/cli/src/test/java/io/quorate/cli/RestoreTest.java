@@ -24,6 +24,7 @@ import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
@@ -294,7 +295,7 @@ class RestoreTest {
     try (Simulated source = new Simulated(1, 3);
         Simulated target = new Simulated(2, 3)) {
       source.await(source.on(1).prices().delete("mug"));
-source.await(source.on(1).prices().put("pending", 1L));
+      source.await(source.on(1).prices().put("pending", 1L));
       source.quorate("backup " + archive()).text();
       target.await(target.on(1).prices().put("started", 1L));
       restore(target, "").text();
@@ -321,6 +322,24 @@ source.await(source.on(1).prices().put("pending", 1L));
       source.quorate("backup " + archive()).text();
 
       assertThat(restore(target, "").text(Main.FAILED)).contains("mix two states");
+    }
+  }
+
+  @Test
+  void a_delayed_message_is_newer_data_unless_the_archive_has_it() {
+    try (Simulated cluster = new Simulated(1, 3)) {
+      MessageBus bus = topic(cluster, "reminders", ONE_PARTITION, 0);
+      Instant tomorrow =
+          Instant.ofEpochMilli(cluster.node(1).environment().clock().wallMillis())
+              .plus(Duration.ofDays(1));
+      cluster.await(bus.publish("reminders", Message.of("saved").withDeliverAt(tomorrow)));
+      cluster.quorate("backup " + archive()).text();
+      cluster.await(cluster.on(1).prices().put("mug", 0L));
+      cluster.quorate("restore " + archive()).text();
+
+      cluster.await(bus.publish("reminders", Message.of("newer").withDeliverAt(tomorrow)));
+
+      assertThat(restore(cluster, "").text(Main.FAILED)).contains("keep newer data in topics");
     }
   }
 }

@@ -1,11 +1,11 @@
 package io.quorate.consensus.raft.admin;
 
-import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.consensus.raft.Configuration;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.client.ClientService;
+import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.consensus.raft.node.GroupInspection;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
@@ -188,8 +188,9 @@ public final class GroupOperations implements Operable {
       case "found" -> inspection.found(nodes(arguments, "voters"));
       case "capture" -> capture(arguments.number("index"));
       case "advance" -> inspection.advance(arguments.number("index"));
-      case "raise-versions" -> inspection.append(List.of(Proposal.raiseVersions())).thenApply(index -> Report.EMPTY);
-case "skip" ->
+      case "raise-versions" ->
+          inspection.append(List.of(Proposal.raiseVersions())).thenApply(index -> Report.EMPTY);
+      case "skip" ->
           inspection.skip(arguments.number("index")).thenApply(last -> Report.of("index", last));
       case "checksum" -> checksum.copy();
       default -> throw new RefusedException("a group has no action " + Text.quote(action));

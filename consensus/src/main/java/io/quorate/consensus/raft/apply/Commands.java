@@ -70,7 +70,8 @@ public final class Commands<C, R> {
 
   private long timeMillis;
 
-  public Commands(Group<C, R> group, long sessionTimeoutMillis, Metrics metrics, StateImport imported) {
+  public Commands(
+      Group<C, R> group, long sessionTimeoutMillis, Metrics metrics, StateImport imported) {
     this.group = group.name();
     this.machine = group.machine();
     this.encoded = machine instanceof EncodedCommands<?> same ? same : null;

@@ -19,9 +19,10 @@ import java.util.zip.CRC32C;
 import java.util.zip.CheckedInputStream;
 
 /**
- * A temporary file that is written in large pieces, and then read once. Bytes that do not fit on the
- * disk stay in the heap, since a replica must apply committed entries even then. No file is open
- * between calls, so a group may stop at any time. All methods block; used by one thread at a time.
+ * A temporary file that is written in large pieces, and then read once. Bytes that do not fit on
+ * the disk stay in the heap, since a replica must apply committed entries even then. No file is
+ * open between calls, so a group may stop at any time. All methods block; used by one thread at a
+ * time.
  */
 final class Spool extends OutputStream {
   /** Reads the content of a spool. */
@@ -77,9 +78,11 @@ final class Spool extends OutputStream {
     }
     try (StorageFile file = storage.openToRead(path)) {
       CRC32C found = new CRC32C();
-      new CheckedInputStream(new StorageInput(file, 0, fileBytes), found).transferTo(nullOutputStream());
+      new CheckedInputStream(new StorageInput(file, 0, fileBytes), found)
+          .transferTo(nullOutputStream());
       if (found.getValue() != crc.getValue()) {
-        throw new CorruptionException(path, 0, "CRC32C " + crc.getValue() + ", the contents have " + found.getValue());
+        throw new CorruptionException(
+            path, 0, "CRC32C " + crc.getValue() + ", the contents have " + found.getValue());
       }
       sink.read(new SequenceInputStream(new StorageInput(file, 0, fileBytes), rest));
     }

@@ -1,30 +1,23 @@
 package io.quorate.consensus.raft.apply;
 
-import java.io.BufferedOutputStream;
-import java.io.OutputStream;
-import io.quorate.core.storage.Storage;
 import io.quorate.consensus.raft.Applied;
 import io.quorate.consensus.raft.StateMachine;
 import io.quorate.consensus.raft.core.Entry;
 import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
-import java.io.ByteArrayInputStream;
-import java.io.ByteArrayOutputStream;
+import java.io.BufferedOutputStream;
 import java.io.IOException;
-import java.io.InputStream;
-import java.io.SequenceInputStream;
+import java.io.OutputStream;
 import java.nio.file.FileSystemException;
-import java.util.ArrayList;
-import java.util.Collections;
-import java.util.List;
 import java.util.Optional;
 
 /**
  * Replaces the state of a user's machine by a backup, which arrives in entries of the kind {@link
- * Entry#IMPORT}. Each replica collects the pieces in a file, and restores them at the last one. No snapshot
- * is taken in between, so a replay always begins before the first piece.
+ * Entry#IMPORT}. Each replica collects the pieces in a file, and restores them at the last one. No
+ * snapshot is taken in between, so a replay always begins before the first piece.
  *
  * <pre>
  * int8 version 1 | int64 id of the import | varint number of the piece | bool last | bytes
@@ -32,7 +25,7 @@ import java.util.Optional;
  */
 public final class StateImport {
   private static final int VERSION = 1;
- private static final int BUFFER_BYTES = 1 << 20;
+  private static final int BUFFER_BYTES = 1 << 20;
 
   /** The log time without a piece after which an import is abandoned. */
   private static final long IDLE_MILLIS = 300_000;
@@ -48,9 +41,9 @@ public final class StateImport {
   private long deadlineMillis;
 
   /** The paths of the temporary files begin with {@code prefix}. */
- public StateImport(StateMachine<?, ?> machine, Storage storage, String prefix) {
- this.archived = new Spool(storage, prefix + "archived.tmp");
- this.former = new Spool(storage, prefix + "former.tmp");
+  public StateImport(StateMachine<?, ?> machine, Storage storage, String prefix) {
+    this.archived = new Spool(storage, prefix + "archived.tmp");
+    this.former = new Spool(storage, prefix + "former.tmp");
     this.machine = machine;
   }
 
@@ -65,7 +58,12 @@ public final class StateImport {
   }
 
   /** Ends the import in progress, if any, and deletes its files. */
- void discard() { if (isInProgress()) { pieces = 0; archived.clear(); former.clear(); }
+  void discard() {
+    if (isInProgress()) {
+      pieces = 0;
+      archived.clear();
+      former.clear();
+    }
   }
 
   void timePassed(long timeMillis) {
@@ -87,7 +85,7 @@ public final class StateImport {
       return Optional.of("the restore has stalled for too long, or another one has begun");
     }
     pieces++;
- archived.write(in.array(), in.position(), in.remaining());
+    archived.write(in.array(), in.position(), in.remaining());
     deadlineMillis = at.timeMillis() + IDLE_MILLIS;
     if (!last) {
       return Optional.empty();
@@ -105,7 +103,9 @@ public final class StateImport {
 
   /** A backup that the machine cannot read would otherwise stop all replicas at every start. */
   private Optional<String> replace() throws IOException {
-    try (OutputStream out = new BufferedOutputStream(former, BUFFER_BYTES)) { machine.freeze().writeTo(out); }
+    try (OutputStream out = new BufferedOutputStream(former, BUFFER_BYTES)) {
+      machine.freeze().writeTo(out);
+    }
     try {
       archived.readInto(machine::restore);
       return Optional.empty();

@@ -1,6 +1,5 @@
 package io.quorate.consensus.raft.node;
 
-import io.quorate.consensus.replica.VersionRange;
 import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.Read;
@@ -13,6 +12,7 @@ import io.quorate.consensus.raft.client.Operation;
 import io.quorate.consensus.raft.client.SessionNumbers;
 import io.quorate.consensus.raft.core.Input;
 import io.quorate.consensus.raft.core.Proposal;
+import io.quorate.consensus.replica.VersionRange;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;

@@ -1,16 +1,16 @@
 package io.quorate.consensus.raft.node;
 
-import io.quorate.consensus.raft.storage.SnapshotFiles;
-import io.quorate.consensus.raft.apply.StateImport;
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.raft.apply.Applier;
 import io.quorate.consensus.raft.apply.Commands;
 import io.quorate.consensus.raft.apply.Group;
+import io.quorate.consensus.raft.apply.StateImport;
 import io.quorate.consensus.raft.core.Input;
 import io.quorate.consensus.raft.core.LogView;
 import io.quorate.consensus.raft.core.RaftCore;
 import io.quorate.consensus.raft.storage.JournalKeeper;
+import io.quorate.consensus.raft.storage.SnapshotFiles;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
@@ -71,7 +71,11 @@ final class GroupState<C, R> {
             group.readAnywhere(),
             environment.clock()::monotonicNanos,
             new Commands<>(
-                group, node.options().sessionTimeout().toMillis(), environment.metrics(), new StateImport(group.machine(), node.storage(), SnapshotFiles.importPrefix(group.name()))),
+                group,
+                node.options().sessionTimeout().toMillis(),
+                environment.metrics(),
+                new StateImport(
+                    group.machine(), node.storage(), SnapshotFiles.importPrefix(group.name()))),
             driver::applierStopped);
     this.journal = new JournalKeeper(() -> group.isShrinkable() && node.compaction().isDiskLow());
     this.memory = node.memory().open();

@@ -1,11 +1,11 @@
 package io.quorate.consensus.raft.node;
 
-import io.quorate.consensus.replica.VersionRange;
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.apply.Applier;
 import io.quorate.consensus.raft.apply.Reader;
 import io.quorate.consensus.replica.NotMemberException;
+import io.quorate.consensus.replica.VersionRange;
 import io.quorate.core.EventLoop;
 import io.quorate.core.callback.InFlight;
 import java.time.Duration;

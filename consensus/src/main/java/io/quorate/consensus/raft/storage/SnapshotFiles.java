@@ -123,7 +123,8 @@ public final class SnapshotFiles {
     storage.createDirectories(directory);
     List<String> all = storage.list(directory);
     all.stream()
-        .filter(name -> name.startsWith(UNFINISHED) || name.startsWith(IMPORT) || name.equals(WRITING))
+        .filter(
+            name -> name.startsWith(UNFINISHED) || name.startsWith(IMPORT) || name.equals(WRITING))
         .forEach(name -> storage.delete(directory + "/" + name));
     List<String> names = all.stream().filter(name -> name.startsWith(PREFIX)).toList();
     if (names.isEmpty()) {

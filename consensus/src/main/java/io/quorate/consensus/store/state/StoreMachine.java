@@ -1,12 +1,12 @@
 package io.quorate.consensus.store.state;
 
-import io.quorate.consensus.replica.VersionRange;
 import io.quorate.consensus.raft.Applied;
 import io.quorate.consensus.raft.Frozen;
 import io.quorate.consensus.replica.EncodedCommands;
 import io.quorate.consensus.replica.OwnKeys;
 import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.consensus.replica.Replica;
+import io.quorate.consensus.replica.VersionRange;
 import io.quorate.core.Environment;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;

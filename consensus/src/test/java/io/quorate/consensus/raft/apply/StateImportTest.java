@@ -1,32 +1,32 @@
 package io.quorate.consensus.raft.apply;
 
-import org.junit.jupiter.api.AfterEach;
-import io.quorate.core.storage.CorruptionException;
-import io.quorate.core.storage.Storage;
-import io.quorate.core.sim.Simulation;
-import io.quorate.core.NodeId;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.raft.Applied;
 import io.quorate.consensus.raft.Frozen;
 import io.quorate.consensus.raft.StateMachine;
+import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.Simulation;
+import io.quorate.core.storage.CorruptionException;
+import io.quorate.core.storage.Storage;
 import java.io.IOException;
 import java.io.InputStream;
 import java.time.Duration;
 import java.util.HexFormat;
 import java.util.Optional;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 class StateImportTest implements StateMachine<String, String> {
   private static final NodeId NODE = NodeId.of("a");
-private static final Applied AT = new Applied(1, 1, 0);
+  private static final Applied AT = new Applied(1, 1, 0);
 
   private final Simulation simulation = Simulation.seeded(1);
- private final Storage storage = simulation.environment(NODE).storage();
- private final StateImport imported = new StateImport(this, storage, "");
+  private final Storage storage = simulation.environment(NODE).storage();
+  private final StateImport imported = new StateImport(this, storage, "");
   private String state = "old";
 
   @Override
@@ -45,9 +45,12 @@ private static final Applied AT = new Applied(1, 1, 0);
     state = Codec.STRING.decode(in.readAllBytes());
   }
 
-  @AfterEach void close() { simulation.close(); }
+  @AfterEach
+  void close() {
+    simulation.close();
+  }
 
-private Optional<String> take(long id, long number, boolean last, String text) {
+  private Optional<String> take(long id, long number, boolean last, String text) {
     return imported.take(
         new ByteReader(StateImport.piece(id, number, last, Codec.STRING.encode(text)).payload()),
         AT);

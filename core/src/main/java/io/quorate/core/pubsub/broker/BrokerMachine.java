@@ -297,9 +297,12 @@ public final class BrokerMachine {
       return open(open);
     }
     if (command instanceof BrokerCommand.KeepAlive keepAlive) {
-      return withSession(keepAlive.session(), session -> {
- session.subscriptions.values().forEach(BrokerSubscription::noteAlive);
- return Outcome.DONE; });
+      return withSession(
+          keepAlive.session(),
+          session -> {
+            session.subscriptions.values().forEach(BrokerSubscription::noteAlive);
+            return Outcome.DONE;
+          });
     }
     if (command instanceof BrokerCommand.CloseSession close) {
       BrokerSession session = sessions.get(close.session());

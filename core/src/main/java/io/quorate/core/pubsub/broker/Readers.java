@@ -111,7 +111,10 @@ final class Readers {
   static byte[] encode(Turn turn, Collection<BrokerSession> sessions) {
     ByteWriter out = new ByteWriter();
     for (BrokerSession session : sessions) {
-      session.subscriptions.values().forEach(each -> out.bool(each.readOnly).int8(each.signsOfWork));
+      session
+          .subscriptions
+          .values()
+          .forEach(each -> out.bool(each.readOnly).int8(each.signsOfWork));
     }
     for (Group group : groupsOf(turn)) {
       out.bool(group.ofReaders).bool(group.hasConsumers);
@@ -128,7 +131,10 @@ final class Readers {
   static void restore(ByteReader in, Turn turn, Collection<BrokerSession> sessions) {
     turn.hasHadReaders = true;
     for (BrokerSession session : sessions) {
-      for (BrokerSubscription each : session.subscriptions.values()) { each.readOnly = in.bool(); each.signsOfWork = in.uint8(); }
+      for (BrokerSubscription each : session.subscriptions.values()) {
+        each.readOnly = in.bool();
+        each.signsOfWork = in.uint8();
+      }
     }
     for (Group group : groupsOf(turn)) {
       group.ofReaders = in.bool();

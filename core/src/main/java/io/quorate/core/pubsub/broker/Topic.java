@@ -124,7 +124,8 @@ final class Topic {
     boolean isNew = !groups.containsKey(member.groupKey());
     Group group = group(member.groupKey(), start);
     if (group.ofReaders && !member.readOnly) {
-      group.cursors.forEach(cursor -> Readers.beginWorkersAt(cursor, startOf(cursor.partition, start)));
+      group.cursors.forEach(
+          cursor -> Readers.beginWorkersAt(cursor, startOf(cursor.partition, start)));
     }
     group.ofReaders = member.readOnly && (isNew || group.ofReaders);
     group.join(member);
