@@ -279,7 +279,7 @@ class ArchitectureTest {
           Map.entry("io.quorate.core.transport.tcp.WireConnector", "threads of the user's wire"),
           Map.entry("io.quorate.core.transport.tcp.TlsFiles", "reads keys and certificates"),
           Map.entry("io.quorate.core.runtime.RightsFile", "reads the file of rights"),
-          Map.entry("io.quorate.core.runtime.NodeLocation", "reads the host name"),
+          Map.entry("io.quorate.core.identity.NodeLocation", "reads the host name"),
           Map.entry("io.quorate.core.transport.tcp.Sockets", "TCP"),
           Map.entry("io.quorate.core.transport.Security", "tells loopback from the rest"),
           Map.entry("io.quorate.core.transport.tcp.TlsContexts", "reads keys and certificates"),

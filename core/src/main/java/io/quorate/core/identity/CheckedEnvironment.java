@@ -19,6 +19,7 @@ import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Transport;
 import io.quorate.core.transport.rpc.ChecksPeers;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -60,7 +61,7 @@ public final class CheckedEnvironment implements Environment {
       boolean durable) {
     Transport own = environment.transport();
     if (own instanceof ChecksPeers) {
-      return environment;
+      return durable ? withLineage(environment, founders.keySet()) : environment;
     }
     founders.forEach(
         (id, address) -> {
@@ -69,18 +70,35 @@ public final class CheckedEnvironment implements Environment {
           }
         });
     if (delegates(environment, ActiveTransport.of(environment).current())) {
-      return environment;
+      return durable ? withLineage(environment, founders.keySet()) : environment;
     }
     CheckedEnvironment checked = new CheckedEnvironment(environment);
-    if (durable) {
-      // Before the first handshake, in which a node without an id is admitted by name.
-      Identity.of(checked).load(environment.storage());
-    }
+    // Before the first handshake, in which a node without an id is admitted by name.
+    Optional<LineageDriver> lineage = durable ? Optional.of(load(checked)) : Optional.empty();
     checked.transport =
         new CheckedTransport(
             own, new Handshakes(checked, own, cluster), Rights.of(checked), environment.clock());
     ActiveTransport.of(checked).replace(checked.transport);
+    lineage.ifPresent(driver -> driver.start(checked));
     return checked;
+  }
+
+  /** Covers a real node whose files are in a user's storage. Simulated nodes have no settings. */
+  private static Environment withLineage(Environment environment, Set<NodeId> founders) {
+    Identity identity = Identity.of(environment);
+    if (!identity.settings().name().isEmpty()
+        && identity.lineages().own().equals(Lineage.UNKNOWN)) {
+      LineageDriver driver = load(environment);
+      driver.start(environment);
+      driver.announceTo(founders);
+    }
+    return environment;
+  }
+
+  private static LineageDriver load(Environment environment) {
+    Identity identity = Identity.of(environment);
+    identity.load(environment.storage());
+    return identity.lineageDriver(environment.storage(), NodeLocation.of(environment));
   }
 
   /** Returns whether the user's transport opens its services on one that checks the peers. */

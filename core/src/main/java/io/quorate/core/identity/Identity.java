@@ -68,6 +68,7 @@ public final class Identity implements Network.Gate {
   private Optional<Contact> heard = Optional.empty();
 
   private Optional<Member> member = Optional.empty();
+  private Optional<LineageDriver> driver = Optional.empty();
 
   /** The logs of other branches, with the time at which each last had a leader beside this one. */
   private final SortedMap<Long, Long> branches = new TreeMap<>();
@@ -102,6 +103,17 @@ public final class Identity implements Network.Gate {
   }
 
   private record Contact(NodeId peer, ClusterId id, long nanos) {}
+
+  /** The content of a handshake; {@code log} is -1 if the sender has named none. */
+  private record Credentials(ClusterId id, boolean hasLeader, long log, Lineage lineage) {
+    static Credentials read(ByteReader in) {
+      ClusterId id = ClusterId.CODEC.read(in);
+      boolean hasLeader = in.uint8() == 1;
+      return in.remaining() == 0
+          ? new Credentials(id, hasLeader, -1, Lineage.UNKNOWN)
+          : new Credentials(id, hasLeader, in.varint() - 1, Lineage.read(in));
+    }
+  }
 
   /** Creates the identity of a node that has read no id yet. */
   public Identity(NodeId self, Clock clock, Settings settings) {
@@ -186,6 +198,12 @@ public final class Identity implements Network.Gate {
   public synchronized void pin() {
     lineages.load(storage.orElseThrow());
     lineages.store(storage.orElseThrow(), lineages.own().pinned());
+  }
+
+  /** The one writer of this node's lineage; the first call records a start at {@code location}. */
+  public synchronized LineageDriver lineageDriver(Storage directory, String location) {
+    driver = driver.or(() -> Optional.of(new LineageDriver(this, directory, clock, location)));
+    return driver.orElseThrow();
   }
 
   Lineages lineages() {
@@ -292,11 +310,10 @@ public final class Identity implements Network.Gate {
     if (credentials.length == 0) {
       return "";
     }
-    ByteReader in = new ByteReader(credentials);
-    Contact contact = new Contact(peer, ClusterId.CODEC.read(in), clock.monotonicNanos());
-    boolean hasLeader = in.uint8() == 1;
-    String asCopy =
-        in.remaining() > 0 && own.equals(Optional.of(contact.id)) ? refusalOfCopy(contact, in) : "";
+    Credentials presented = Credentials.read(new ByteReader(credentials));
+    Contact contact = new Contact(peer, presented.id, clock.monotonicNanos());
+    boolean hasLeader = presented.hasLeader;
+    String asCopy = own.equals(Optional.of(contact.id)) ? refusalOfCopy(contact, presented) : "";
     if (!asCopy.isEmpty()) {
       noteForeign(contact);
       return asCopy;
@@ -319,10 +336,18 @@ public final class Identity implements Network.Gate {
     return refusal;
   }
 
+  @Override
+  public boolean isSuperseded(NodeId peer, byte[] credentials) {
+    return lineages.isSuperseded(
+        peer,
+        credentials.length == 0
+            ? Lineage.UNKNOWN
+            : Credentials.read(new ByteReader(credentials)).lineage);
+  }
+
   /** The reason to refuse a peer that has the id of this cluster; empty if there is none. */
-  private String refusalOfCopy(Contact contact, ByteReader in) {
-    long peersLog = in.varint() - 1;
-    if (peersLog >= 0 && isOtherBranch(peersLog)) {
+  private String refusalOfCopy(Contact contact, Credentials presented) {
+    if (presented.log >= 0 && isOtherBranch(presented.log)) {
       return contact.peer
           + " and "
           + self
@@ -330,7 +355,7 @@ public final class Identity implements Network.Gate {
           + contact.id.text()
           + " that run separately; see quorate fork";
     }
-    return lineages.admit(contact.peer, Lineage.read(in))
+    return lineages.admit(contact.peer, presented.lineage)
         ? ""
         : contact.peer
             + " runs on a copy of its directory; see quorate fork. If the original is gone,"

@@ -11,11 +11,14 @@ import java.util.List;
  * location any more. Only times of the same location are compared, so clocks need not agree.
  *
  * <pre>
- * varint count | for each location, the present one last: int64 location | varint millis
+ * varint origin | varint count
+ * | for each location, the present one last: int64 location | varint millis
  * </pre>
+ *
+ * @param origin the time of the first run, which tells a new directory from its predecessor
  */
-record Lineage(List<Run> runs) {
-  static final Lineage UNKNOWN = new Lineage(List.of());
+record Lineage(long origin, List<Run> runs) {
+  static final Lineage UNKNOWN = new Lineage(0, List.of());
 
   private static final int MAX_LOCATIONS = 8;
 
@@ -27,15 +30,16 @@ record Lineage(List<Run> runs) {
   }
 
   static Lineage read(ByteReader in) {
+    long origin = in.varint();
     List<Run> runs = new ArrayList<>();
     for (int left = in.varint(MAX_LOCATIONS, "locations"); left > 0; left--) {
       runs.add(new Run(in.int64(), in.varint()));
     }
-    return new Lineage(runs);
+    return new Lineage(origin, runs);
   }
 
   ByteWriter writeTo(ByteWriter out) {
-    out.varint(runs.size());
+    out.varint(origin).varint(runs.size());
     runs.forEach(run -> out.int64(run.location).varint(run.millis));
     return out;
   }
@@ -54,12 +58,14 @@ record Lineage(List<Run> runs) {
     List<Run> next = new ArrayList<>(runs);
     next.removeIf(run -> run.location == location);
     next.add(new Run(location, Math.max(millis, millisAt(location))));
-    return new Lineage(next.subList(Math.max(0, next.size() - MAX_LOCATIONS), next.size()));
+    return new Lineage(
+        origin == 0 ? millis : origin,
+        next.subList(Math.max(0, next.size() - MAX_LOCATIONS), next.size()));
   }
 
   /** This lineage as if it were older than all others, so that it cannot pass for a move. */
   Lineage pinned() {
-    return new Lineage(runs.stream().map(run -> new Run(run.location, 0)).toList());
+    return new Lineage(origin, runs.stream().map(run -> new Run(run.location, 0)).toList());
   }
 
   /**
@@ -70,5 +76,17 @@ record Lineage(List<Run> runs) {
     return !runs.isEmpty()
         && !known.includes(runs.get(runs.size() - 1).location)
         && runs.stream().anyMatch(run -> run.millis < known.millisAt(run.location));
+  }
+
+  /**
+   * Returns whether this record of a directory replaces {@code known}, whatever peer reports it.
+   */
+  boolean supersedes(Lineage known) {
+    // An operator has chosen a pinned directory, which looks older than all records.
+    return origin == known.origin
+        && known.runs.stream().allMatch(run -> run.millis > 0)
+        && (known.isCopyOf(this)
+            || known.runs.stream().allMatch(run -> run.millis <= millisAt(run.location)))
+        && !isCopyOf(known);
   }
 }

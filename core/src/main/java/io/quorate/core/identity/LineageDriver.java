@@ -12,17 +12,24 @@ import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
+import java.util.List;
+import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Advances the {@link Lineage} of a running node, and sends it to the connected members. They can
- * then recognize even a snapshot that was taken while the node ran. A message is the version 1 in
- * one byte, and the lineage. Owned by the scope.
+ * then recognize even a snapshot that was taken while the node ran. The records of absent nodes go
+ * along, for members that have missed their last run. Owned by the scope.
+ *
+ * <pre>
+ * int8 version 1 | own lineage | varint count | text absent node, lineage
+ * </pre>
  */
 public final class LineageDriver implements Handler {
   private static final Logger log = LoggerFactory.getLogger(Identity.class);
@@ -30,6 +37,7 @@ public final class LineageDriver implements Handler {
   private static final int VERSION = 1;
   private static final long TICK_NANOS = 1_000_000_000L;
   private static final int TICKS_PER_RENEWAL = 30;
+  private static final int MAX_ABSENT = 64;
 
   private final Identity identity;
   private final Lineages lineages;
@@ -43,7 +51,9 @@ public final class LineageDriver implements Handler {
 
   private Scope scope;
   private Executor blocking;
-  private Endpoint endpoint;
+  private volatile Endpoint endpoint;
+  private Environment environment;
+  private boolean renewsAtClose;
   private long ticks;
 
   /** True if a member has come or gone, whose lineage must survive a restart of this node. */
@@ -54,7 +64,7 @@ public final class LineageDriver implements Handler {
    *
    * @param location differs between a directory and each copy that exists beside it
    */
-  public LineageDriver(Identity identity, Storage storage, Clock clock, String location) {
+  LineageDriver(Identity identity, Storage storage, Clock clock, String location) {
     this.identity = identity;
     this.lineages = identity.lineages();
     this.storage = storage;
@@ -69,13 +79,28 @@ public final class LineageDriver implements Handler {
     }
   }
 
-  /** Continues until {@code environment} closes. Call this once. */
-  public void start(Environment environment) {
-    EventLoop loop = environment.eventLoop("admin");
-    scope = new Scope(loop, clock, SERVICE);
-    blocking = environment.blockingExecutor("identity");
-    endpoint = environment.transport().open(SERVICE, loop, this);
-    scope.execute(this::tick);
+  /** Continues until {@code node} closes. A second call moves to the transport of its argument. */
+  public void start(Environment node) {
+    EventLoop loop = node.eventLoop("admin");
+    if (endpoint == null) {
+      environment = node;
+      scope = new Scope(loop, clock, SERVICE);
+      blocking = node.blockingExecutor("identity");
+      endpoint = node.transport().open(SERVICE, loop, this);
+      scope.execute(this::tick);
+    } else {
+      endpoint.close();
+      endpoint = node.transport().open(SERVICE, environment.eventLoop("admin"), this);
+    }
+  }
+
+  /** Sends the lineage to {@code peers}, which may have connected before {@link #start}. */
+  void announceTo(Set<NodeId> peers) {
+    scope.execute(
+        () -> {
+          peers.stream().filter(peer -> !peer.equals(environment.self())).forEach(behind::add);
+          announce();
+        });
   }
 
   private void renew() {
@@ -90,29 +115,63 @@ public final class LineageDriver implements Handler {
   }
 
   private void tick() {
-    if (!behind.isEmpty() && identity.id().isPresent()) {
-      byte[] message = lineages.own().writeTo(new ByteWriter().int8(VERSION)).toByteArray();
-      behind.removeIf(peer -> endpoint.send(peer, message));
-    }
+    announce();
     boolean due = ++ticks % TICKS_PER_RENEWAL == 0 || membersChanged;
-    if (!due || identity.id().isEmpty()) {
+    if (due && identity.id().isPresent()) {
+      scope.then(renewAndAnnounce(), (done, closed) -> scope.later(TICK_NANOS, this::tick));
+    } else {
       scope.later(TICK_NANOS, this::tick);
+    }
+  }
+
+  private void announce() {
+    if (behind.isEmpty() || identity.id().isEmpty()) {
       return;
     }
+    List<NodeId> absent = lineages.absent(connected, MAX_ABSENT);
+    ByteWriter out = lineages.own().writeTo(new ByteWriter().int8(VERSION)).varint(absent.size());
+    absent.forEach(node -> lineages.of(node).writeTo(out.text(node.value())));
+    byte[] message = out.toByteArray();
+    behind.removeIf(peer -> endpoint.send(peer, message));
+  }
+
+  private CompletableFuture<Void> renewAndAnnounce() {
+    // A node without peers may be the base of a user's environment, whose driver owns the file.
+    boolean hasPeers = membersChanged || !connected.isEmpty();
     membersChanged = false;
+    CompletableFuture<Void> announced = new CompletableFuture<>();
     scope.then(
-        scope.blocking(blocking, this::renewWhileRunning),
+        scope.blocking(blocking, () -> renewWhileRunning(hasPeers)),
         (done, failure) -> {
           if (failure != null) {
             postponed(failure);
           }
           connected.stream().filter(lineages::knows).forEach(behind::add);
-          scope.later(TICK_NANOS, this::tick);
+          announce();
+          announced.complete(null);
         });
+    return announced;
   }
 
-  private Void renewWhileRunning() {
-    renew();
+  /** Outdates all snapshots that were taken during this run. A stalled disk delays it one tick. */
+  private CompletableFuture<Void> renewAtClose() {
+    CompletableFuture<Void> announced = renewAndAnnounce();
+    scope.later(TICK_NANOS, () -> announced.complete(null));
+    return announced;
+  }
+
+  private void noteChange(NodeId peer) {
+    membersChanged |= lineages.knows(peer);
+    if (membersChanged && !renewsAtClose) {
+      renewsAtClose = true;
+      environment.onClose(() -> scope.call(this::renewAtClose));
+    }
+  }
+
+  private Void renewWhileRunning(boolean hasPeers) {
+    if (hasPeers) {
+      renew();
+    }
     // Without a Cluster, no other step makes a running fork the origin of its own copies.
     if (ticks >= TICKS_PER_RENEWAL
         && identity.isNewFork()
@@ -126,8 +185,17 @@ public final class LineageDriver implements Handler {
   public void onMessage(NodeId from, byte[] payload) {
     ByteReader in = new ByteReader(payload);
     in.expectVersion(VERSION, "lineage");
-    if (!lineages.admit(from, Lineage.read(in))) {
+    boolean isNew = !lineages.knows(from);
+    if (!lineages.confirm(from, Lineage.read(in))) {
       log.warn("connected peer runs on a copy of its directory peer={}", from);
+      lineages.expose(from);
+      return;
+    }
+    for (int left = in.varint(MAX_ABSENT, "absent nodes"); left > 0; left--) {
+      lineages.learn(NodeId.of(in.text()), Lineage.read(in));
+    }
+    if (isNew && lineages.knows(from) || !connected.contains(from)) {
+      onConnected(from);
     }
   }
 
@@ -135,13 +203,14 @@ public final class LineageDriver implements Handler {
   public void onConnected(NodeId peer) {
     connected.add(peer);
     behind.add(peer);
-    membersChanged |= lineages.knows(peer);
+    noteChange(peer);
   }
 
   @Override
   public void onDisconnected(NodeId peer) {
     connected.remove(peer);
+    lineages.disconnected(peer);
     behind.remove(peer);
-    membersChanged |= lineages.knows(peer);
+    noteChange(peer);
   }
 }

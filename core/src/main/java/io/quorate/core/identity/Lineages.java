@@ -7,7 +7,10 @@ import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,6 +33,9 @@ final class Lineages {
 
   /** The least recently heard peer is first. Guarded by this, as are the fields below. */
   private final Map<NodeId, Lineage> peers = new LinkedHashMap<>();
+
+  /** The connected peers whose own messages have shown them to be copies. */
+  private final Set<NodeId> exposed = new TreeSet<>();
 
   private Lineage own = Lineage.UNKNOWN;
 
@@ -80,18 +86,68 @@ final class Lineages {
     return peers.containsKey(peer);
   }
 
-  /** Returns false for a copy of the directory of {@code peer}; otherwise notes its lineage. */
+  synchronized Lineage of(NodeId peer) {
+    return peers.getOrDefault(peer, Lineage.UNKNOWN);
+  }
+
+  /**
+   * Judges a handshake; returns false for a copy of the directory of {@code peer}. Another
+   * directory replaces no record yet, since the transport refuses it while its namesake is
+   * connected.
+   */
   synchronized boolean admit(NodeId peer, Lineage presented) {
-    if (presented.isCopyOf(peers.getOrDefault(peer, Lineage.UNKNOWN))) {
+    return knows(peer) && of(peer).origin() != presented.origin()
+        ? !presented.isCopyOf(of(peer))
+        : confirm(peer, presented);
+  }
+
+  /** Notes the lineage of a connected peer; returns false instead if it is that of a copy. */
+  synchronized boolean confirm(NodeId peer, Lineage presented) {
+    if (presented.isCopyOf(of(peer))) {
       return false;
     }
-    if (!presented.equals(Lineage.UNKNOWN)) {
+    note(peer, presented);
+    return true;
+  }
+
+  synchronized void expose(NodeId peer) {
+    exposed.add(peer);
+  }
+
+  synchronized void disconnected(NodeId peer) {
+    exposed.remove(peer);
+  }
+
+  /** Returns whether a peer whose handshake had {@code presented} has proved a copy since. */
+  synchronized boolean isSuperseded(NodeId peer, Lineage presented) {
+    // A user's environment may connect before a cluster reads its storage.
+    return presented.equals(Lineage.UNKNOWN)
+        ? exposed.contains(peer)
+        : presented.origin() == of(peer).origin() && presented.isCopyOf(of(peer));
+  }
+
+  /** Notes a third node's record of {@code peer}, if it is newer. */
+  synchronized void learn(NodeId peer, Lineage reported) {
+    if (!knows(peer) || reported.supersedes(of(peer))) {
+      note(peer, reported);
+    }
+  }
+
+  /**
+   * The last {@code limit} peers that this node has heard of, except the {@code connected} ones.
+   */
+  synchronized List<NodeId> absent(Set<NodeId> connected, int limit) {
+    List<NodeId> all = peers.keySet().stream().filter(peer -> !connected.contains(peer)).toList();
+    return all.subList(Math.max(0, all.size() - limit), all.size());
+  }
+
+  private void note(NodeId peer, Lineage lineage) {
+    if (!lineage.equals(Lineage.UNKNOWN)) {
       peers.remove(peer);
-      peers.put(peer, presented);
+      peers.put(peer, lineage);
     }
     if (peers.size() > MAX_PEERS) {
       peers.remove(peers.keySet().iterator().next());
     }
-    return true;
   }
 }

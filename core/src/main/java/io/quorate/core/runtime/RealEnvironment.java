@@ -20,6 +20,7 @@ import io.quorate.core.callback.Waits;
 import io.quorate.core.flow.ClosingTime;
 import io.quorate.core.identity.Identity;
 import io.quorate.core.identity.LineageDriver;
+import io.quorate.core.identity.NodeLocation;
 import io.quorate.core.peers.PeerFinder;
 import io.quorate.core.rights.Rights;
 import io.quorate.core.storage.Storage;
@@ -117,8 +118,7 @@ public final class RealEnvironment implements Environment {
     Optional<RightsFile> rightsFile = RightsFile.read(options, rights);
     Optional<LineageDriver> lineage =
         storage.flatMap(
-            files ->
-                NodeLocation.of(options).map(at -> new LineageDriver(identity, files, clock, at)));
+            files -> NodeLocation.of(options, files).map(at -> identity.lineageDriver(files, at)));
     String threadPrefix = "quorate-" + options.self() + "-";
     this.network =
         join.apply(
@@ -157,6 +157,11 @@ public final class RealEnvironment implements Environment {
     @Override
     public byte[] credentials() {
       return identity.credentials();
+    }
+
+    @Override
+    public boolean isSuperseded(NodeId peer, byte[] credentials) {
+      return identity.isSuperseded(peer, credentials);
     }
 
     @Override

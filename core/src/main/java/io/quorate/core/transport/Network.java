@@ -95,6 +95,11 @@ public final class Network implements AutoCloseable {
       return "";
     }
 
+    /** Returns whether a peer that was admitted with {@code credentials} has proved a copy. */
+    default boolean isSuperseded(NodeId peer, byte[] credentials) {
+      return false;
+    }
+
     /** Returns whether {@code peer} may connect even if clients have used up the connections. */
     default boolean isPrivileged(NodeId peer) {
       return false;

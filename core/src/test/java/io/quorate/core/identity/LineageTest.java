@@ -46,7 +46,7 @@ class LineageTest {
   @Test
   void the_bytes_are_those_of_the_table() {
     assertThat(HexFormat.of().formatHex(EARLIER.writeTo(new ByteWriter()).toByteArray()))
-        .isEqualTo("0100000000000000010a");
+        .isEqualTo("0a0100000000000000010a");
   }
 
   private static Environment start(Simulation simulation, NodeId id, Storage storage) {
@@ -77,5 +77,55 @@ class LineageTest {
       assertThat(restarted.admit(PEER, Identity.of(original).lineages().own().at(ELSEWHERE, 1)))
           .isTrue();
     }
+  }
+
+  private static void connect(Simulation simulation, Environment from, Environment to) {
+    from.transport()
+        .open("test", from.eventLoop("test"), Handler.NONE)
+        .send(to.self(), new byte[1]);
+    simulation.run(Duration.ofSeconds(5));
+  }
+
+  @Test
+  void a_snapshot_from_just_before_a_stop_is_refused_even_by_a_node_that_never_met_the_original() {
+    try (Simulation simulation = Simulation.of(SimulationOptions.seeded(1).withBuggify(false))) {
+      Environment original = start(simulation, PEER, Storage.inMemory());
+      Environment witness = start(simulation, NodeId.of("b"), Storage.inMemory());
+      connect(simulation, original, witness);
+      Lineages files = Identity.of(original).lineages();
+      Lineage snapshot = files.own().at(ELSEWHERE, 1);
+      original.close();
+      simulation.run(Duration.ofSeconds(5));
+      Environment newcomer = start(simulation, NodeId.of("c"), Storage.inMemory());
+      connect(simulation, newcomer, witness);
+
+      for (Environment judge : List.of(witness, newcomer)) {
+        Lineages known = Identity.of(judge).lineages();
+        assertThat(known.admit(PEER, snapshot)).as("the snapshot at %s", judge.self()).isFalse();
+        assertThat(known.admit(PEER, files.own().at(ELSEWHERE, 1))).as("a move").isTrue();
+      }
+    }
+  }
+
+  @Test
+  void an_empty_directory_at_the_former_location_does_not_lock_out_a_moved_node() {
+    Lineages known = new Lineages();
+    Lineage moved = LATER.at(ELSEWHERE, 30);
+    known.confirm(PEER, moved);
+
+    known.admit(PEER, Lineage.UNKNOWN.at(HOME, 40));
+
+    assertThat(known.admit(PEER, moved)).isTrue();
+  }
+
+  @Test
+  void the_record_of_a_third_node_counts_only_if_it_is_newer() {
+    Lineage copy = EARLIER.at(ELSEWHERE, 30);
+    assertThat(LATER.supersedes(EARLIER)).isTrue();
+    assertThat(LATER.supersedes(copy)).isTrue();
+    assertThat(EARLIER.supersedes(LATER)).isFalse();
+    assertThat(EARLIER.supersedes(copy)).as("a move").isFalse();
+    assertThat(copy.supersedes(LATER)).isFalse();
+    assertThat(LATER.supersedes(copy.pinned().at(ELSEWHERE, 40))).isFalse();
   }
 }

@@ -10,12 +10,15 @@ import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
+import io.quorate.core.identity.Identity;
+import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.InMemoryNetwork;
 import io.quorate.core.transport.Transport;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -29,6 +32,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("slow")
 @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
@@ -74,6 +79,62 @@ class OwnTransportClusterTest {
     assertThatThrownBy(() -> check(options -> Cluster.open(environment(options, false), options)))
         .isInstanceOf(AssertionError.class)
         .hasMessageContaining("admitted");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"transport", "defaults", "storage"})
+  void an_outdated_copy_is_refused_and_a_moved_directory_is_admitted(String ownPart)
+      throws Exception {
+    BiFunction<String, String, Cluster> start =
+        (name, files) -> {
+          ClusterOptions options =
+              ClusterOptions.of(name, FOUNDERS).withDirectory(directory.resolve(files));
+          Cluster node =
+              Cluster.open(
+                  ownPart.equals("storage")
+                      ? withOwnStorage(options)
+                      : environment(options, ownPart.equals("defaults")),
+                  options);
+          opened.add(node);
+          return node;
+        };
+    List<Cluster> nodes = Stream.of("a", "b", "c").map(name -> start.apply(name, name)).toList();
+    nodes.forEach(node -> node.ready().join());
+    nodes.get(2).close();
+    try (Stream<Path> files = Files.walk(directory.resolve("c"))) {
+      for (Path file : files.toList()) {
+        Files.copy(
+            file, directory.resolve("copy").resolve(directory.resolve("c").relativize(file)));
+      }
+    }
+    for (String files : List.of("c", "copy", "moved")) {
+      if (files.equals("moved")) {
+        Files.move(directory.resolve("c"), directory.resolve(files));
+      }
+      try (Cluster third = start.apply("c", files)) {
+        boolean isCopy = files.equals("copy");
+        Identity judge = Identity.of(nodes.get(0).environment());
+        while (!reachesFirst(third) && !(isCopy && !judge.foreign().isEmpty())) {
+          Thread.sleep(20);
+        }
+        assertThat(reachesFirst(third)).as(files).isEqualTo(!isCopy);
+      }
+    }
+  }
+
+  private static boolean reachesFirst(Cluster node) {
+    return Admin.of(node.environment())
+        .ask(NodeId.of("a"), "report", Report.EMPTY, Duration.ofSeconds(5))
+        .handle((report, failure) -> failure == null)
+        .join();
+  }
+
+  private Environment withOwnStorage(ClusterOptions options) {
+    EnvironmentOptions given = options.environment();
+    return Environment.inMemory(
+        EnvironmentOptions.of(given.self(), given.cluster()).withTransport(given.transport()),
+        network,
+        Storage.directory(given.dataDirectory().orElseThrow()));
   }
 
   private void check(Function<ClusterOptions, Cluster> opener) throws Exception {

@@ -4,11 +4,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.cluster.ClusterOptions;
+import io.quorate.core.Environment;
+import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.identity.Identity;
+import io.quorate.core.storage.Storage;
+import io.quorate.core.transport.Address;
 import java.io.IOException;
+import java.lang.reflect.Proxy;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -124,5 +129,75 @@ class UnforkedCopiesTest {
     Files.move(snapshot, directory.resolve("n3"));
     Cluster survivor = start("n3", "n3");
     Running.await(() -> reaches(survivor, "n1"));
+  }
+
+  @Test
+  void the_original_takes_its_place_back_from_a_running_copy_and_no_write_is_lost()
+      throws Exception {
+    rejoinAndStop("n3");
+    copy("n3", "staging");
+    Address elsewhere = new Address("127.0.0.1", Running.freePorts(1).get(0));
+    Cluster copy =
+        Cluster.open(
+            ClusterOptions.of("n3", founders)
+                .withDirectory(directory.resolve("staging"))
+                .withEnvironment(node -> node.withListen(elsewhere)));
+    nodes.put("staging", copy);
+    copy.ready().join();
+    nodes.get("n1").coordination().counter("orders").add(5).join();
+
+    Cluster original = start("n3", "n3");
+    Running.await(() -> reaches(original, "n1") && reaches(original, "n2"));
+    original.ready().join();
+
+    assertThat(List.of("n1", "n2")).noneMatch(peer -> reaches(copy, peer));
+    Running.await(
+        () ->
+            Output.of(
+                        options ->
+                            options.connect(
+                                Map.of(
+                                    "QUORATE_NODE",
+                                    nodes
+                                        .get("n2")
+                                        .environment()
+                                        .transport()
+                                        .advertised()
+                                        .toString())),
+                        "can-stop",
+                        "n1")
+                    .code()
+                == 0);
+    stop("n1");
+    assertThat(original.coordination().counter("orders").get().join()).isEqualTo(5);
+  }
+
+  @Test
+  void a_copy_in_a_users_storage_loses_the_connections_from_before_its_files_were_read()
+      throws Exception {
+    copy("n3", "staging");
+    rejoinAndStop("n3");
+    ClusterOptions options = ClusterOptions.of("n3", founders);
+    EnvironmentOptions given = options.environment();
+    try (Storage files = Storage.directory(directory.resolve("staging"));
+        Environment base =
+            Environment.real(
+                EnvironmentOptions.of(N3, given.cluster()).withTransport(given.transport()))) {
+      Running.await(() -> reaches(nodes.get("n1"), "n3"));
+      Environment own =
+          (Environment)
+              Proxy.newProxyInstance(
+                  getClass().getClassLoader(),
+                  new Class<?>[] {Environment.class},
+                  (self, method, arguments) ->
+                      method.getName().equals("storage") ? files : method.invoke(base, arguments));
+      try (Cluster copy = Cluster.open(own, options)) {
+        Running.await(
+            () ->
+                !reaches(copy, "n1")
+                    && Identity.of(nodes.get("n1").environment()).foreign().containsKey(N3));
+        assertThat(reaches(copy, "n1")).isFalse();
+      }
+    }
   }
 }

@@ -450,6 +450,10 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
 
   @Override
   void period() {
+    if (shared.gate().isSuperseded(hello.node(), hello.credentials())) {
+      String reason = hello.node() + " runs on a copy of its directory";
+      context().executor().execute(() -> close(CloseReason.REPLACED, reason));
+    }
     inFlight.sweep(monotonicNanos());
   }
 

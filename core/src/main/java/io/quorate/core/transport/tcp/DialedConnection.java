@@ -17,6 +17,7 @@ final class DialedConnection extends Connection {
   private int peerMaxPayloadBytes;
   private int level;
   private long peerIncarnation;
+  private byte[] peerCredentials;
 
   DialedConnection(TcpContext shared, Link link) {
     super(shared);
@@ -42,6 +43,7 @@ final class DialedConnection extends Connection {
         return;
       }
       peerIncarnation = hello.incarnation();
+      peerCredentials = hello.credentials();
       byte[] echo = new byte[Long.BYTES];
       Frame.setLong(echo, 0, hello.nonce());
       writer().control(Frame.READY, echo);
@@ -138,7 +140,12 @@ final class DialedConnection extends Connection {
   }
 
   @Override
-  void period() {}
+  void period() {
+    if (shared.gate().isSuperseded(link.peer(), peerCredentials)) {
+      String reason = link.peer() + " runs on a copy of its directory";
+      context().executor().execute(() -> close(CloseReason.REPLACED, reason));
+    }
+  }
 
   @Override
   void ended(CloseReason reason, String detail) {
