@@ -49,6 +49,9 @@ final class CoordinationOperations implements Operable {
   /** Exists once a restore or a fork has given this cluster data that others may have too. */
   private static final byte[] INHERITED = Codec.STRING.encode("cluster/inherited");
 
+  /** Exists from the first write of a whole restore until such a restore has succeeded. */
+  private static final byte[] RESTORING = Codec.STRING.encode("cluster/restoring");
+
   private final ConsistentStore<byte[], byte[]> all;
   private final ConsistentStore<String, String> owners;
   private final OpenJobs jobs;
@@ -100,18 +103,26 @@ final class CoordinationOperations implements Operable {
                       Report.of("lock", arguments.text("lock"))
                           .with("holder", found.map(Versioned::value)));
       case "release" -> release(arguments, RELEASE_ATTEMPTS);
-      case "inherit" ->
-          all.transaction()
-              .evenIfFull()
-              .put(INHERITED, new byte[0])
-              .commit()
-              .thenApply(done -> Report.EMPTY);
-      case "inherited" ->
-          all.get(INHERITED).thenApply(found -> Report.of("inherited", found.isPresent()));
+      case "begin-restore" -> beginRestore(arguments.flag("whole"));
+      case "end-restore" -> all.delete(RESTORING).thenApply(done -> Report.EMPTY);
+      case "restores" ->
+          all.get(INHERITED)
+              .thenCombine(
+                  all.get(RESTORING),
+                  (inherited, restoring) ->
+                      Report.of("inherited", inherited.isPresent())
+                          .with("unfinished", restoring.isPresent()));
       case "jobs" -> rows(view("daily/", Codec.STRING), CoordinationOperations::lastRuns);
       case "limits" -> rows(view("limit/", Codec.LONG), CoordinationOperations::limits);
       default -> throw new RefusedException("a coordination has no action " + Text.quote(action));
     };
+  }
+
+  private CompletableFuture<Report> beginRestore(boolean whole) {
+    var marks = all.transaction().evenIfFull().put(INHERITED, new byte[0]);
+    return (whole ? marks.put(RESTORING, new byte[0]) : marks)
+        .commit()
+        .thenApply(done -> Report.EMPTY);
   }
 
   private <V> ConsistentStore<String, V> view(String prefix, Codec<V> values) {

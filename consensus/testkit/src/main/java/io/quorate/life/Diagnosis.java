@@ -18,6 +18,10 @@ record Diagnosis(Result result) {
       return first(COMMAND);
     }
 
+    boolean isOfDailyJob() {
+      return problem.matches("The daily job .* has failed\\.");
+    }
+
     /** The first group of the first match in the remedy. */
     Optional<String> first(Pattern pattern) {
       return pattern.matcher(remedy).results().map(match -> match.group(1)).findFirst();
@@ -27,9 +31,16 @@ record Diagnosis(Result result) {
   /** A failed daily job is the application's problem, and stays until its next run. */
   boolean isHealthy() {
     return result.code() == 0
-        || !findings().isEmpty()
-            && findings().stream()
-                .allMatch(finding -> finding.problem().matches("The daily job .* has failed\\."));
+        || !findings().isEmpty() && findings().stream().allMatch(Finding::isOfDailyJob);
+  }
+
+  /** Returns whether only a repeated restore is missing, which the operator runs next. */
+  boolean awaitsRestore() {
+    return findings().stream()
+        .filter(finding -> !finding.isOfDailyJob())
+        .map(Finding::problem)
+        .toList()
+        .equals(List.of("A restore has not finished."));
   }
 
   List<Finding> findings() {

@@ -73,6 +73,7 @@ final class Treatment<S> {
       List<Diagnosis.Finding> findings = diagnosis.findings();
       if (fully
           ? diagnosis.isHealthy() && site.life.isCalmSince(nowNanos)
+              || !site.loaded && diagnosis.awaitsRestore()
           : diagnosis.result().code() <= 1 && findings.stream().noneMatch(this::comesFirst)) {
         return;
       } else if (nowNanos > endNanos || remedies > 20) {

@@ -1,7 +1,12 @@
 package io.quorate.cli;
 
+import io.quorate.core.OperationException;
+import io.quorate.core.admin.Report;
 import io.quorate.core.status.Finding;
+import io.quorate.core.status.Group;
 import io.quorate.core.status.Judge;
+import io.quorate.core.status.Kinds;
+import io.quorate.core.status.Part;
 import io.quorate.core.status.StatusCodec;
 import io.quorate.core.status.Survey;
 import java.time.Duration;
@@ -27,6 +32,14 @@ final class Doctor extends Operation {
     Judge.Assessment assessment = Judge.assess(before, now, session().nowMillis());
     List<Finding> findings = new ArrayList<>(assessment.problems());
     findings.addAll(ModelCommands.findings(before, now));
+    if (now.group(Kinds.COORDINATION_GROUP.name()).flatMap(Group::leader).isPresent()
+        && new Inventory(now).coordination().filter(this::hasUnfinishedRestore).isPresent()) {
+      findings.add(
+          new Finding(
+              "A restore has not finished.",
+              "It is still running, or has stopped halfway. Keys and topics may be missing.",
+              "Keep the writers stopped. If the command has ended, repeat it with --replace."));
+    }
     out.field("problems", findings.stream().map(StatusCodec::encodeFinding).toList());
     for (Finding finding : findings) {
       out.print("Problem: ", finding.problem());
@@ -45,5 +58,16 @@ final class Doctor extends Operation {
             + Units.count(now.nodes().size(), "node")
             + ".");
     return findings.isEmpty() ? Main.DONE : Main.NO;
+  }
+
+  private boolean hasUnfinishedRestore(Part coordination) {
+    try {
+      return session()
+          .await(session().begin(coordination, "restores", Report.EMPTY, INTERVAL))
+          .flag("unfinished");
+    } catch (OperationException e) {
+      out.say("Warning: Restores were not examined: " + e.getMessage());
+      return false;
+    }
   }
 }

@@ -146,7 +146,7 @@ final class RestoreChecks {
     return targets
         .inventory()
         .coordination()
-        .filter(part -> session.act(part, "inherited", Report.EMPTY).flag("inherited"))
+        .filter(part -> session.act(part, "restores", Report.EMPTY).flag("inherited"))
         .isPresent();
   }
 

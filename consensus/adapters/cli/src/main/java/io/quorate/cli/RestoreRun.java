@@ -126,10 +126,7 @@ final class RestoreRun {
    * @param emptied further components whose data is deleted
    */
   void write(boolean replace, List<Part> emptied) throws IOException {
-    targets
-        .inventory()
-        .coordination()
-        .ifPresent(part -> session.act(part, "inherit", Report.EMPTY));
+    mark("begin-restore");
     try {
       if (replace) {
         // Without messages, running consumers cannot change the stores during the restore.
@@ -148,6 +145,9 @@ final class RestoreRun {
               new Tally(out, session, "restoring"));
         }
       }
+      if (targets.isWhole()) {
+        mark("end-restore");
+      }
     } catch (OperationException | IOException | IllegalArgumentException e) {
       if (reached.isEmpty()) {
         throw e;
@@ -156,6 +156,14 @@ final class RestoreRun {
           "the restore has stopped in " + reached + ": " + e.getMessage() + ". It may be repeated",
           e);
     }
+  }
+
+  /** Records the restore in the cluster, for {@code doctor} and for later restores. */
+  private void mark(String action) {
+    targets
+        .inventory()
+        .coordination()
+        .ifPresent(part -> session.act(part, action, Report.of("whole", targets.isWhole())));
   }
 
   private void clear(Part part) {

@@ -272,9 +272,7 @@ class ReplaceTest {
       cluster.await(nodes.get("n1").sum.submit(7L));
       backUp(cluster);
       cluster.await(nodes.get("n1").sum.submit(-5L));
-      for (Node node : nodes.values()) {
-        cluster.await(node.sum.read(machine -> machine.highestReadable = 5, Read.LOCAL));
-      }
+      limitReadableSums(cluster, 5);
 
       assertThat(restore(cluster, "--only group/sum").text(Main.UNKNOWN))
           .contains("unknown format");
@@ -369,5 +367,31 @@ class ReplaceTest {
       assertThat(third.await(third.on(1).prices().get("ada")).orElseThrow().version())
           .isGreaterThan(last);
     }
+  }
+
+  @Test
+  void doctor_reports_a_restore_that_has_stopped_halfway_until_it_is_repeated() {
+    try (Simulated cluster = new Simulated(6, 3, this::open)) {
+      work(cluster, 7);
+      backUp(cluster);
+      cluster.await(nodes.get("n1").sum.submit(-5L));
+      limitReadableSums(cluster, 5);
+      restore(cluster, "--replace").text(Main.UNKNOWN);
+      restore(cluster, "--only prices").text();
+      assertThat(cluster.quorate("doctor").text(Main.NO)).contains("A restore has not finished.");
+
+      limitReadableSums(cluster, 7);
+      restore(cluster, "--replace").text();
+      assertThat(cluster.quorate("doctor").text()).contains("No problems");
+    }
+  }
+
+  private void limitReadableSums(Simulated cluster, long highest) {
+    nodes
+        .values()
+        .forEach(
+            node ->
+                cluster.await(
+                    node.sum.read(machine -> machine.highestReadable = highest, Read.LOCAL)));
   }
 }
