@@ -278,6 +278,22 @@ class ClusterLifeTest {
   }
 
   @Test
+  @Tag("slow")
+  void can_stop_does_not_rely_on_a_voter_whose_log_is_full() {
+    try (Site<Shop> site = founded(3)) {
+      site.loaded = false;
+      site.members.get(1).node.disk().freeBytes(6 << 20);
+      for (int i = 0; i < 20; i++) {
+        site.members.get(0).call(shop -> shop.settings.put("ballast", "x".repeat(100_000)));
+        site.run(50);
+      }
+      Console<Shop> console = new Console<>(site);
+      assertThat(console.ask("can-stop n1").text()).contains("No.", "on n2, the disk is full");
+      assertThat(console.ask("can-stop n2").text()).startsWith("Yes");
+    }
+  }
+
+  @Test
   void an_empty_founder_leads_doctor_to_the_member_that_has_called() {
     try (Site<Shop> site = founded(1)) {
       Machine<Shop> founder = site.members.get(0);

@@ -108,6 +108,10 @@ public final class Group {
 
   /** Returns whether the voters would have a majority if {@code stopped} did not run. */
   public boolean hasQuorumWithout(String stopped) {
+    return hasQuorumWithout(List.of(stopped));
+  }
+
+  boolean hasQuorumWithout(List<String> stopped) {
     List<String> outgoing = newest.replica().outgoing();
     return isMajority(voters(), stopped) && (outgoing.isEmpty() || isMajority(outgoing, stopped));
   }
@@ -116,8 +120,8 @@ public final class Group {
     return hasQuorumWithout("");
   }
 
-  private boolean isMajority(List<String> voters, String stopped) {
-    return 2 * voters.stream().filter(node -> counts(node) && !node.equals(stopped)).count()
+  private boolean isMajority(List<String> voters, List<String> stopped) {
+    return 2 * voters.stream().filter(node -> counts(node) && !stopped.contains(node)).count()
         > voters.size();
   }
 

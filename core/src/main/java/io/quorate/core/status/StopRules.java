@@ -3,6 +3,7 @@ package io.quorate.core.status;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 
 /** Finds the data that would lose its quorum if {@code node} stopped. */
@@ -71,13 +72,11 @@ record StopRules(String node) {
     for (Group group : survey.groups()) {
       boolean votes =
           group.voters().contains(node) || group.newest().replica().outgoing().contains(node);
-      if (votes && matters(survey, group.replicas()) && !group.hasQuorumWithout(node)) {
-        List<String> others = group.missing().stream().filter(each -> !each.equals(node)).toList();
-        String cause =
-            others.isEmpty()
-                ? "there are only " + Words.count(group.voters().size(), "voter")
-                : Words.names(others) + " cannot vote";
-        byCause.computeIfAbsent(cause, first -> new ArrayList<>()).add(group.name());
+      if (votes && matters(survey, group.replicas())) {
+        whyNoMajority(group)
+            .ifPresent(
+                cause ->
+                    byCause.computeIfAbsent(cause, first -> new ArrayList<>()).add(group.name()));
       }
     }
     return byCause.entrySet().stream()
@@ -85,6 +84,28 @@ record StopRules(String node) {
             each ->
                 Words.names(each.getValue()) + " would have no majority: " + each.getKey() + ".")
         .toList();
+  }
+
+  private Optional<String> whyNoMajority(Group group) {
+    if (!group.hasQuorumWithout(node)) {
+      List<String> others = group.missing().stream().filter(each -> !each.equals(node)).toList();
+      return Optional.of(
+          others.isEmpty()
+              ? "there are only " + Words.count(group.voters().size(), "voter")
+              : Words.names(others) + " cannot vote");
+    }
+    // A voter with a full disk still votes, but writes cannot rely on it.
+    List<String> absent = new ArrayList<>(List.of(node));
+    for (Part part : group.replicas()) {
+      Optional<String> obstacle = part.replica().obstacle();
+      if (obstacle.isPresent()) {
+        absent.add(part.node());
+        if (!group.hasQuorumWithout(absent)) {
+          return Optional.of("on " + part.node() + ", " + obstacle.get());
+        }
+      }
+    }
+    return Optional.empty();
   }
 
   private void addKeysAtRisk(Survey survey, List<Part> parts, List<String> reasons) {
