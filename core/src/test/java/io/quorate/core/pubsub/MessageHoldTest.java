@@ -41,6 +41,28 @@ class MessageHoldTest {
   }
 
   @Test
+  void a_hold_keeps_the_next_messages_of_a_consumer_whose_present_message_has_expired() {
+    holdAndExpire(1 << 20).close();
+    BrokerCommand order =
+        new BrokerCommand.Publish("orders", Optional.empty(), List.of(Message.of("order")));
+    core.step(5_000, new BrokerCommand.OpenSession("till", 60_000));
+    core.step(
+        5_000,
+        new BrokerCommand.Subscribe(
+            "till", 1, TopicPattern.of("orders"), Optional.of("tills"), StartPosition.EARLIEST, 1));
+    core.step(5_000, order);
+    core.step(8_000, new BrokerCommand.Tick());
+    core.step(8_000, order);
+
+    BrokerCore.Hold hold = core.hold(1 << 20);
+    core.step(11_000, new BrokerCommand.Tick());
+
+    assertThat(hold.read("orders", 0, 0, 1 << 20))
+        .map(BrokerCore.Item::sequence)
+        .containsExactly(101L);
+  }
+
+  @Test
   void a_hold_fails_instead_of_exceeding_its_memory() {
     BrokerCore.Hold hold = holdAndExpire(50_000);
 

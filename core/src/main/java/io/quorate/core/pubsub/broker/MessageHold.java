@@ -48,14 +48,21 @@ final class MessageHold implements BrokerCore.Hold {
     return topic.options.kind() != TopicKind.MEMORY && !topic.options.retention().compacted();
   }
 
-  /** A group that retention has already overtaken, such as an abandoned one, does not count. */
+  /**
+   * A group that retention has already overtaken counts only if it can catch up: it has members,
+   * and new messages do not displace its oldest ones.
+   */
   private static long firstUnsettled(Topic topic, int partition) {
-    return topic.groups.values().stream()
-        .filter(Readers::holdsMessages)
-        .mapToLong(group -> Readers.workersFloor(group.cursors.get(partition)))
-        .filter(floor -> floor >= topic.partitions.get(partition).log.start())
-        .min()
-        .orElse(NOTHING);
+    long start = topic.partitions.get(partition).log.start();
+    long first = NOTHING;
+    for (Group group : topic.groups.values()) {
+      long floor = Readers.workersFloor(group.cursors.get(partition));
+      boolean catchesUp = !group.members.isEmpty() && topic.options.overflow() == Overflow.REFUSE;
+      if (Readers.holdsMessages(group) && (floor >= start || catchesUp)) {
+        first = Math.min(first, Math.max(floor, start));
+      }
+    }
+    return first;
   }
 
   /** The hold on one partition. Any thread may close it, and the log removes it later. */
