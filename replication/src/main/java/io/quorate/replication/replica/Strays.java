@@ -91,14 +91,25 @@ final class Strays implements AutoCloseable {
     if (!table.isSummarized()) {
       return CompletableFuture.failedFuture(new RefusedException(CellTable.NOT_SUMMARIZED));
     }
-    List<List<NodeId>> left = new ArrayList<>(table.straySets());
+    return give(table.straySets());
+  }
+
+  private CompletableFuture<Boolean> give(List<List<NodeId>> sets) {
+    List<List<NodeId>> left = new ArrayList<>(sets);
     Map<NodeId, Throwable> failures = new TreeMap<>();
     CompletableFuture<Void> all = CompletableFuture.completedFuture(null);
     for (NodeId owner : List.copyOf(table.strayOwners())) {
       all = all.thenComposeAsync(done -> giveTo(owner, left, failures), replica.loop);
     }
-    return all.thenRun(() -> left.forEach(set -> requireOlder(set, failures)))
-        .thenApply(done -> left.isEmpty());
+    return all.thenCompose(
+        done -> {
+          if (!left.isEmpty() && left.size() < sets.size()) {
+            // One refused set fails all sets of that owner. Another owner may have taken it since.
+            return give(left);
+          }
+          left.forEach(set -> requireOlder(set, failures));
+          return CompletableFuture.completedFuture(left.isEmpty());
+        });
   }
 
   private CompletableFuture<Void> giveTo(
