@@ -30,13 +30,16 @@ import io.quorate.replication.replica.TablePages;
 import io.quorate.replication.scan.Page;
 import io.quorate.replication.scan.Pages;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Collections;
+import java.util.Deque;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
@@ -67,6 +70,9 @@ final class QuorumPages implements Handler, AutoCloseable {
   private static final int KEYS_PER_ROUND = 20_000;
 
   private static final long READ_NANOS = 10_000_000_000L;
+
+  /** Operations with this timeout must succeed behind the values that a scan has requested. */
+  private static final long BYSTANDER_NANOS = 1_000_000_000;
 
   private final Environment environment;
   private final int maxOperations;
@@ -188,18 +194,25 @@ final class QuorumPages implements Handler, AutoCloseable {
   /** Divides the keys of all nodes into pages with few values. */
   private final class ScanPages implements Pages {
     /** Keys of which the nodes have told, and whose values are not read yet. */
-    private Iterator<Answers.Newest> rest = Collections.emptyIterator();
+    private final Deque<Answers.Newest> listed = new ArrayDeque<>();
+
+    /** Keys whose values this node cannot supply. */
+    private final Deque<Answers.Newest> remote = new ArrayDeque<>();
 
     /** The leaf behind these keys. */
     private int restEnd;
 
-    private final BulkPace pace =
-        new BulkPace(environment, maxOperations, READ_NANOS, node::bulkDelayNanos);
+    private final BulkPace diskPace = new BulkPace(environment, maxOperations, READ_NANOS, () -> 0);
+
+    /** Separate, because quick local reads say nothing about the room on the links. */
+    private final BulkPace linkPace =
+        new BulkPace(environment, maxOperations, BYSTANDER_NANOS, node::bulkDelayNanos);
+
     private long pageBytes;
 
     @Override
     public CompletableFuture<Page> page(int from, boolean withValues) {
-      if (rest.hasNext()) {
+      if (hasUnread()) {
         return read(from);
       }
       CompletableFuture<Answers> answered = new CompletableFuture<>();
@@ -207,7 +220,7 @@ final class QuorumPages implements Handler, AutoCloseable {
       return answered.thenCompose(
           answers -> {
             if (withValues) {
-              rest = answers.newest().iterator();
+              answers.newest().forEach(listed::add);
               restEnd = answers.nextLeaf();
               return read(from);
             }
@@ -219,37 +232,60 @@ final class QuorumPages implements Handler, AutoCloseable {
           });
     }
 
+    private boolean hasUnread() {
+      return !listed.isEmpty() || !remote.isEmpty();
+    }
+
     /** Reads the next values; the scan continues at {@code from} if there are more. */
     private CompletableFuture<Page> read(int from) {
       List<Page.Found> found = new ArrayList<>();
       TreeMap<Key, String> unreadable = new TreeMap<>();
       pageBytes = 0;
-      // A page is in memory as a whole.
-      Iterator<Answers.Newest> next =
-          Stream.generate(() -> pageBytes < pace.batchBytes() && rest.hasNext())
-              .takeWhile(more -> more)
-              .map(more -> rest.next())
-              .iterator();
-      return Bulk.each(next, pace, (Answers.Newest its) -> read(its, found, unreadable))
-          .thenApply(done -> new Page(found, unreadable, rest.hasNext() ? from : restEnd));
+      return drain(listed, diskPace, its -> readHere(its, found))
+          .thenCompose(done -> drain(remote, linkPace, its -> fetch(its.key(), found, unreadable)))
+          .thenApply(done -> new Page(found, unreadable, hasUnread() ? from : restEnd));
     }
 
-    private CompletableFuture<?> read(
-        Answers.Newest its, List<Page.Found> found, Map<Key, String> unreadable) {
-      return pace.read(
-              size ->
-                  value(its)
-                      .thenAccept(
-                          cell -> {
-                            size.accept(cell.value().length);
-                            pageBytes += cell.value().length;
-                            found.add(new Page.Found(its.key(), cell));
-                          }))
+    /** Reads keys until the page is full, since a page is in memory as a whole. */
+    private CompletableFuture<Void> drain(
+        Deque<Answers.Newest> keys,
+        BulkPace pace,
+        Function<Answers.Newest, CompletableFuture<?>> read) {
+      Iterator<Answers.Newest> next =
+          Stream.generate(() -> pageBytes < pace.batchBytes() && !keys.isEmpty())
+              .takeWhile(more -> more)
+              .map(more -> keys.remove())
+              .iterator();
+      return Bulk.each(next, pace, read);
+    }
+
+    private CompletableFuture<?> readHere(Answers.Newest its, List<Page.Found> found) {
+      return diskPace.read(
+          size ->
+              localValue(its)
+                  .thenAccept(
+                      held ->
+                          held.ifPresentOrElse(
+                              cell -> size.accept(add(its.key(), cell, found)),
+                              () -> remote.add(its))));
+    }
+
+    private CompletableFuture<?> fetch(
+        Key key, List<Page.Found> found, Map<Key, String> unreadable) {
+      return linkPace
+          .read(size -> readAnew(key).thenAccept(cell -> size.accept(add(key, cell, found))))
           .exceptionally(
               failure -> {
-                unreadable.put(its.key(), Failures.cause(failure).getMessage());
+                unreadable.put(key, Failures.cause(failure).getMessage());
                 return null;
               });
+    }
+
+    /** Adds a cell to the page, and returns the size of its value. */
+    private int add(Key key, Cell cell, List<Page.Found> found) {
+      pageBytes += cell.value().length;
+      found.add(new Page.Found(key, cell));
+      return cell.value().length;
     }
   }
 
@@ -291,23 +327,15 @@ final class QuorumPages implements Handler, AutoCloseable {
     }
   }
 
-  /** Reads from this node's disk if a quorum has the same version; otherwise like any read. */
-  private CompletableFuture<Cell> value(Answers.Newest its) {
-    if (its.cell().isTombstone()) {
-      return CompletableFuture.completedFuture(its.cell());
+  /** Reads from this node's disk; empty unless a quorum and this node have the same version. */
+  private CompletableFuture<Optional<Cell>> localValue(Answers.Newest its) {
+    if (its.cell().isTombstone() || !its.isAgreed()) {
+      return CompletableFuture.completedFuture(Optional.of(its.cell()).filter(Cell::isTombstone));
     }
-    if (its.isAgreed()) {
-      return table
-          .read(its.key())
-          .handle(
-              (cell, failure) ->
-                  failure == null && cell.isPresent() && cell.get().tag().equals(its.cell().tag())
-                      ? cell.get()
-                      : null)
-          .thenCompose(
-              cell -> cell == null ? readAnew(its.key()) : CompletableFuture.completedFuture(cell));
-    }
-    return readAnew(its.key());
+    return table
+        .read(its.key())
+        .exceptionally(damaged -> Optional.empty())
+        .thenApply(held -> held.filter(cell -> cell.tag().equals(its.cell().tag())));
   }
 
   private CompletableFuture<Cell> readAnew(Key key) {
