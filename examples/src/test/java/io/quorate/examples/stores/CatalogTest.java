@@ -273,23 +273,6 @@ class CatalogTest {
   }
 
   @Test
-  void a_predecessor_hands_over_although_every_full_node_refuses_some_of_its_keys() {
-    start("a b c", "quorum/x");
-    // Node a still has the keys that have moved to d, and its successor is no replica of these.
-    fleet.await(fleet.add("d"));
-    Store store = fleet.on("a").get("quorum/x");
-    fill("quorum/x");
-    List.of("b", "c", "d").forEach(node -> fleet.node(node).disk().freeBytes(8 << 20));
-    for (int i = 0, refused = 0; refused < 100; i++) {
-      refused += fleet.succeeds(store.put.apply("ballast-" + i)) ? 0 : 1;
-    }
-
-    fleet.replace("a", "z");
-
-    assertThat(keys("z", "quorum/x")).isEqualTo(KEYS);
-  }
-
-  @Test
   void a_recreated_store_ignores_the_placements_from_before_its_drop() {
     start("a b c d e", "quorum/x");
     fleet.await(fleet.remove("e"));

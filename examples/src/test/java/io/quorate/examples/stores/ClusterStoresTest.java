@@ -269,6 +269,23 @@ class ClusterStoresTest {
   }
 
   @Test
+  void a_replaced_node_hands_over_although_every_full_node_refuses_some_of_its_keys() {
+    try (var fleet = new Fleet<>(6, "a b c", ClusterStoresTest::withoutRepair).ready()) {
+      fleet.await(fleet.on("a").putAll(items(100), ONE));
+      // Node a keeps its copies of the keys of b, c and d, which its successor cannot take.
+      fleet.await(fleet.add("d"));
+      List.of("b", "c", "d").forEach(node -> fleet.node(node).disk().freeBytes(8 << 20));
+      for (int i = 0; i < 300; i++) {
+        fleet.succeeds(fleet.on("a").put("ballast-" + i, new byte[50_000], ONE));
+      }
+
+      fleet.replace("a", "z");
+
+      assertThat(found(fleet, "z", 100, Consistency.QUORUM)).isEqualTo(100);
+    }
+  }
+
+  @Test
   void a_node_is_added_while_a_disk_is_full() {
     try (var fleet =
         new Fleet<>(
