@@ -151,8 +151,12 @@ final class CheckpointBackup {
     return sum;
   }
 
-  /** Stores all checkpoints of the stream under their ids, in the place of any others. */
-  static Restored read(CheckpointFiles files, InputStream stream) throws IOException {
+  /**
+   * Stores all checkpoints of the stream under their ids, in the place of any others. Holds each
+   * one and adds it to {@code held}, which the caller releases even after a failure.
+   */
+  static Restored read(CheckpointFiles files, InputStream stream, List<Item> held)
+      throws IOException {
     DataInputStream in = open(stream);
     Restored restored = new Restored(new ArrayList<>(), new ArrayList<>());
     for (Optional<Item> item = next(in); item.isPresent(); item = next(in)) {
@@ -163,6 +167,8 @@ final class CheckpointBackup {
         restored.replaced().add(info.id());
         files.delete(info.id());
       }
+      files.busy().hold(info.id());
+      held.add(item.get());
       read(files, info, in);
       pin.ifPresent(holder -> files.pin(info.id(), holder));
       restored.checkpoints().add(info);

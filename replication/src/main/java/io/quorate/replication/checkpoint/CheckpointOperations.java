@@ -207,7 +207,7 @@ final class CheckpointOperations implements Operable.Movable {
 
   @Override
   public CompletableFuture<Long> restore(InputStream in) {
-    return recovery().restore(in).thenApply(ids -> (long) ids.size());
+    return recovery().restore(in);
   }
 
   @Override

@@ -8,6 +8,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Function;
 
 /** Saves and restores the checkpoints of all nodes through this one. Thread-safe. */
 record CheckpointRecovery(
@@ -74,7 +76,7 @@ record CheckpointRecovery(
   /** Deletes the other checkpoints last, so that no restored one is absent in between. */
   @Override
   public CompletableFuture<Long> replace(InputStream in, Report arguments) {
-    return restore(in).thenCompose(ids -> deleteExcept(ids).thenApply(done -> (long) ids.size()));
+    return restore(in, this::deleteExcept);
   }
 
   private CompletableFuture<Void> deleteExcept(List<CheckpointId> kept) {
@@ -94,10 +96,22 @@ record CheckpointRecovery(
                             })));
   }
 
-  /** Completes with the ids of the checkpoints in the stream, once they have their copies. */
-  CompletableFuture<List<CheckpointId>> restore(InputStream in) {
+  /** Completes with the number of checkpoints in the stream, once they have their copies. */
+  CompletableFuture<Long> restore(InputStream in) {
+    return restore(in, ids -> CompletableFuture.allOf());
+  }
+
+  private CompletableFuture<Long> restore(
+      InputStream in, Function<List<CheckpointId>, CompletableFuture<Void>> then) {
+    // Retention would delete restored checkpoints that are older than the present ones.
+    List<CheckpointBackup.Item> held = new CopyOnWriteArrayList<>();
     return store.whenFormed(
-        () -> store.onLane(() -> CheckpointBackup.read(files, in)).thenCompose(this::replicate));
+        () ->
+            store
+                .onLane(() -> CheckpointBackup.read(files, in, held))
+                .thenCompose(this::replicate)
+                .thenCompose(ids -> then.apply(ids).thenApply(done -> (long) ids.size()))
+                .whenComplete((count, failure) -> CheckpointBackup.release(files, held)));
   }
 
   private CompletableFuture<List<CheckpointId>> replicate(CheckpointBackup.Restored restored) {
