@@ -291,6 +291,26 @@ class ClientRightsTest {
   }
 
   @Test
+  void the_first_reader_is_restricted_although_a_member_has_been_down_since_before_a_restart() {
+    rules = Rules.parse("members n*");
+    nodes.forEach(SimNode::wipe);
+    pass(1);
+    nodes.forEach(SimNode::restart);
+    await(own().create("orders", TopicOptions.of(TopicKind.DURABLE).withPartitions(1)));
+    pass(3);
+    nodes.forEach(SimNode::kill);
+    rules = Rules.parse("members n*\nclient web read topic/orders");
+    nodes.subList(0, 2).forEach(SimNode::restart);
+    pass(5);
+
+    Received reader = subscribe(client("web"), SHIPPING);
+    publish(2);
+
+    assertThat(reader.sequences).containsExactly(0L, 1L);
+    assertThat(subscribe(own(), SHIPPING).sequences).containsExactly(0L, 1L);
+  }
+
+  @Test
   void workers_that_become_readers_keep_freeing_their_partition() {
     grant("client web consume topic/orders/shipping");
     Received worker = subscribe(client("web"), SHIPPING);

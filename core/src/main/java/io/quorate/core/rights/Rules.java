@@ -140,11 +140,6 @@ public record Rules(List<String> members, List<String> operators, List<Grant> gr
         .anyMatch(grant -> matches(grant.target, topics) || matches(topics, grant.target));
   }
 
-  /** Returns whether any client is granted a topic without the right to write it. */
-  public boolean hasTopicReaders() {
-    return grants.stream().anyMatch(grant -> !grant.writes && grant.target.startsWith("topic/"));
-  }
-
   /** The name in a rule that covers all topics of the subscription's {@code pattern}. */
   public static String nameFor(String pattern) {
     return pattern.replaceFirst("(\\.\\*\\*|\\*).*", "*");

@@ -77,11 +77,12 @@ public final class ClientSessions {
   }
 
   /**
-   * Lets the broker note which groups have consumers, if the rules allow readers. The broker must
-   * know that before the first reader comes. May be repeated.
+   * Lets the broker note which groups have consumers, if clients need grants. This cannot wait for
+   * the first grant to a reader, because a member that is down by then cannot confirm its support.
+   * May be repeated.
    */
   public void expectReaders() {
-    if (rights.rules().hasTopicReaders() && supportsReaders() && !expectsReaders.getAndSet(true)) {
+    if (needGrants() && supportsReaders() && !expectsReaders.getAndSet(true)) {
       scope.then(
           broker.submit(new BrokerCommand.Restrict("none", 0, true)),
           (done, failure) -> expectsReaders.set(failure == null));
