@@ -80,6 +80,10 @@ final class Retention {
   private List<CheckpointId> delete(List<CheckpointId> candidates) {
     List<CheckpointId> deleted = new ArrayList<>();
     for (CheckpointId id : candidates) {
+      if (files.busy().holds(id)) {
+        // The hold has begun while this collection waited for the disk.
+        continue;
+      }
       try {
         files.delete(id);
         deleted.add(id);
