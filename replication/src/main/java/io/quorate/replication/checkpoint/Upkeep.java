@@ -142,6 +142,9 @@ final class Upkeep {
       throw new IndeterminateException("checkpoints " + others + " keep appearing; stop their job");
     }
     return Futures.each(others, id -> Futures.each(holders.of(id), node -> deleteOn(node, id)))
+        // Retention may have deleted one since the survey. The next survey finds any that is left.
+        .exceptionallyCompose(
+            failure -> rounds > 1 ? DONE : CompletableFuture.failedFuture(failure))
         .thenComposeAsync(deleted -> survey(), scope)
         .thenCompose(later -> deleteExcept(kept, later, rounds - 1));
   }
