@@ -10,6 +10,7 @@ check_nodes() {
   # In the simulator, a node draws its version at every start.
   mixed Mixed 40 "${chosen[@]}" "$work"
   mixed MixedTables 3 "${tables[@]}" "$work"
+  check_chains
 
   # Each node of a cluster of two releases is upgraded and put back under load.
   for release in "${older[@]:-$newest}"; do
@@ -32,6 +33,16 @@ check_nodes() {
     's/varint(m.round());/varint(m.round()).int8(7);/; s/in.varint(), Entry.readAll(in)/in.varint() + 0 * in.uint8(), Entry.readAll(in)/')
   newer_commands=$(changed consensus StoreCommand 's/int VERSION = 1;/int VERSION = 2;/')
   control_nodes "$newest"
+}
+
+# Released nodes forward no entries, so the leader of a large group has to keep them out of its chains.
+check_chains() {
+  local direct
+  javac --release 17 -d "$work/classes" -cp "$(path_of "$newest")" "$here"/chains/io/quorate/compatibility/*.java
+  mixed MixedChains 2 "$newest" "$work"
+  direct=$(changed consensus Chains 's/MIN_MEMBERS = 6;/MIN_MEMBERS = 60;/')
+  ! (mixed MixedChains 1 "$newest" "$direct") >"$work/direct.log" 2>&1 || fail "control: a group without chains has passed"
+  complained 'no chains have formed' "$work/direct.log"
 }
 
 # A node of 8c4e70f overwrites a saved cut if a slot arrives late, even in a cluster of its own release. Any change of
