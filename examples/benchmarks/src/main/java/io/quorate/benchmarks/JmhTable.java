@@ -34,18 +34,19 @@ public final class JmhTable {
         Runtime.getRuntime().availableProcessors(),
         Math.min(loadBefore, load()),
         Math.max(loadBefore, load()));
-    System.out.println("| benchmark | score | least processor time | allocated |");
-    System.out.println("|---|---|---|---|");
+    System.out.println("| benchmark | score | least processor time | median | allocated |");
+    System.out.println("|---|---|---|---|---|");
     for (RunResult result : results) {
       Result<?> score = result.getPrimaryResult();
       System.out.printf(
           Locale.ROOT,
-          "| %s | %,.1f ± %,.1f %s | %s | %s |%n",
+          "| %s | %,.1f ± %,.1f %s | %s | %,.1f ns | %s |%n",
           name(result.getParams()),
           score.getScore(),
           score.getScoreError(),
           score.getScoreUnit(),
           secondary(result, CpuProfiler.LABEL, "ns"),
+          result.getSecondaryResults().get(CpuProfiler.LABEL).getStatistics().getPercentile(50),
           secondary(result, "gc.alloc.rate.norm", "B"));
     }
   }

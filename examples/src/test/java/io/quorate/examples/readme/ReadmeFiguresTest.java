@@ -90,7 +90,7 @@ class ReadmeFiguresTest {
           range(source.row("puts, 100 B", "1"));
       case "one warm JVM: linearizable reads, 256 in flight" ->
           range(source.row("linearizable reads, 100 B", "256"));
-      case "closed circuit breaker that times each call, best of eight iterations" ->
+      case "closed circuit breaker that times each call, median of eight iterations" ->
           figures(
               source.row("closed breaker, failure rate and slow calls"), "Quorate", "resilience4j");
       case "longest wait for a quorum store after a replica is killed, one run" ->
