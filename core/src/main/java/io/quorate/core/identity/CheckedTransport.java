@@ -116,6 +116,11 @@ record CheckedTransport(Transport transport, Handshakes handshakes, Rights right
   }
 
   @Override
+  public boolean isReceivingSlowly(NodeId peer) {
+    return transport.isReceivingSlowly(peer);
+  }
+
+  @Override
   public boolean isLocal() {
     return transport.isLocal();
   }

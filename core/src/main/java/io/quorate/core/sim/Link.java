@@ -1,5 +1,8 @@
 package io.quorate.core.sim;
 
+import io.quorate.core.transport.rpc.Carrier;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.LinkedHashSet;
 import java.util.Set;
 
@@ -31,6 +34,11 @@ final class Link {
   private long passedNanos;
 
   private long sentBytes;
+
+  /** The periods in which the receiver has had a part of a frame for long, the earliest first. */
+  private final Deque<Period> slowFrames = new ArrayDeque<>();
+
+  private record Period(long fromNanos, long untilNanos) {}
 
   /** The connections that use this link, the oldest first. */
   final Set<Connection> connections = new LinkedHashSet<>();
@@ -106,12 +114,30 @@ final class Link {
 
   /** When a segment of a connection that leaves now arrives, sent again until it does. */
   long streamArrivalNanos(long nowNanos, int bytes) {
+    long slowNanos = Math.max(nowNanos, passedNanos) + Carrier.SLOW_FRAME_NANOS;
     passedNanos = transferNanos(nowNanos, bytes, passedNanos);
+    if (passedNanos > slowNanos) {
+      dropArrivedFrames(nowNanos);
+      long distanceNanos = route.distanceNanos() + minNanos;
+      slowFrames.add(new Period(slowNanos + distanceNanos, passedNanos + distanceNanos));
+    }
     long nanos = passedNanos + latencyNanos();
     for (int i = 0; i < MAX_RETRANSMITS && loses(); i++) {
       nanos += RETRANSMIT_NANOS;
     }
     return nanos;
+  }
+
+  /** A frame that waits for other connections counts too, since real packets take turns. */
+  boolean carriesSlowFrame(long nowNanos) {
+    dropArrivedFrames(nowNanos);
+    return !slowFrames.isEmpty() && slowFrames.peek().fromNanos <= nowNanos && !isBlocked(nowNanos);
+  }
+
+  private void dropArrivedFrames(long nowNanos) {
+    while (!slowFrames.isEmpty() && slowFrames.peek().untilNanos < nowNanos) {
+      slowFrames.remove();
+    }
   }
 
   long datagramArrivalNanos(long nowNanos, int bytes) {

@@ -55,6 +55,14 @@ final class SimTransport implements Transport, ChecksPeers {
   }
 
   @Override
+  public boolean isReceivingSlowly(NodeId peer) {
+    SimNode<?> sender = simulation.findNode(peer);
+    return sender != null
+        && sender.isRunning()
+        && network.link(sender, node()).carriesSlowFrame(simulation.timeNanos());
+  }
+
+  @Override
   public boolean isLocal() {
     return true;
   }

@@ -82,6 +82,16 @@ public interface Transport {
    */
   default void reserveConnection(NodeId peer) {}
 
+  /**
+   * Returns whether one message from {@code peer} has been arriving for 50 ms or longer, and is
+   * still making progress. The peer is then alive, although its heartbeats wait behind the message.
+   *
+   * @since 0.2.0
+   */
+  default boolean isReceivingSlowly(NodeId peer) {
+    return false;
+  }
+
   /** The end of the validity of this node's certificate; empty without TLS. */
   default Optional<Instant> certificateExpiry() {
     return Optional.empty();

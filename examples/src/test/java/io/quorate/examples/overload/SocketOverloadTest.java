@@ -91,6 +91,13 @@ class SocketOverloadTest {
   }
 
   @Test
+  void a_value_that_fills_the_link_for_a_second_costs_no_leader() {
+    stores.forEach(store -> store.put("large", new byte[1_000_000]).join());
+
+    assertThat(stores).map(store -> store.node().status().term()).containsOnly(term);
+  }
+
+  @Test
   void surplus_writes_to_shards_are_refused() {
     var shards =
         IntStream.range(0, 3)

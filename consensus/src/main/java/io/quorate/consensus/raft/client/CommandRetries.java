@@ -51,6 +51,9 @@ public final class CommandRetries<C, R> {
 
   private static final int MAX_USUAL_BYTES = 4 << 10;
 
+  /** Three copies of a command at 8 Mbit/s. */
+  private static final long NANOS_PER_BYTE = 3_000;
+
   /** Replicas keep the results of all commands after an unanswered one, so the wait is limited. */
   private static final int MAX_AFTER_EXTENDED = 10_000;
 
@@ -351,11 +354,17 @@ public final class CommandRetries<C, R> {
     }
   }
 
-  /** The time to wait for the answer to an attempt: {@code least}, or longer on a slow path. */
-  public Duration patience(Duration least) {
-    return Duration.ofNanos(
-        Math.max(
-            least.toNanos(), Math.min(timeoutNanos / 2, least.toNanos() + share.expectedNanos())));
+  /**
+   * The time to wait for the answer to an attempt: {@code least}, or longer on a slow path. A large
+   * command gets more time, since small ones reveal nothing about the rate of the path.
+   */
+  public Duration patience(Duration least, List<Proposal> batch) {
+    int largestBytes = 0;
+    for (Proposal proposal : batch) {
+      largestBytes = Math.max(largestBytes, proposal.payload().length);
+    }
+    long nanos = Math.min(timeoutNanos / 2, least.toNanos() + share.expectedNanos());
+    return Duration.ofNanos(Math.max(least.toNanos(), nanos) + largestBytes * NANOS_PER_BYTE);
   }
 
   private long expectedNanos() {

@@ -331,7 +331,8 @@ public final class GroupClient<C, R> {
           .attempt(
               host,
               out.toByteArray(),
-              commands.patience(options.electionTimeout().multipliedBy(TIMEOUTS_PER_ATTEMPT)),
+              commands.patience(
+                  options.electionTimeout().multipliedBy(TIMEOUTS_PER_ATTEMPT), batch),
               tell)
           .whenComplete(
               (answer, error) -> {

@@ -19,6 +19,7 @@ public final class ElectionTimer {
   private long lastInputNanos;
   private long deadlineNanos;
   private long lastHeardNanos;
+  private long excusedUntilNanos;
   private boolean heard;
   private double meanGap;
   private double deviation;
@@ -35,6 +36,7 @@ public final class ElectionTimer {
     this.options = options;
     this.random = random;
     this.lastInputNanos = nowNanos;
+    this.excusedUntilNanos = nowNanos;
     this.heard = promised;
     this.lastHeardNanos = nowNanos;
     this.meanGap = options.heartbeatNanos();
@@ -91,8 +93,19 @@ public final class ElectionTimer {
     restart(nowNanos);
   }
 
+  /** The leader's messages wait behind a long one. */
+  void leaderDelayed(long nowNanos) {
+    if ((nowNanos - lastHeardNanos) / Input.Delayed.MAX_TIMEOUTS < options.electionTimeoutNanos()) {
+      excusedUntilNanos = nowNanos + options.electionTimeoutNanos();
+      restart(nowNanos);
+    }
+  }
+
   /** Returns whether a leader was heard so recently that no other candidate may be helped. */
   boolean leaderIsFresh(long nowNanos) {
+    if (nowNanos - excusedUntilNanos < 0) {
+      return true;
+    }
     return heard && nowNanos - lastHeardNanos < options.electionTimeoutNanos();
   }
 

@@ -17,6 +17,15 @@ public sealed interface Input {
   /** A leader is to send its commit index to the peers that have not been sent it. */
   record Announce(long nowNanos) implements Input {}
 
+  /**
+   * A long message delays the exchange with {@code peer}, whose node is alive. This postpones
+   * elections, and extends no lease.
+   */
+  record Delayed(NodeId peer, long nowNanos) implements Input {
+    /** The longest excused silence, in election timeouts: a live node may have a stuck group. */
+    public static final int MAX_TIMEOUTS = 16;
+  }
+
   /** A message has arrived. */
   record Receive(Member from, Message message, long nowNanos) implements Input {}
 

@@ -96,6 +96,14 @@ public final class Leadership {
     }
   }
 
+  /** The answers of {@code node}, or the messages to it, wait behind a long message. */
+  void delayed(NodeId node) {
+    long silentNanos = Math.min(awakeNanos(), -agreedAge(Replication::contactAge));
+    if (state.log.isVoter(node) && silentNanos / Input.Delayed.MAX_TIMEOUTS < silenceNanos()) {
+      patientUntilNanos = state.nowNanos + CHECK_QUORUM_TIMEOUTS * silenceNanos();
+    }
+  }
+
   /** This node itself stood still: gives answers that are queueing time to be taken up. */
   void slept() {
     patientUntilNanos = state.nowNanos + silenceNanos();

@@ -255,6 +255,12 @@ public final class RaftCore {
       loaded(i.load(), i.entries());
     } else if (input instanceof Input.Tick) {
       tick();
+    } else if (input instanceof Input.Delayed i) {
+      if (leadership != null) {
+        leadership.delayed(i.peer());
+      } else if (i.peer().equals(state.leader)) {
+        timer.leaderDelayed(state.nowNanos);
+      }
     } else if (input instanceof Input.Announce) {
       if (leadership != null && !resting) {
         leadership.replication().announce();
@@ -323,6 +329,7 @@ public final class RaftCore {
     boolean disturbs =
         !(input instanceof Input.Tick
             || input instanceof Input.Announce
+            || input instanceof Input.Delayed
             || input instanceof Input.Stored
             || input instanceof Input.Applied
             || input instanceof Input.Loaded

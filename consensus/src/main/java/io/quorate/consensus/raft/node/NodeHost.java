@@ -414,6 +414,10 @@ public final class NodeHost {
           node.pulse().received(from, in);
           return;
         }
+        if (group == SlowLinks.NOTICE) {
+          node.slowLinks().received(from);
+          return;
+        }
         if (group == Pulse.QUESTION) {
           node.pulse().asked(from);
           return;

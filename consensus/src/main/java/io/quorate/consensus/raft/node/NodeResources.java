@@ -53,6 +53,7 @@ final class NodeResources {
   private final EventLoop loop;
   private final Storage storage;
   private final Ticker ticker;
+  private final SlowLinks slowLinks;
   private final Pulse pulse;
   private final MessageEncoder encoder = new MessageEncoder();
   private final WalJournal.Syncs syncs = new WalJournal.Syncs();
@@ -84,7 +85,8 @@ final class NodeResources {
     this.ticker =
         new Ticker(
             loop, environment.clock()::monotonicNanos, options.electionTimeout().toNanos() / 24);
-    this.pulse = new Pulse(environment, loop, options, this::endpoint);
+    this.slowLinks = new SlowLinks(environment, options, this::endpoint);
+    this.pulse = new Pulse(environment, options, this::endpoint, slowLinks);
   }
 
   /** Opens the endpoint of all groups. */
@@ -139,6 +141,10 @@ final class NodeResources {
 
   Ticker ticker() {
     return ticker;
+  }
+
+  SlowLinks slowLinks() {
+    return slowLinks;
   }
 
   Pulse pulse() {

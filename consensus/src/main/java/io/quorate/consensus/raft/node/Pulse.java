@@ -1,5 +1,7 @@
 package io.quorate.consensus.raft.node;
 
+import io.quorate.consensus.raft.client.ClientService;
+import io.quorate.consensus.raft.core.Input;
 import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.core.Clock;
 import io.quorate.core.Environment;
@@ -74,6 +76,7 @@ public final class Pulse {
   private final Clock clock;
   private final EventLoop loop;
   private final Supplier<Endpoint> endpoint;
+  private final SlowLinks slowLinks;
   private final long timeoutNanos;
   private final long life;
   private final Map<NodeId, Peer> peers = new TreeMap<>();
@@ -82,9 +85,14 @@ public final class Pulse {
   private boolean beating;
   private long lastBeatNanos;
 
-  Pulse(Environment environment, EventLoop loop, RaftOptions options, Supplier<Endpoint> endpoint) {
+  Pulse(
+      Environment environment,
+      RaftOptions options,
+      Supplier<Endpoint> endpoint,
+      SlowLinks slowLinks) {
     this.clock = environment.clock();
-    this.loop = loop;
+    this.loop = environment.eventLoop(ClientService.LOOP);
+    this.slowLinks = slowLinks;
     this.endpoint = endpoint;
     this.timeoutNanos = options.electionTimeout().toNanos();
     this.life = environment.random("raft-pulse").nextLong() >>> 1 | 1;
@@ -209,7 +217,12 @@ public final class Pulse {
         // Messages that the peer sent during this node's pause may still be queued.
         peer.heardNanos = nowNanos;
       }
-      if (nowNanos - peer.heardNanos > timeoutNanos) {
+      long silentNanos = nowNanos - peer.heardNanos;
+      boolean delayed =
+          silentNanos > slowLinks.silenceNanos()
+              && silentNanos / Input.Delayed.MAX_TIMEOUTS < timeoutNanos
+              && slowLinks.delaysFrom(each.getKey());
+      if (silentNanos > timeoutNanos && !delayed) {
         wake(peer);
       } else {
         needed = true;

@@ -420,6 +420,11 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     journal.retry();
     checkEligibility();
     removal.look(core.leader(), core.log().configuration());
+    if (state.leads()) {
+      core.log().configuration().membersBesides(state.self()).forEach(this::excuseDelay);
+    } else {
+      core.leader().ifPresent(this::excuseDelay);
+    }
     step(new Input.Tick(state.nowNanos()));
     if (state.leads()) {
       state.confirmedNanos().ifPresent(callers.freshness()::contactAt);
@@ -434,6 +439,14 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     }
     limitMemory();
     schedule.worked(state.nowNanos(), core.calmNanos());
+  }
+
+  private void excuseDelay(NodeId peer) {
+    SlowLinks links = node.slowLinks();
+    if (!contacts.heardAfter(peer, state.nowNanos() - links.silenceNanos())
+        && (links.delaysFrom(peer) || (state.leads() && links.delaysTo(peer)))) {
+      step(new Input.Delayed(peer, state.nowNanos()));
+    }
   }
 
   private void limitMemory() {

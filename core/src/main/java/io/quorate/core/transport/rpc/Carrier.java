@@ -9,6 +9,9 @@ public interface Carrier extends ChecksPeers {
   /** The newest {@linkplain Endpoint#level level} of this release. */
   int NEWEST_LEVEL = 1;
 
+  /** See {@link io.quorate.core.transport.Transport#isReceivingSlowly}. */
+  long SLOW_FRAME_NANOS = 50_000_000;
+
   boolean send(ServiceEndpoint from, NodeId to, byte[] payload);
 
   /** Takes over {@code request}, whose future it completes in every case. */

@@ -1,5 +1,6 @@
 package io.quorate.core.transport.tcp;
 
+import io.quorate.core.transport.rpc.Carrier;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelHandlerContext;
@@ -30,6 +31,9 @@ abstract class Connection extends ChannelInboundHandlerAdapter {
   private static final int MAX_CONTROL_FRAMES = 1_000;
   private static final long CONTROL_PERIOD_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
+  /** Covers a retransmission, and a TLS record at 1 Mbit/s. */
+  private static final long MAX_READ_GAP_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+
   static final int PAUSED_BY_WRITES = 1;
   static final int PAUSED_BY_HANDLERS = 2;
   static final int PAUSED_BY_FLOOD = 4;
@@ -57,8 +61,15 @@ abstract class Connection extends ChannelInboundHandlerAdapter {
   private int framesSeen;
   private long readNanos;
 
+  /** The time at which the first bytes of the unfinished frame were read. */
+  private long frameBeganNanos;
+
+  /** The time at which a slow frame has last made progress. Read by any thread. */
+  private volatile long slowReadNanos;
+
   Connection(TcpContext shared) {
     this.shared = shared;
+    this.slowReadNanos = shared.clock().monotonicNanos() - MAX_READ_GAP_NANOS;
     this.decoder = new FrameDecoder(shared.spares(), Hello.MAX_BYTES);
   }
 
@@ -101,6 +112,11 @@ abstract class Connection extends ChannelInboundHandlerAdapter {
   /** When what is being dealt with was read. */
   final long readNanos() {
     return readNanos;
+  }
+
+  /** See {@link io.quorate.core.transport.Transport#isReceivingSlowly}. Any thread. */
+  final boolean isReceivingSlowly() {
+    return shared.clock().monotonicNanos() - slowReadNanos < MAX_READ_GAP_NANOS;
   }
 
   final boolean isEnding() {
@@ -345,6 +361,11 @@ abstract class Connection extends ChannelInboundHandlerAdapter {
   private void watchFrame() {
     if (!decoder.isWithinFrame()) {
       return;
+    }
+    if (frameProgressSeen < 0) {
+      frameBeganNanos = readNanos;
+    } else if (established && readNanos - frameBeganNanos >= Carrier.SLOW_FRAME_NANOS) {
+      slowReadNanos = readNanos;
     }
     if (frameProgressSeen < 0
         || decoder.frameProgressBytes() - frameProgressSeen >= FrameDecoder.FIRST_STEP_BYTES) {

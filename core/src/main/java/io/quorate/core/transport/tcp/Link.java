@@ -69,7 +69,7 @@ final class Link {
   private int attempts;
 
   private State state = State.IDLE;
-  private DialedConnection connection;
+  private volatile DialedConnection connection;
 
   /** Why the peer cannot be reached; written on the loop. */
   private volatile String lastFailure = "";
@@ -148,6 +148,12 @@ final class Link {
 
   boolean isCrowded() {
     return budget.isCrowded();
+  }
+
+  /** Returns whether a long answer is arriving. Any thread. */
+  boolean isReceivingSlowly() {
+    DialedConnection current = connection;
+    return current != null && current.isReceivingSlowly();
   }
 
   boolean send(ServiceEndpoint from, byte[] payload) {

@@ -185,6 +185,14 @@ public final class TcpTransport implements Transport, Carrier, AcceptedConnectio
   }
 
   @Override
+  public synchronized boolean isReceivingSlowly(NodeId peer) {
+    AcceptedConnection caller = accepted.get(peer);
+    Link link = links.get(peer);
+    return (caller != null && caller.isReceivingSlowly())
+        || (link != null && link.isReceivingSlowly());
+  }
+
+  @Override
   public boolean isLocal() {
     return connector.isLocal();
   }
