@@ -42,6 +42,16 @@ class TransfersTest {
   }
 
   @Test
+  @Tag("slow")
+  void gradients_reach_the_rate_of_a_long_link_within_seconds() {
+    Layout layout = Layout.link(20, 300);
+    try (World world = new SimulatedWorld(Subject.GRADIENTS, layout)) {
+      // The bytes alone take eight seconds.
+      assertThat(Measurement.of(world, Subject.GRADIENTS, layout).seconds()).isLessThan(16);
+    }
+  }
+
+  @Test
   void a_checkpoint_fills_a_long_link() {
     check(Subject.CHECKPOINT, Layout.link(100, 300));
   }

@@ -43,7 +43,11 @@ class LongMessagesTest {
 
   @ParameterizedTest
   @CsvSource({
-    "STORE, 3, 10", "SHARDED, 3, 10", "QUORUM, 3, 10", "TOPICS, 3, 10", "STORE, 7, 30",
+    "STORE, 3, 10",
+    "SHARDED, 3, 10",
+    "QUORUM, 3, 10",
+    "TOPICS, 3, 10",
+    "STORE, 7, 30",
   })
   void a_value_of_a_megabyte_costs_no_leader(Kind kind, int size, int megabits) {
     found(size);
@@ -117,7 +121,8 @@ class LongMessagesTest {
         ids.stream().map(id -> id + "=" + SimNode.addressOf(id)).collect(Collectors.joining(","));
     for (NodeId id : ids) {
       nodes.add(
-          sim.node(id, its -> Cluster.open(its, ClusterOptions.of(id.value(), founders))).service());
+          sim.node(id, its -> Cluster.open(its, ClusterOptions.of(id.value(), founders)))
+              .service());
     }
   }
 
@@ -128,7 +133,7 @@ class LongMessagesTest {
       var lock = node.coordination().lock("lock-" + losses.size());
       losses.add(sim.await(lock.tryAcquire(), LIMIT).orElseThrow().lost().toCompletableFuture());
     }
-sim.run(Duration.ofSeconds(10));
+    sim.run(Duration.ofSeconds(10));
     term = status(nodes.get(0)).term();
     sim.network().bandwidth(megabits * 1_000_000L);
   }

@@ -5,6 +5,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.flow.TransferBudget;
 import io.quorate.core.flow.Window;
 import io.quorate.replication.callback.LeaderLookup;
 import io.quorate.replication.training.Loss;
@@ -64,6 +65,11 @@ final class MasterLink {
   private Channels channels;
 
   private Executor dataThread;
+  private Environment environment;
+
+  /** The peer of {@link #uploads} and {@link #downloads}; all are null before the first master. */
+  private NodeId transferPeer;
+
   private Transfers uploads;
   private Transfers downloads;
   private Window relayWindow;
@@ -121,13 +127,7 @@ final class MasterLink {
   void open(Environment environment, Channels channels) {
     this.channels = channels;
     this.dataThread = environment.blockingExecutor("training-data");
-    this.uploads =
-        new Transfers(
-            scope,
-            Window.of(environment),
-            () -> joinedTo.filter(channels.endpoint()::isCrowded).isPresent());
-    // Downloaded pieces wait in the master's queue, which a worker cannot see.
-    this.downloads = new Transfers(scope, Window.of(environment), () -> false);
+    this.environment = environment;
     this.relayWindow = Window.of(environment);
   }
 
@@ -280,6 +280,7 @@ final class MasterLink {
     }
     if (answer instanceof TrainingMessage.Welcome welcome && welcome.term() >= term) {
       joinedTo = leader;
+      leader.filter(master -> !master.equals(transferPeer)).ifPresent(this::openTransfers);
       term = welcome.term();
       joins++;
       data.commit();
@@ -294,11 +295,22 @@ final class MasterLink {
     }
   }
 
+  private void openTransfers(NodeId master) {
+    transferPeer = master;
+    uploads =
+        new Transfers(scope, environment, master, () -> channels.endpoint().isCrowded(master));
+    // Downloaded pieces wait in the master's queue, which a worker cannot see.
+    downloads = new Transfers(scope, environment, master, () -> false);
+  }
+
   private CompletableFuture<Void> offer() {
     return ask(new PeerMessage.Offer(term, channels.advertised()))
         .handle(
             (answer, failure) -> {
               offered = answer instanceof TrainingMessage.Taken;
+              if (shortestNanos() > 0) {
+                TransferBudget.of(environment).measured(transferPeer, shortestNanos());
+              }
               // Masters up to e35e56a9 refuse the request. After a lost answer, the worker joins
               // again.
               if (failure != null && !(Failures.cause(failure) instanceof RefusedException)) {

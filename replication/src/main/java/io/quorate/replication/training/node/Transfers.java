@@ -1,8 +1,11 @@
 package io.quorate.replication.training.node;
 
+import io.quorate.core.Environment;
+import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.flow.TransferBudget;
 import io.quorate.core.flow.Window;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -31,6 +34,7 @@ final class Transfers {
   }
 
   private final Scope scope;
+  private final TransferBudget.Lane lane;
   private final Window window;
 
   /** Tells whether the transport's queue, in which the pieces wait, is half full. */
@@ -45,9 +49,10 @@ final class Transfers {
   /** The round trip of the last answered piece. */
   private long roundTripNanos;
 
-  Transfers(Scope scope, Window window, BooleanSupplier crowded) {
+  Transfers(Scope scope, Environment environment, NodeId master, BooleanSupplier crowded) {
     this.crowded = crowded;
-    this.window = window;
+    this.lane = TransferBudget.of(environment).lane(master, scope, this::send);
+    this.window = Window.of(environment).within(lane);
     this.scope = scope;
   }
 
@@ -71,7 +76,7 @@ final class Transfers {
     sending = true;
     try {
       long beforeBytes = window.flyingBytes();
-      while (window.hasRoom() && !ready.isEmpty()) {
+      while (!ready.isEmpty() && window.hasRoom()) {
         if (window.flyingBytes() - beforeBytes >= MAX_BURST_BYTES
             || (window.flyingBytes() > 0 && crowded.getAsBoolean())) {
           sendLater();
@@ -134,7 +139,8 @@ final class Transfers {
           Math.max(
               window.pieceBytes(),
               Long.highestOneBit((window.limitBytes() - Window.MIN_BYTES) / 2));
-      int count = (int) Math.min(Math.min(size, MAX_PIECE_BYTES), bytes - next);
+      int maxBytes = Math.min(MAX_PIECE_BYTES, Integer.highestOneBit(lane.pieceBytes()));
+      int count = (int) Math.min(Math.min(size, maxBytes), bytes - next);
       long from = next;
       next += count;
       flying++;
