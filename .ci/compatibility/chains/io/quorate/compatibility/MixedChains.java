@@ -16,8 +16,8 @@ import java.util.stream.IntStream;
 /**
  * A Raft group of nine nodes of two versions in the simulator: {@code FIRST COUNT OLD NEW}. Puts
  * fill the link of a new leader, whose new followers forward its entries along chains. Nodes of a
- * chain are then put back to the old version, and most are upgraded again. No put may fail, the leader must
- * stay, and each node must have each value. The exit code is 1 if a seed fails.
+ * chain are then put back to the old version, and most are upgraded again. No put may fail, the
+ * leader must stay, and each node must have each value. The exit code is 1 if a seed fails.
  */
 public final class MixedChains {
   private static final List<NodeId> IDS =

@@ -51,8 +51,10 @@ public final class ReplicatedTopics extends TopicsBus {
   private static final int MAX_BATCH = 1_024;
   private static final int MAX_BATCH_BYTES = 256 << 10;
 
-  /** Room for the lengths, producers and delivery times of the messages of a batch. */
-  private static final int BATCH_OVERHEAD_BYTES = 112 * MAX_BATCH;
+  private static final int MAX_LARGE_BATCH = 4_096;
+
+  /** The part of a log entry that a batch leaves free. */
+  private static final int BATCH_OVERHEAD_BYTES = 112 << 10;
 
   /** A batch is copied several times, and takes at most this fraction of the memory for data. */
   private static final int PARTS_OF_BUDGET = 128;
@@ -74,8 +76,9 @@ public final class ReplicatedTopics extends TopicsBus {
 
   /**
    * This node's part in the topics called {@code name}, with {@link TopicsOptions#defaults} and a
-   * bus with {@link #busDefaults}, whose batches grow to 960 KiB if the log and the heap allow it.
-   * Returns at once; messages that are published before there is a leader wait for one.
+   * bus with {@link #busDefaults}, whose batches grow to 4,096 messages, and to 960 KiB if the log
+   * and the heap allow it. Returns at once; messages that are published before there is a leader
+   * wait for one.
    *
    * @param name of the Raft group; at most 40 characters
    * @param members the voters that the group begins with, the same on each of them; none for a node
@@ -101,7 +104,7 @@ public final class ReplicatedTopics extends TopicsBus {
         Math.min(replica.maxCommandBytes(), TopicsOptions.defaults().maxCommandBytes());
     long heapBytes = MemoryBudget.of(replica.environment()).limitBytes() / PARTS_OF_BUDGET;
     long bytes = Math.min(entryBytes - BATCH_OVERHEAD_BYTES, heapBytes);
-    return busDefaults().withBatch(MAX_BATCH, (int) Math.max(MAX_BATCH_BYTES, bytes));
+    return busDefaults().withBatch(MAX_LARGE_BATCH, (int) Math.max(MAX_BATCH_BYTES, bytes));
   }
 
   private static ReplicatedTopics open(

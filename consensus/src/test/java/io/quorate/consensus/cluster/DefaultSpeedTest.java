@@ -65,6 +65,24 @@ class DefaultSpeedTest {
   }
 
   @Test
+  void callers_that_return_one_after_the_other_share_a_batch() {
+    var stores = start(3, Duration.ofMillis(2), node -> node.store("s", Codec.STRING, Codec.BYTES));
+    var store = stores.get(leader());
+
+    for (int round = 0; round < 20; round++) {
+      messages = round == 10 ? 0 : messages;
+      List<CompletableFuture<?>> puts = new ArrayList<>();
+      for (int caller = 0; caller < 16; caller++) {
+        puts.add(store.put("k" + caller, VALUE));
+        sim.run(Duration.ofNanos(10_000));
+      }
+      puts.forEach(this::await);
+    }
+
+    assertThat(figure("messages for a put of 16 callers", messages / 160.0)).isLessThan(1);
+  }
+
+  @Test
   void consecutive_puts_need_no_announcement_of_their_commits() {
     var stores = start(3, Duration.ofMillis(2), node -> node.store("s", Codec.STRING, Codec.BYTES));
     await(stores.get(leader()).put("k", VALUE));
@@ -89,7 +107,7 @@ class DefaultSpeedTest {
     double forRead = messagesPerCall((node, key) -> stores.get(node).get(key));
     double forPut = messagesPerCall((node, key) -> stores.get(node).put(key, VALUE));
 
-    assertThat(figure("messages for a sharded put", forPut)).isLessThan(1.5);
+    assertThat(figure("messages for a sharded put", forPut)).isLessThan(1.1);
     assertThat(figure("messages for a sharded read", forRead)).isLessThan(forPut);
   }
 

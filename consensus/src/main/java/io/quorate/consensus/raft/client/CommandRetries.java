@@ -89,6 +89,7 @@ public final class CommandRetries<C, R> {
   private final List<Operation<R>> urgent = new ArrayList<>();
 
   private final LinkBudget.Share share;
+  private final ReturningCallers returning;
 
   /** True while commands wait for room in the budget of the link. */
   private boolean held;
@@ -174,6 +175,7 @@ public final class CommandRetries<C, R> {
     this.options = options;
     this.timeoutNanos = options.operationTimeout().toNanos();
     this.share = routes.link().share(new Wakeup(loop, this::proceed)::wake);
+    this.returning = new ReturningCallers(loop, routes::nowNanos, this::drain);
     this.nextSequence = routes.firstSequence();
     this.budget = routes.budget();
     this.memory = budget.account("waiting commands");
@@ -344,6 +346,7 @@ public final class CommandRetries<C, R> {
     }
     memory.release(operation.command.length + MEMORY_BYTES);
     endBatch(operation, successful);
+    returning.answered();
   }
 
   private void endBatch(Operation<R> operation, boolean successful) {
@@ -419,6 +422,7 @@ public final class CommandRetries<C, R> {
   private void begin(List<Operation<R>> arrived) {
     arrived.forEach(operation -> operation.sequence = nextSequence++);
     arrived.forEach(this::enqueue);
+    returning.arrived(arrived.size(), share.expectedNanos() / 2);
     proceed();
   }
 
@@ -432,14 +436,20 @@ public final class CommandRetries<C, R> {
   }
 
   private void proceed() {
+    boolean due = !urgent.isEmpty() || (!ready.isEmpty() && (held || !awaitsCallers()));
     held = false;
-    if (!(ready.isEmpty() && urgent.isEmpty()) && !isPaused(routes.nowNanos())) {
+    if (due && !isPaused(routes.nowNanos())) {
       routes.leader().ifPresent(this::sendReady);
     }
     share.waits(held);
     if (operations.oldest() != null) {
       routes.awake();
     }
+  }
+
+  private boolean awaitsCallers() {
+    // Takes the first command as typical, since a wrong guess costs little.
+    return returning.holds((long) ready.size() * (ready.element().command.length + OVERHEAD_BYTES));
   }
 
   private void sendReady(NodeId leader) {

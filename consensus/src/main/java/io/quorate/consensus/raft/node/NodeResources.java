@@ -55,6 +55,7 @@ final class NodeResources {
   private final Ticker ticker;
   private final SlowLinks slowLinks;
   private final Pulse pulse;
+  private final BusyLeaders busyLeaders;
   private final MessageEncoder encoder = new MessageEncoder();
   private final WalJournal.Syncs syncs = new WalJournal.Syncs();
 
@@ -85,6 +86,7 @@ final class NodeResources {
     this.ticker =
         new Ticker(
             loop, environment.clock()::monotonicNanos, options.electionTimeout().toNanos() / 24);
+    this.busyLeaders = new BusyLeaders(environment.clock().monotonicNanos());
     this.slowLinks = new SlowLinks(environment, options, this::endpoint);
     this.pulse = new Pulse(environment, options, this::endpoint, slowLinks);
   }
@@ -145,6 +147,10 @@ final class NodeResources {
 
   SlowLinks slowLinks() {
     return slowLinks;
+  }
+
+  BusyLeaders busyLeaders() {
+    return busyLeaders;
   }
 
   Pulse pulse() {

@@ -9,6 +9,7 @@ import io.quorate.consensus.raft.core.LogIds;
 import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.consensus.raft.storage.JournalKeeper;
 import io.quorate.consensus.replica.OwnMachine;
+import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
@@ -25,6 +26,11 @@ import java.util.concurrent.atomic.AtomicInteger;
 final class Proposals<C, R> {
   private static final int OVERHEAD_BYTES = 64;
 
+  /** Limits for the commands that wait for the commit of the batch before them. */
+  private static final long MAX_HOLD_NANOS = 2_000_000;
+
+  private static final int MAX_HOLD_BYTES = 16 << 10;
+
   private final GroupState<C, R> state;
   private final JournalKeeper journal;
   private final Admission<C, R> admission;
@@ -34,11 +40,14 @@ final class Proposals<C, R> {
   /** The callers of the batch that the core is deciding on; null outside such a step. */
   private List<? extends Completion<R>> proposing;
 
-  /** The commands that have arrived in this turn of the loop, and their callers. */
+  /** The commands that form the next batch, and their callers. */
   private List<Proposal> gathered = new ArrayList<>();
 
   private List<Completion<R>> callers = new ArrayList<>();
   private long gatheredBytes;
+
+  /** Ends the wait of {@link #gathered} for a commit; null if there is no such wait. */
+  private EventLoop.Timer hold;
 
   Proposals(GroupState<C, R> state, Admission<C, R> admission) {
     this.state = state;
@@ -85,12 +94,32 @@ final class Proposals<C, R> {
     gathered.addAll(batch);
     callers.addAll(completions);
     gatheredBytes += bytes;
-    if (first) {
-      state.scope().finish(this::flush);
+    // With many groups, batches are small, and the other groups keep network and disk busy.
+    boolean waits =
+        state.node().busyLeaders().proposed(state.group().id(), state.nowNanos())
+            && !awaiting.isEmpty()
+            && gatheredBytes < MAX_HOLD_BYTES;
+    if (first && waits) {
+      hold = state.scope().later(MAX_HOLD_NANOS, this::flush);
+    } else if (first || (hold != null && !waits)) {
+      flushSoon();
+    }
+  }
+
+  private void flushSoon() {
+    endHold();
+    state.scope().finish(this::flush);
+  }
+
+  private void endHold() {
+    if (hold != null) {
+      hold.cancel();
+      hold = null;
     }
   }
 
   private void flush() {
+    endHold();
     if (gathered.isEmpty()) {
       return;
     }
@@ -184,6 +213,9 @@ final class Proposals<C, R> {
 
   /** Removes the callers of committed {@code entries}, see {@link Awaiting#take}. */
   List<Completion<R>> committed(long firstIndex, List<Entry> entries) {
+    if (hold != null) {
+      flushSoon();
+    }
     return awaiting.isEmpty() ? List.of() : awaiting.take(firstIndex, entries);
   }
 

@@ -1,8 +1,8 @@
 package io.quorate.consensus.raft.node;
 
+import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.core.Input;
-import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.core.Clock;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;

@@ -8,6 +8,7 @@ import io.quorate.core.transport.Endpoint;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Supplier;
+
 /**
  * Distinguishes a silent peer from one whose heartbeats wait behind a long message. The receiver of
  * the message sees its bytes arrive, and notifies the sender, which gets no answers meanwhile.

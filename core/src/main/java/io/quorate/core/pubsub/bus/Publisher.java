@@ -6,6 +6,7 @@ import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.InFlight;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.flow.Gathering;
 import io.quorate.core.flow.LinkBudget;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BusOptions;
@@ -37,6 +38,11 @@ final class Publisher {
   private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
   private static final int MAX_KINDS = 10_000;
   private static final int HEADER_LENGTHS_BYTES = 4;
+
+  /** The most bytes for the lengths and flags of a message; and with its producer and time. */
+  private static final int PLAIN_BYTES = 12;
+
+  private static final int STAMPED_BYTES = 112;
 
   /** A message without a receipt. */
   private final class Waiting extends InFlight.Operation {
@@ -264,10 +270,12 @@ final class Publisher {
             : new BrokerCommand.Publish(lane.topic, Optional.of(stamp), content));
   }
 
-  /** The most bytes of key, headers and payload: a character takes up to three. */
+  /** The most bytes of a message in a batch: a character takes up to three. */
   private static long encodedBytes(Message message) {
     int payloadBytes = message.unwrap().length;
+    boolean stamped = message.producer().isPresent() || message.deliverAt().isPresent();
     return payloadBytes
+        + (stamped ? STAMPED_BYTES : PLAIN_BYTES)
         + 3L * (message.sizeBytes() - payloadBytes)
         + HEADER_LENGTHS_BYTES * message.headers().size();
   }

@@ -1,4 +1,4 @@
-package io.quorate.core.pubsub.bus;
+package io.quorate.core.flow;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,0 +1,77 @@
+package io.quorate.consensus.raft.client;
+
+import io.quorate.core.EventLoop;
+import io.quorate.core.flow.Gathering;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.LongSupplier;
+
+/**
+ * Lets a small batch of commands wait for the callers that have just got their answers, by the rule
+ * of {@link Gathering}. Owned by the group's loop, unless stated otherwise.
+ */
+final class ReturningCallers {
+  /** Larger batches gain more from overlapping with each other than from growing. */
+  private static final int MAX_BYTES = 48 << 10;
+
+  private final Gathering gathering = new Gathering();
+  private final EventLoop loop;
+  private final Runnable resume;
+
+  /** The answers since the last arrival, and the time of the first. */
+  private final AtomicInteger answers = new AtomicInteger();
+
+  private volatile long answeredNanos;
+  private final LongSupplier clock;
+
+  /** Ends the present wait; null if there is none. */
+  private EventLoop.Timer timer;
+
+  ReturningCallers(EventLoop loop, LongSupplier clock, Runnable resume) {
+    this.loop = loop;
+    this.clock = clock;
+    this.resume = resume;
+  }
+
+  /** Records the answer to one command. Any thread. */
+  void answered() {
+    if (answers.getAndIncrement() == 0) {
+      answeredNanos = clock.getAsLong();
+    }
+  }
+
+  /** Records new commands; {@code tripNanos} is the latency of the last batch. */
+  void arrived(int commands, long tripNanos) {
+    long sinceNanos = answeredNanos;
+    int count = answers.getAndSet(0);
+    if (count > 0) {
+      gathering.answered(count, sinceNanos - tripNanos, sinceNanos);
+    }
+    long nowNanos = clock.getAsLong();
+    for (int i = 0; i < commands; i++) {
+      gathering.arrived(nowNanos);
+    }
+  }
+
+  /** Returns whether a batch of about {@code bytes} should wait, and if so resumes it in time. */
+  boolean holds(long bytes) {
+    long waitNanos = bytes < MAX_BYTES ? gathering.waitNanos(clock.getAsLong()) : 0;
+    if (waitNanos > 0 && timer == null) {
+      try {
+        timer = loop.schedule(waitNanos, this::endWait);
+      } catch (RejectedExecutionException e) {
+        // The loop runs its last tasks.
+        return false;
+      }
+    } else if (waitNanos == 0 && timer != null) {
+      timer.cancel();
+      timer = null;
+    }
+    return waitNanos > 0;
+  }
+
+  private void endWait() {
+    timer = null;
+    resume.run();
+  }
+}
