@@ -13,6 +13,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.InFlight;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.callback.Wakeup;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
@@ -120,6 +121,9 @@ public final class CommandRetries<C, R> {
   public interface Routes<R> {
     long nowNanos();
 
+    /** The life of the group or its client. */
+    Scope scope();
+
     /** The number of the first command, see {@link SessionNumbers}. */
     long firstSequence();
 
@@ -175,7 +179,7 @@ public final class CommandRetries<C, R> {
     this.options = options;
     this.timeoutNanos = options.operationTimeout().toNanos();
     this.share = routes.link().share(new Wakeup(loop, this::proceed)::wake);
-    this.returning = new ReturningCallers(loop, routes::nowNanos, this::drain);
+    this.returning = new ReturningCallers(routes.scope(), this::drain);
     this.nextSequence = routes.firstSequence();
     this.budget = routes.budget();
     this.memory = budget.account("waiting commands");

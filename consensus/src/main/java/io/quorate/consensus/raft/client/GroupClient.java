@@ -278,6 +278,11 @@ public final class GroupClient<C, R> {
     }
 
     @Override
+    public Scope scope() {
+      return router.scope();
+    }
+
+    @Override
     public LinkBudget link() {
       return LinkBudget.sending(router.environment());
     }

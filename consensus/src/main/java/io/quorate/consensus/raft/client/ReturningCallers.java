@@ -1,10 +1,9 @@
 package io.quorate.consensus.raft.client;
 
 import io.quorate.core.EventLoop;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.flow.Gathering;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.LongSupplier;
 
 /**
  * Lets a small batch of commands wait for the callers that have just got their answers, by the rule
@@ -15,28 +14,26 @@ final class ReturningCallers {
   private static final int MAX_BYTES = 48 << 10;
 
   private final Gathering gathering = new Gathering();
-  private final EventLoop loop;
+  private final Scope scope;
   private final Runnable resume;
 
   /** The answers since the last arrival, and the time of the first. */
   private final AtomicInteger answers = new AtomicInteger();
 
   private volatile long answeredNanos;
-  private final LongSupplier clock;
 
   /** Ends the present wait; null if there is none. */
   private EventLoop.Timer timer;
 
-  ReturningCallers(EventLoop loop, LongSupplier clock, Runnable resume) {
-    this.loop = loop;
-    this.clock = clock;
+  ReturningCallers(Scope scope, Runnable resume) {
+    this.scope = scope;
     this.resume = resume;
   }
 
   /** Records the answer to one command. Any thread. */
   void answered() {
     if (answers.getAndIncrement() == 0) {
-      answeredNanos = clock.getAsLong();
+      answeredNanos = scope.nowNanos();
     }
   }
 
@@ -47,7 +44,7 @@ final class ReturningCallers {
     if (count > 0) {
       gathering.answered(count, sinceNanos - tripNanos, sinceNanos);
     }
-    long nowNanos = clock.getAsLong();
+    long nowNanos = scope.nowNanos();
     for (int i = 0; i < commands; i++) {
       gathering.arrived(nowNanos);
     }
@@ -55,14 +52,9 @@ final class ReturningCallers {
 
   /** Returns whether a batch of about {@code bytes} should wait, and if so resumes it in time. */
   boolean holds(long bytes) {
-    long waitNanos = bytes < MAX_BYTES ? gathering.waitNanos(clock.getAsLong()) : 0;
+    long waitNanos = bytes < MAX_BYTES ? gathering.waitNanos(scope.nowNanos()) : 0;
     if (waitNanos > 0 && timer == null) {
-      try {
-        timer = loop.schedule(waitNanos, this::endWait);
-      } catch (RejectedExecutionException e) {
-        // The loop runs its last tasks.
-        return false;
-      }
+      timer = scope.schedule(waitNanos, this::endWait);
     } else if (waitNanos == 0 && timer != null) {
       timer.cancel();
       timer = null;

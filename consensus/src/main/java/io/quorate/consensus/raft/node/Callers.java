@@ -16,6 +16,7 @@ import io.quorate.consensus.replica.VersionRange;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.flow.LinkBudget;
 import java.time.Duration;
 import java.util.List;
@@ -170,6 +171,11 @@ public final class Callers<C, R> implements CommandRetries.Routes<R>, ReadQueue.
   @Override
   public MemoryBudget budget() {
     return MemoryBudget.of(state.node().environment());
+  }
+
+  @Override
+  public Scope scope() {
+    return state.scope();
   }
 
   @Override

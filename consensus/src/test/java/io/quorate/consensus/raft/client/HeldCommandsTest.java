@@ -15,6 +15,7 @@ import io.quorate.core.IndeterminateException;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.flow.LinkBudget;
 import io.quorate.core.sim.Simulation;
@@ -51,6 +52,11 @@ class HeldCommandsTest {
     @Override
     public MemoryBudget budget() {
       return MemoryBudget.of(environment);
+    }
+
+    @Override
+    public Scope scope() {
+      return new Scope(environment.eventLoop("raft"), environment.clock(), "raft");
     }
 
     @Override
