@@ -231,7 +231,10 @@ final class CoordinationOperations implements Operable {
 
   @Override
   public Optional<Recoverable> recoverable() {
-    return Optional.of(new StoreRecovery(access, CoordinationOperations::chosenBy));
+    // The record of a job names a checkpoint, so both go back together.
+    return Optional.of(
+        new StoreRecovery(
+            access, CoordinationOperations::chosenBy, key -> startsWith(key, CatalogStore.JOBS)));
   }
 
   private static Predicate<byte[]> chosenBy(Report arguments) {

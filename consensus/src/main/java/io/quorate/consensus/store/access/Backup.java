@@ -171,18 +171,27 @@ public final class Backup {
 
   /** Restores the items whose keys are {@code wanted}; completes with the number of all items. */
   public CompletableFuture<Long> read(InputStream in, Predicate<byte[]> wanted) {
+    return read(in, wanted, this::isAgreed);
+  }
+
+  /** As above; a key that {@code stays} is written only if it is absent. */
+  CompletableFuture<Long> read(InputStream in, Predicate<byte[]> wanted, Predicate<byte[]> stays) {
     return read(
         access.environment(),
         in,
-        block -> restore(block.stream().filter(item -> wanted.test(item.key())).toList()));
+        block -> restore(block.stream().filter(item -> wanted.test(item.key())).toList(), stays));
   }
 
   /** A value on which the nodes agree, such as a placement, describes the present and must stay. */
-  private CompletableFuture<Void> restore(List<Change> items) {
+  boolean isAgreed(byte[] key) {
+    return access instanceof LocalAccess own && own.isAgreed(key);
+  }
+
+  private CompletableFuture<Void> restore(List<Change> items, Predicate<byte[]> stays) {
     List<Change> others = new ArrayList<>();
     CompletableFuture<Void> agreed = CompletableFuture.completedFuture(null);
     for (Change item : items) {
-      if (access instanceof LocalAccess own && own.isAgreed(item.key())) {
+      if (stays.test(item.key())) {
         List<Condition> absent = List.of(new Condition(item.key(), Condition.Kind.ABSENT, 0));
         StoreCommand command = new StoreCommand(absent, List.of(item), List.of());
         agreed = agreed.thenCompose(before -> access.submitInternally(command).thenRun(() -> {}));

@@ -27,9 +27,20 @@ public final class StoreRecovery implements Recoverable {
 
   private final Access access;
   private final Function<Report, Predicate<byte[]>> selection;
+  private final Predicate<byte[]> stays;
 
   /** Creates the recovery of the keys that {@code selection} chooses for an action's arguments. */
   public StoreRecovery(Access access, Function<Report, Predicate<byte[]>> selection) {
+    this(access, selection, key -> false);
+  }
+
+  /** As above. Agreed values survive a replacement, unless their keys {@code describeData}. */
+  public StoreRecovery(
+      Access access,
+      Function<Report, Predicate<byte[]>> selection,
+      Predicate<byte[]> describeData) {
+    Backup backup = new Backup(access);
+    this.stays = key -> backup.isAgreed(key) && !describeData.test(key);
     this.access = access;
     this.selection = selection;
   }
@@ -133,7 +144,7 @@ public final class StoreRecovery implements Recoverable {
         .thenCompose(
             before ->
                 new Backup(access)
-                    .read(in, selection.apply(arguments))
+                    .read(in, selection.apply(arguments), stays)
                     .thenCompose(count -> deleteUpTo(before, arguments).thenApply(done -> count)));
   }
 
@@ -143,7 +154,7 @@ public final class StoreRecovery implements Recoverable {
         page -> {
           List<Change> deletions =
               page.stream()
-                  .filter(item -> item.record().version() <= version)
+                  .filter(item -> item.record().version() <= version && !stays.test(item.key()))
                   .map(item -> new Change(item.key(), null, 0))
                   .toList();
           return deletions.isEmpty()
