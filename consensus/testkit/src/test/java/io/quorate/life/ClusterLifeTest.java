@@ -230,6 +230,7 @@ class ClusterLifeTest {
     "shop, 1372",
     "shop, 1386",
     "shop, 1452",
+    "shop, 1801",
     "payments, 9",
     "counter, 14",
     "payments, 14",

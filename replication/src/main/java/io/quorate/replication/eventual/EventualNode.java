@@ -525,6 +525,11 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
                     }));
   }
 
+  /** Repeats {@link #repair} for a while: the restore of another store may have filled a queue. */
+  CompletableFuture<Integer> repairPatiently() {
+    return scope.repeat(this::repair, INSISTING.within(PATIENCE_NANOS));
+  }
+
   CompletableFuture<Staleness> staleness() {
     return calls.begin(
         TIMEOUT,

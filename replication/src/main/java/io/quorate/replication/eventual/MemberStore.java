@@ -173,7 +173,7 @@ abstract class MemberStore<K, V> implements Lifecycle {
 
   /** A scan once the node is open and, if {@code complete}, has the writes of all members. */
   final CompletableFuture<Scan> scanWhenOpen(boolean complete) {
-    return whenOpen(() -> complete ? node.repair() : CompletableFuture.completedFuture(0))
+    return whenOpen(() -> complete ? node.repairPatiently() : CompletableFuture.completedFuture(0))
         .thenApply(cells -> scan());
   }
 
