@@ -108,14 +108,16 @@ class ReductionTest {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void a_busy_link_slows_the_job_and_loses_no_worker(boolean amongWorkers) {
-    try (Fleet fleet = new Fleet(1, Fleet.job(16), 600_000, 16)) {
+    // The first step may move two models for each worker, and is reported if it takes a minute.
+    int parameters = 500_000;
+    try (Fleet fleet = new Fleet(1, Fleet.job(16), parameters, 16)) {
       long bits = amongWorkers ? 10_000_000 : 100_000_000;
       fleet.sim.network().bandwidth(Fleet.MASTER, bits);
       MasterBuilder builder = fleet.master(100);
       (amongWorkers ? builder : builder.reduceOnMaster()).open();
       fleet.runSteps(4);
 
-      double linkNanos = 2 * (amongWorkers ? 1 : 16) * 600_000 * 32 * 1e9 / bits;
+      double linkNanos = 2 * (amongWorkers ? 1 : 16) * 32e9 * parameters / bits;
       assertThat((double) fleet.steps.get(3).durationNanos()).isLessThan(linkNanos / 0.7);
       assertThat(fleet.events).isEmpty();
     }
