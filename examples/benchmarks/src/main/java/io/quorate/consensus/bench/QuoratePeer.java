@@ -48,6 +48,7 @@ final class QuoratePeer implements Peer {
                   raft, "map", ids, Codec.BYTES, Codec.BYTES, new StoreOptions(true))
               : ConsistentStore.open(raft, "map", ids, Codec.BYTES, Codec.BYTES));
     }
+    stores.get(0).ready().get(1, TimeUnit.MINUTES);
     stores.get(0).put(new byte[16], new byte[1]).get(30, TimeUnit.SECONDS);
     leader = Mesh.leader(stores);
     leader.put(new byte[16], new byte[1]).get(30, TimeUnit.SECONDS);
