@@ -84,6 +84,12 @@ public final class LinkBudget {
 
   private long drainEndNanos;
 
+  /**
+   * True if a share has accepted a longer path since the last drain, while others had bytes in
+   * flight.
+   */
+  private boolean hasRebased;
+
   /** A lower limit until the next review, so that no burst parts two heartbeats for long. */
   private long pacedBytes = Long.MAX_VALUE;
 
@@ -170,7 +176,12 @@ public final class LinkBudget {
     lastDelayNanos = delayNanos;
     long before = interval;
     interval = wallMillis.getAsLong() / DRAIN_MILLIS;
-    if (interval == before + 1 && delayNanos > ByteLimit.queueNanos(baseNanos) / 2) {
+    if (interval == before + 1 && hasRebased) {
+      // Shares that take each other's queue for distance would raise their limits without end.
+      hasRebased = false;
+      drainBytes = 2 * ByteLimit.MIN_BYTES;
+      drainEndNanos = answeredNanos + 2 * baseNanos + delayNanos;
+    } else if (interval == before + 1 && delayNanos > ByteLimit.queueNanos(baseNanos) / 2) {
       // On a long path, half of the bytes would be much more than the queue.
       double part = Math.max(0.5, 1 - 1.5 * ByteLimit.QUEUE_NANOS / (baseNanos + delayNanos));
       drainBytes = Math.max(ByteLimit.MIN_BYTES, (long) (part * flyingBytes));
@@ -367,6 +378,7 @@ public final class LinkBudget {
         if ((hasShrunk || isFar) && nowNanos - lateSinceNanos > REBASE_NANOS + 2 * tookNanos) {
           // Not all of the delay: it may be the queue of another node, which would then give way.
           baseNanos = leastLateNanos - ByteLimit.QUEUE_NANOS / 2;
+          hasRebased |= totalBytes - flyingBytes > 2 * ByteLimit.MIN_BYTES;
           leastLateNanos = 0;
         }
       }
