@@ -35,6 +35,9 @@ public final class LeaderCore {
     /** True if the server has reported its slots under its present ticket. */
     boolean follows;
 
+    /** True if the server joined after the present placement, so it has missed contributions. */
+    boolean isLate;
+
     /** The epoch in which the server became an owner of each slot after the job had begun. */
     final long[] gained;
 
@@ -238,6 +241,7 @@ public final class LeaderCore {
     }
     if (server == null) {
       server = new Server(++lastTicket, slots);
+      server.isLate = running;
       known.put(from, server);
     }
     server.follows = follows;
@@ -355,6 +359,7 @@ public final class LeaderCore {
   private void change(List<Member<NodeId>> members) {
     Partitioner<NodeId> before = placement.orElseThrow();
     place(Optional.of(before.withMembers(members).after()));
+    known.values().forEach(server -> server.isLate = false);
     for (int s = 0; s < slots; s++) {
       List<NodeId> gaining = new ArrayList<>(owners(s));
       gaining.removeAll(before.ownersOfHash(job.hashOf(s)));
@@ -380,7 +385,7 @@ public final class LeaderCore {
   private void findLost(Set<NodeId> dead) {
     List<Integer> lost = new ArrayList<>();
     for (int s = 0; s < slots; s++) {
-      if (!isAtAnOwner(s) && (dead.containsAll(owners(s)) || source(s).isEmpty())) {
+      if (!isAtAnOwner(s) && (!hasSuccessor(s) || source(s).isEmpty())) {
         lost.add(s);
       }
     }
@@ -401,6 +406,12 @@ public final class LeaderCore {
       running = false;
       known.clear();
     }
+  }
+
+  private boolean hasSuccessor(int slot) {
+    return owners(slot).stream()
+        .map(known::get)
+        .anyMatch(server -> server != null && !server.isLate);
   }
 
   /** The servers that accept rows, by id. */
@@ -503,7 +514,9 @@ public final class LeaderCore {
     }
     List<Optional<NodeId>> sources = new ArrayList<>();
     for (int s = 0; s < slots && placement.isPresent(); s++) {
-      sources.add(source(s));
+      // A former owner's copy lacks the contributions that a late server has missed.
+      boolean waits = asker.filter(server -> server.isLate).isPresent() && !isAtAnOwner(s);
+      sources.add(waits ? Optional.empty() : source(s));
     }
     return new Plan(
         term,
