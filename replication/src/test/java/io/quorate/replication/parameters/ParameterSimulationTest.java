@@ -114,4 +114,10 @@ class ParameterSimulationTest {
 
     assertThat(answers).isGreaterThan(50 * SEEDS);
   }
+
+  @Tag("slow")
+  @Test
+  void an_owner_that_returns_during_a_move_takes_no_outdated_copy() {
+    assertThat(ParameterCampaign.run(143, new SyncPolicy.Async())).isPositive();
+  }
 }
