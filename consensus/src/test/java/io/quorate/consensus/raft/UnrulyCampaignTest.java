@@ -29,24 +29,28 @@ class UnrulyCampaignTest {
               HERE + "raft.apply.Commands",
               "    } catch (RuntimeException e) {\n      return failed(index, e);\n",
               "    } catch (Throwable e) {\n"
-                  + "      return failed(index, new RuntimeException(e));\n"),
+                  + "      return failed(index, new RuntimeException(e));\n",
+              "in another way than"),
           new Mutant(
               "a command that failed is not remembered, and applied again when it is repeated",
               HERE + "raft.apply.Commands",
               "      if (entry.session != 0) {",
-              "      if (entry.session != 0 && !(outcome instanceof Sessions.Failure)) {"),
+              "      if (entry.session != 0 && !(outcome instanceof Sessions.Failure)) {",
+              "was applied twice"),
           new Mutant(
               "a command that throws stops its replica (adjoint-io/raft 90)",
               HERE + "raft.apply.Commands",
               "    } catch (RuntimeException e) {\n      return failed(index, e);\n",
-              "    } catch (RuntimeException e) {\n      throw new Accident(e);\n"),
+              "    } catch (RuntimeException e) {\n      throw new Accident(e);\n",
+              "not within"),
           new Mutant(
               "a result that cannot be written is taken for a refusal",
               HERE + "raft.client.Forwarding",
               "new IndeterminateException(\n"
                   + "                    \"applied, but the codec cannot write its result: \"",
               "new RefusedException(\n"
-                  + "                    \"applied, but the codec cannot write its result: \""));
+                  + "                    \"applied, but the codec cannot write its result: \"",
+              "was refused and is applied"));
 
   @Test
   void a_group_outlives_what_its_users_hand_in() {

@@ -32,27 +32,32 @@ class TransactionCampaignTest {
                 "a write ignores the locks of transactions",
                 PACKAGE + "ShardAccess",
                 "shards.get(shard).transaction().ifAbsent(StoredKey.lock(key))",
-                "shards.get(shard).transaction()"),
+                "shards.get(shard).transaction()",
+                "both replaced the same value"),
             new Mutant(
                 "a key that was only read is not locked",
                 PACKAGE + "Footprint",
                 "all.addAll(reads.keySet());",
-                ""),
+                "",
+                "no serial order"),
             new Mutant(
                 "a verdict is forgotten before all shards have applied it",
                 PACKAGE + "TwoPhaseCommit",
                 "endAll(true).thenCompose(ended -> forget())",
-                "forget().thenCompose(ended -> endAll(true))"),
+                "forget().thenCompose(ended -> endAll(true))",
+                "no serial order"),
             new Mutant(
                 "a reader takes the old value of a committed transaction",
                 PACKAGE + "ShardAccess",
                 "values.size() == page.items().size()",
-                "true"),
+                "true",
+                "no serial order"),
             new Mutant(
                 "reads are not checked a second time",
                 PACKAGE + "Transactions",
                 ": areCurrent(footprint);",
-                ": CompletableFuture.completedFuture(true);"));
+                ": CompletableFuture.completedFuture(true);",
+                "no serial order"));
     return mutants;
   }
 

@@ -65,12 +65,14 @@ class StoreCampaignTest {
                 "the commands of all clients are numbered from 1",
                 "io.quorate.consensus.raft.client.SessionNumbers",
                 "return random.nextLong(1, BOUND);",
-                "return 1;"),
+                "return 1;",
+                "linearizability of"),
             new Mutant(
                 "a watcher does not say to which log its position belongs",
                 "io.quorate.consensus.store.access.RemoteWatch",
                 "Question.watch(header, logId, next, filter)",
-                "Question.watch(header, -1, next, filter)"));
+                "Question.watch(header, -1, next, filter)",
+                "a watcher outside knows"));
     return mutants;
   }
 

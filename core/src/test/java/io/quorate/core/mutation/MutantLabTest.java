@@ -25,6 +25,16 @@ class MutantLabTest {
         .hasMessageContaining("seed 1 also fails without the bug");
   }
 
+  @Test
+  void a_failure_of_another_check_does_not_count() {
+    Mutant bug = mutants().get(0);
+    Mutant named =
+        new Mutant(bug.name(), bug.type(), bug.original(), bug.replacement(), "the host");
+    MutantLab lab = new MutantLab(named, Path.of("src/main/java"), "io.quorate.core.");
+
+    assertThat(lab.firstFailureOf(MutantLabTest.class, "checkPort", 1)).isEmpty();
+  }
+
   static List<Mutant> mutants() {
     return List.of(
         new Mutant(

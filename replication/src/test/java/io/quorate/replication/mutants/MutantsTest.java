@@ -32,15 +32,26 @@ class MutantsTest {
    * @param file below {@code io/quorate/replication}, without the ending
    * @param detector a class with a method {@code run(long)}, which is run for one seed after the
    *     other; or {@code Class#method}, a test
+   * @param check the complaint that a campaign must make
    */
-  record Bug(String name, String file, String original, String replacement, String detector) {
+  record Bug(
+      String name,
+      String file,
+      String original,
+      String replacement,
+      String detector,
+      String check) {
+    Bug(String name, String file, String original, String replacement, String test) {
+      this(name, file, original, replacement, test, "");
+    }
+
     @Override
     public String toString() {
       return name;
     }
 
     Mutant mutant() {
-      return new Mutant(name, PACKAGE + file.replace('/', '.'), original, replacement);
+      return new Mutant(name, PACKAGE + file.replace('/', '.'), original, replacement, check);
     }
 
     /** The failure that the detector reports; empty if it finds nothing. */
@@ -66,22 +77,27 @@ class MutantsTest {
   static Stream<Bug> bugs() {
     return Stream.of(
         new Bug("a read does not write back", "quorum/core/CoordinatorCore",
-            "    } else if (agreed) {", "    } else if (true) {", QUORUM),
+            "    } else if (agreed) {", "    } else if (true) {", QUORUM,
+            "linearizability of"),
         new Bug("a repair or an old write overwrites what is newer", "replica/CellTable",
-            "    if (!wins) {", "    if (false) {", QUORUM),
+            "    if (!wins) {", "    if (false) {", QUORUM,
+            "linearizability of"),
         new Bug("a write is acknowledged before it is forced", "local/GroupCommit",
             "    if (sequence <= durableSequence) {", "    if (true) {",
             LOCAL + "p29_crashes_at_any_moment_lose_nothing_that_was_durable"),
         new Bug("a version is chosen by the writer's clock alone", "quorum/core/CoordinatorCore",
-            "clock.above(highest, wallMillis)", "clock.above(0, wallMillis)", QUORUM),
+            "clock.above(highest, wallMillis)", "clock.above(0, wallMillis)", QUORUM,
+            "linearizability of"),
         new Bug("a hint counts as a write", "quorum/core/CoordinatorCore",
             "mayResend(operation, waitedNanos)) {\n      sendWrites(operation, nowNanos);",
             "mayResend(operation, waitedNanos)) {\n"
                 + "        operation.holders = operation.plan.all();\n"
-                + "        written(operation);", QUORUM),
+                + "        written(operation);", QUORUM,
+            "has not come back"),
         new Bug("quorums that need not meet", "quorum/core/Plan",
             "case LINEARIZABLE -> List.of(new Share(set, Quota.majority(set.size())));",
-            "case LINEARIZABLE -> List.of(new Share(set, 1));", QUORUM),
+            "case LINEARIZABLE -> List.of(new Share(set, 1));", QUORUM,
+            "linearizability of"),
         new Bug("a wiped disk answers quorums", "quorum/node/Replica",
             "    if ((read.strong() || held.isEmpty()) && !standing.answersFor(read.key())) {",
             "    if (false) {",
@@ -93,9 +109,11 @@ class MutantsTest {
             "quorum.QuorumStoreTest#what_a_read_returned_survives_the_crash_of_every_node"),
         new Bug("a timed out write is called refused", "quorum/core/CoordinatorCore",
             "    if (operation.phase == Operation.Phase.WRITE) {\n      operations.remove(operation.id);",
-            "    if (false) {\n      operations.remove(operation.id);", QUORUM),
+            "    if (false) {\n      operations.remove(operation.id);", QUORUM,
+            "linearizability of"),
         new Bug("duplicate answers count twice", "quorum/core/Quota",
-            "    return count >= needed;", "    return count + 1 >= needed;", QUORUM),
+            "    return count >= needed;", "    return count + 1 >= needed;", QUORUM,
+            "linearizability of"),
         new Bug("tombstones are forgotten by age", "replica/CellTable",
             "    if (isHeldByAll(key, heldByAll)) {", "    if (dead.isPresent()) {",
             "eventual.EventualStoreTest#"
@@ -106,7 +124,8 @@ class MutantsTest {
             "eventual.EventualStoreTest#p4_a_node_whose_disk_was_wiped_never_gives_a_version_again"),
         new Bug("the summary leaves the version out", "merkle/MerkleTree",
             "mix(mix(mix(keyHash ^ tag.time()) + tag.epoch()) ^ tag.writer().value().hashCode())",
-            "mix(keyHash)", EVENTUAL),
+            "mix(keyHash)", EVENTUAL,
+            "members differ"),
         new Bug("a value from a clock far ahead is refused", "replica/CellTable",
             "    if (!wins) {",
             "    if (!wins || cell.tag().millis() > clock.wallMillis() + clock.maxDriftMillis()) {",
@@ -144,23 +163,29 @@ class MutantsTest {
                 + "collection_never_deletes_the_last_one_that_verifies"),
         new Bug("while keys move only the new quorum counts", "quorum/core/PlacementTopology",
             "List.of(sources) : List.of(sources, targets);", "List.of(sources) : List.of(targets);",
-            QUORUM),
+            QUORUM,
+            "a visit missed"),
         new Bug("while keys move only the old quorum counts", "quorum/core/PlacementTopology",
             "List.of(sources) : List.of(sources, targets);", "List.of(sources) : List.of(sources);",
-            QUORUM),
+            QUORUM,
+            "linearizability of"),
         new Bug("a new node counts before it has received its keys", "replica/CatchUp",
             "allHave(List.of(set), compared, quorums::move)",
-            "givers.removeIf(any -> true) || true", QUORUM),
+            "givers.removeIf(any -> true) || true", QUORUM,
+            "a visit missed"),
         new Bug("a change is settled before the keys have arrived", "quorum/core/MoveCore",
             "return allReady || canSettleWithout(topology, progress, nowNanos) ? Step.SETTLE : Step.WAIT;",
             "return Step.SETTLE;",
-            QUORUM),
+            QUORUM,
+            "linearizability of"),
         new Bug("a stale epoch is accepted", "quorum/node/Replica",
             "    if (request.epoch() != table.topology().epoch()) {",
-            "    if (request.epoch() > table.topology().epoch()) {", QUORUM),
+            "    if (request.epoch() > table.topology().epoch()) {", QUORUM,
+            "a visit missed"),
         new Bug("a source forgets its keys when they begin to move", "replica/Planting",
             "topology.isMoving() && !topology.isSource(self, key.bytes()) && after.shares(key)",
-            "topology.isMoving()", QUORUM),
+            "topology.isMoving()", QUORUM,
+            "linearizability of"),
         new Bug("keys that have moved away come back with their node", "replica/Planting",
             "topology.isMoving() && !topology.isSource(self, key.bytes()) && after.shares(key)",
             "false", CHANGE
@@ -195,7 +220,8 @@ class MutantsTest {
             "quorum.ReturningDirectoryTest#deleted_keys_stay_deleted_if_the_keys_are_spread"),
         new Bug("a count believes fewer than a read quorum", "quorum/core/Answers",
             "answered < sizes.read(set.size())", "answered < 1",
-            "quorum.QuorumCampaign"),
+            "quorum.QuorumCampaign",
+            "a visit missed"),
         new Bug("a scan during a move asks the old replicas alone", "quorum/core/Answers",
             "Stream.concat(Stream.of(state.current()), state.next().stream())",
             "Stream.of(state.current())",

@@ -13,7 +13,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Tests the campaign itself: it must detect each of several typical bugs, injected one by one. */
+/**
+ * The campaign, or a test of a rule, must detect each of several typical bugs, injected one by one.
+ */
 @Tag("campaign")
 class ParameterMutantsTest {
   private static final int SEEDS = 2_500;
@@ -25,44 +27,67 @@ class ParameterMutantsTest {
             "an update is applied twice",
             "rows.Slot",
             "    if (at < clocks[shard]) {",
-            "    if (false) {"),
+            "    if (false) {",
+            "was used"),
         bug(
-            "a row is lost in a move: the old owner goes on taking gradients", "rows.RowServer",
-            "      slot.fence(copy.epoch());\n", ""),
+            "a row is lost in a move: the old owner goes on taking gradients",
+            "rows.RowServer",
+            "      slot.fence(copy.epoch());\n",
+            "",
+            "was used"),
         bug(
-            "gradients that wait are lost in a move", "rows.Slot",
-            "    waiting.putAll(taken);\n", ""),
+            "gradients that wait are lost in a move",
+            "rows.Slot",
+            "    waiting.putAll(taken);\n",
+            "",
+            "not done after"),
         bug(
-            "a stale version is served: changes do not reach the cache", "rows.RowReads",
-            "      if (!same) {", "      if (false) {"),
+            "a stale version is served: changes do not reach the cache",
+            "rows.RowReads",
+            "      if (!same) {",
+            "      if (false) {",
+            "was served as"),
         bug(
-            "a lookup mixes two versions", "node.VersionReader",
-            "    late.forEach(row -> cache.remove((int) row[0], row[1]));\n", ""),
+            "a lookup mixes two versions",
+            "node.VersionReader",
+            "    late.forEach(row -> cache.remove((int) row[0], row[1]));\n",
+            "",
+            "was served as"),
         bug(
-            "the result is handed in before all copies have it", "node.RowClient",
-            "--open[slot] == 0", "(open[slot] = open[slot] > 0 ? 0 : -1) == 0"),
+            "the result is handed in before all copies have it",
+            "node.RowClient",
+            "--open[slot] == 0",
+            "(open[slot] = open[slot] > 0 ? 0 : -1) == 0",
+            "was used"),
         bug(
             "the checkpoint exists before its rows do",
             "node.JointCheckpoints",
             "    return leader\n        .cut(cut)\n",
-            "    leader.cut(cut);\n    return CompletableFuture.<Void>completedFuture(null)\n"),
+            "    leader.cut(cut);\n    return CompletableFuture.<Void>completedFuture(null)\n",
+            "rows did not come in time"),
         bug(
-            "the bound on staleness is not checked", "rows.RowServer",
-            "slot.lowestClock() >= step - job.bound", "true"),
+            "the bound on staleness is not checked",
+            "rows.RowServer",
+            "slot.lowestClock() >= step - job.bound",
+            "true",
+            "rows_beyond_the_bound_on_staleness_must_wait"),
         bug(
             "a copy counts that others have gone on without",
             "core.LeaderCore",
             "status.complete().get(slot) && gained[slot] <= status.epoch()",
-            "status.complete().get(slot)"),
+            "status.complete().get(slot)",
+            "a_copy_from_before_its_node_became_an_owner_does_not_count"),
         bug(
             "state is cut at another moment than values",
             "rows.SlotRows",
             "    boolean kept = former == null || former.get(key) != KeyIndex.ABSENT;",
-            "    boolean kept = true;"));
+            "    boolean kept = true;",
+            "was served as"));
   }
 
-  private static Mutant bug(String name, String type, String original, String replacement) {
-    return new Mutant(name, PACKAGE + type, original, replacement);
+  private static Mutant bug(
+      String name, String type, String original, String replacement, String check) {
+    return new Mutant(name, PACKAGE + type, original, replacement, check);
   }
 
   private static MutantLab lab(Mutant mutant) {
@@ -76,12 +101,17 @@ class ParameterMutantsTest {
   @ParameterizedTest
   @MethodSource("selectedBugs")
   void a_known_bug_is_caught(Mutant bug) {
-    assertThat(lab(bug).firstFailureOf(ParameterCampaign.class, "run", SEEDS)).isPresent();
+    MutantLab lab = lab(bug);
+
+    assertThat(
+            lab.firstFailureOf(SlotRulesTest.class)
+                .or(() -> lab.firstFailureOf(ParameterCampaign.class, "run", SEEDS)))
+        .isPresent();
   }
 
   @Test
   void the_unchanged_sources_pass_what_finds_the_bugs() {
-    Mutant none = bug("none", "rows.Slot", "final class Slot {", "final class Slot {");
+    Mutant none = bug("none", "rows.Slot", "final class Slot {", "final class Slot {", "");
 
     assertThat(lab(none).firstFailureOf(ParameterCampaign.class, "run", 30)).isEmpty();
   }

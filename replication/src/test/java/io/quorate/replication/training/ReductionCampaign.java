@@ -60,7 +60,7 @@ public final class ReductionCampaign {
         parted |= strike(fleet, random);
       }
       TrainingReport report = fleet.sim.await(master.report(), Duration.ofMinutes(2));
-      assertThat(report.digest()).as("seed %d", seed).isEqualTo(expected);
+      assertThat(report.digest()).as("bits of the model, seed %d", seed).isEqualTo(expected);
       assertThat(fleet.steps.stream().map(StepStats::loss)).as("seed %d", seed).isEqualTo(losses);
       if (!parted
           && fleet.workers.stream().filter(SimNode::isRunning).count() == fleet.workers.size()

@@ -28,46 +28,55 @@ class ReductionMutantsTest {
             "an owner adds its own shards first",
             "node.PeerService",
             "parts.add(\n",
-            "parts.add(holder.equals(channels.self()) ? 0 : shard,\n"),
+            "parts.add(holder.equals(channels.self()) ? 0 : shard,\n",
+            "bits of the model"),
         bug(
             "a segment is relayed before it has arrived",
             "node.SharedModel",
             "CompletableFuture.anyOf(relayed(from), arrived)",
-            "CompletableFuture.completedFuture(null)"),
+            "CompletableFuture.completedFuture(null)",
+            "bits of the model"),
         bug(
             "a held result shares the array of the next",
             "node.WorkerLane",
             "result::copy",
-            "() -> result"),
+            "() -> result",
+            "bits of the model"),
         bug(
             "the results of a lost worker still count",
             "core.LockStep",
             "board.reopen(worker);",
-            ""),
+            "",
+            "the master failed"),
         bug(
             "the sum is used before its last segment",
             "node.Gathering",
             "--missing == 0",
-            "--missing == 1"),
+            "--missing == 1",
+            "bits of the model"),
         bug(
             "a segment has the scales of the first blocks",
             "codec.HalfCodec",
             "2 * entries + from / BLOCK",
-            "2 * entries"),
+            "2 * entries",
+            "bits of the model"),
         bug(
             "the segments of a failed gathering stay in the sum",
             "core.LockStep",
             "reduction++; board.recall(nowNanos);",
-            "board.recall(nowNanos);"),
+            "board.recall(nowNanos);",
+            "bits of the model"),
         bug(
             "the master does not take over from workers that are parted",
             "core.LockStep",
             "stopGather(); phase = Phase.SENDING;",
-            "if (phase == Phase.GATHERING) { return; } phase = Phase.SENDING;"));
+            "if (phase == Phase.GATHERING) { return; } phase = Phase.SENDING;",
+            "not within"));
   }
 
-  private static Mutant bug(String name, String type, String original, String replacement) {
-    return new Mutant(name, PACKAGE + type, original, replacement);
+  private static Mutant bug(
+      String name, String type, String original, String replacement, String check) {
+    return new Mutant(name, PACKAGE + type, original, replacement, check);
   }
 
   private static Optional<String> complaint(Mutant mutant, int seeds) {
@@ -83,7 +92,8 @@ class ReductionMutantsTest {
 
   @Test
   void the_unchanged_sources_pass() {
-    assertThat(complaint(bug("none", "core.Peers", "final class Peers", "final class Peers"), 5))
+    assertThat(
+            complaint(bug("none", "core.Peers", "final class Peers", "final class Peers", ""), 5))
         .isEmpty();
   }
 }

@@ -12,8 +12,10 @@ import java.nio.file.Path;
  * @param file the class that is edited
  * @param original text that occurs in it exactly once
  * @param replacement what stands there instead
+ * @param check the name of the test that must fail, or its beginning
  */
-record KnownBug(String name, int item, String file, String original, String replacement) {
+record KnownBug(
+    String name, int item, String file, String original, String replacement, String check) {
   private static final String PACKAGE = KnownBug.class.getPackageName() + ".";
 
   /** The package with this bug in it. */
@@ -21,7 +23,12 @@ record KnownBug(String name, int item, String file, String original, String repl
     return new MutantLab(mutant(), Path.of("src/main/java"), PACKAGE);
   }
 
+  /** This bug for a search in which any failure counts. */
+  KnownBug unchecked() {
+    return new KnownBug(name, item, file, original, replacement, "");
+  }
+
   Mutant mutant() {
-    return new Mutant(name, PACKAGE + file, original, replacement);
+    return new Mutant(name, PACKAGE + file, original, replacement, check);
   }
 }

@@ -9,5 +9,12 @@ package io.quorate.core.mutation;
  * @param original text that occurs exactly once. White space and line breaks are ignored, and only
  *     whole words match
  * @param replacement the text that replaces {@code original}
+ * @param check text that the failure must contain, such as the name of a test or of an invariant. A
+ *     search of {@link MutantLab} goes on after any other failure
  */
-public record Mutant(String name, String type, String original, String replacement) {}
+public record Mutant(String name, String type, String original, String replacement, String check) {
+  /** A bug whose failure the caller examines. */
+  public Mutant(String name, String type, String original, String replacement) {
+    this(name, type, original, replacement, "");
+  }
+}

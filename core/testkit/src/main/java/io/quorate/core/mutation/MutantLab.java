@@ -24,6 +24,7 @@ import org.junit.jupiter.api.Test;
  */
 public final class MutantLab {
   private final ClassLoader loader;
+ private final List<Mutant> edits;
 
   /** Loads the same packages without the bug. */
   private final ClassLoader unchanged;
@@ -43,19 +44,19 @@ public final class MutantLab {
 
   /** As the other constructor, for a bug that needs one edit in each of several classes. */
   public MutantLab(List<Mutant> edits, Path sources, String... packages) {
-    this.loader = new MutantLoader(edits, sources, List.of(packages));
+    this.edits = List.copyOf(edits);
+ this.loader = new MutantLoader(edits, sources, List.of(packages));
     this.unchanged = new MutantLoader(List.of(), sources, List.of(packages));
   }
 
-  /** The first test of {@code classes} that fails, and how; empty if none does. */
+  /** The first test of {@code classes} that fails the bug's check, and how; empty if none does. */
   public Optional<String> firstFailureOf(Class<?>... classes) {
     for (Class<?> original : classes) {
       Class<?> tests = here(original);
       for (Method test : annotated(tests, Test.class)) {
         if (test.getDeclaringClass() == tests) {
-          Optional<String> failure = failureOf(tests, test);
-          if (failure.isPresent()) {
-            return Optional.of(test.getName() + ": " + failure.get());
+          Optional<String> failure = failureOf(tests, test).map(text -> test.getName() + ": " + text).filter(this::namesCheck);
+if (failure.isPresent()) { return failure;
           }
         }
       }
@@ -76,15 +77,13 @@ public final class MutantLab {
   }
 
   /**
-   * Message of the first seed that fails; empty if none of {@code [1, seeds]} does.
+   * Message of the first seed that fails the bug's check; empty if none of {@code [1, seeds]} does.
    *
    * @throws IllegalStateException if that seed also fails without the bug
    */
   public Optional<String> firstFailureOf(Class<?> campaign, String method, int seeds) {
     for (long seed = 1; seed <= seeds; seed++) {
-      Optional<String> failure = failureOf(loader, campaign, method, seed);
-      if (failure.isPresent()) {
-        Optional<String> unrelated = failureOf(unchanged, campaign, method, seed);
+      Optional<String> failure = failureOf(loader, campaign, method, seed).filter(this::namesCheck); if (failure.isPresent()) { Optional<String> unrelated = failureOf(unchanged, campaign, method, seed);
         if (unrelated.isPresent()) {
           throw new IllegalStateException(
               "seed " + seed + " also fails without the bug: " + unrelated.get());
@@ -126,7 +125,11 @@ public final class MutantLab {
         });
   }
 
-  private Class<?> here(Class<?> original) {
+  private boolean namesCheck(String failure) {
+return edits.stream().allMatch(edit -> failure.contains(edit.check()));
+}
+
+private Class<?> here(Class<?> original) {
     try {
       return loader.loadClass(original.getName());
     } catch (ClassNotFoundException e) {
