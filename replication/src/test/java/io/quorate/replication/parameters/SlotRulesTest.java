@@ -33,7 +33,7 @@ class SlotRulesTest {
               .withSpeculation(Speculation.none())
               .withSync(new SyncPolicy.BoundedStaleness(1)),
           List.of(ParameterTable.of("t", 1)),
-          1);
+          2);
   private final LeaderCore leader = new LeaderCore(1, 0, job, 2, 1, 10, NOW_NANOS);
   private final RowServer server =
       new RowServer(
