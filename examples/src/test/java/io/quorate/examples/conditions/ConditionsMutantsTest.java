@@ -46,8 +46,8 @@ class ConditionsMutantsTest {
               bug(
                   "and requests all pieces at once",
                   "replication.training.node.Transfers",
-                  "while (window.hasRoom() &&",
-                  "while (")),
+                  "&& window.hasRoom())",
+                  ")")),
           new Fault(
               "quorum busy",
               Check.PROGRESS,
