@@ -27,7 +27,7 @@ final class NewerData {
     if (comparison.missing() > 0) {
       missing.add(title);
     }
-    // A total may be equal by chance, although each side has counted its own items.
+    // One equal item suggests a shared history, so missing items count as deleted.
     related |= comparison.equal() > 0;
     if (related) {
       reverted.addAll(missing);
