@@ -83,6 +83,9 @@ public final class CatalogMember implements UnaryOperator<String> {
       case "predict" -> {
         return models.predict("ranker", words[1], "input", Deadline.after(TIMEOUT)).join();
       }
+      case "serves" -> {
+        return String.valueOf(models.versionOf("ranker", words[1]).isPresent());
+      }
       case "has" -> {
         return String.valueOf(has(stores.get(words[1]), words[2]));
       }

@@ -61,7 +61,8 @@ public final class CatalogUpgrade {
     try {
       new CatalogUpgrade(Path.of(arguments[0])).run(loader(arguments[1]), loader(arguments[2]));
     } catch (Exception e) {
-      System.out.println("BROKEN " + e);
+      System.out.print("BROKEN ");
+      e.printStackTrace(System.out);
       Runtime.getRuntime().halt(1);
     }
     Runtime.getRuntime().halt(0);
@@ -84,6 +85,11 @@ public final class CatalogUpgrade {
       put("a", "monthly k" + i);
     }
     release("a", "first");
+    // The release has waited only for its caller. From here on, no node may lack the model.
+    await(
+        "a node does not load the first model",
+        () -> nodes.values().stream().allMatch(node -> node.apply("serves ada").equals("true")));
+    awaitServing("first");
     Thread writer = new Thread(this::write);
     writer.start();
     for (String name : NAMES) {
@@ -95,10 +101,12 @@ public final class CatalogUpgrade {
       // Nodes of both releases begin a release, and roll it back.
       String caller = name.equals("b") ? "a" : "d";
       release(caller, "after-" + name);
+      awaitServing("after-" + name);
       nodes.get(caller).apply("rollback after-" + name);
       awaitServing("first");
     }
     release("a", "last");
+    awaitServing("last");
     expect("the removal ignored an unopened store", "remove d", "quorum/monthly-q is not open");
     expect("the catalog is incomplete", "catalog", "eventual/monthly-e", "sharded/monthly-s");
 
@@ -161,7 +169,6 @@ public final class CatalogUpgrade {
   private void release(String caller, String version) throws IOException {
     Files.writeString(directory.resolve(version), version);
     nodes.get(caller).apply("release " + version);
-    awaitServing(version);
   }
 
   private void awaitServing(String version) {
