@@ -231,6 +231,7 @@ class ClusterLifeTest {
     "shop, 1386",
     "shop, 1452",
     "shop, 1801",
+    "shop, 2029",
     "payments, 9",
     "counter, 14",
     "payments, 14",

@@ -9,6 +9,7 @@ import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
+import io.quorate.replication.local.Key;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -17,6 +18,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -71,6 +73,34 @@ class NarrowLinksTest {
     late.restart();
 
     coordinateUntil(late.service().cluster().ready());
+  }
+
+  /** Repair follows the hashes of the keys, so all small values arrive before the large ones. */
+  @Test
+  void large_values_after_small_ones_do_not_block_the_link() {
+    found(Kind.QUORUM, "a", "b", "c");
+    for (int i = 0; i < 6 * VALUES; i++) {
+      boolean isLate = new Key(Codec.STRING.encode("k" + i)).hash() < 0;
+      await(nodes.get(0).service().calls().put().apply("k" + i, isLate ? VALUE : new byte[1]));
+    }
+    sim.run(Duration.ofSeconds(10));
+    SimNode<Service> emptied = takeFollower();
+    sim.network().bandwidth(5 * BITS_PER_SECOND);
+    emptied.wipe();
+    emptied.restart();
+    CompletableFuture<Void> ready = emptied.service().cluster().ready();
+    var notes = emptied.service().cluster().store("notes", Codec.STRING, Codec.BYTES);
+    List<Long> waitsMillis = new ArrayList<>();
+    while (!ready.isDone() && waitsMillis.size() < 1_000) {
+      long beganNanos = sim.nowNanos();
+      await(notes.get("note"));
+      waitsMillis.add((sim.nowNanos() - beganNanos) / 1_000_000);
+      sim.run(Duration.ofMillis(100));
+    }
+
+    assertThat(ready).isCompleted();
+    // The first read also waits for the start of the node.
+    assertThat(waitsMillis.stream().skip(1)).isNotEmpty().allMatch(millis -> millis < 300);
   }
 
   @AfterEach

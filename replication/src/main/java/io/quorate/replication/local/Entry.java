@@ -57,4 +57,9 @@ final class Entry implements Stored {
   public long expiryMillis() {
     return expiryMillis;
   }
+
+  @Override
+  public int bytes() {
+    return length - RecordFormat.RECORD_HEADER_BYTES;
+  }
 }

@@ -42,6 +42,9 @@ final class Exchanges {
   /** The size of the last list of versions. */
   int listBytes = FIRST_GUESS_BYTES;
 
+  /** False once the peer has turned out to run a release that lists no sizes. */
+  boolean listsSizes = true;
+
   private final boolean isOldCopy;
   private final Deque<List<NodeId>> sets = new ArrayDeque<>();
   private final CompletableFuture<RepairExchange.Result> result = new CompletableFuture<>();
@@ -173,13 +176,17 @@ final class Exchanges {
     fetchedBytes += bytes;
   }
 
-  boolean hasFetched() {
-    return fetchedCells > 0;
+  /** Returns whether {@link #bytesOf} is more than a first guess. */
+  boolean knowsSizes() {
+    return listsSizes || fetchedCells > 0;
   }
 
-  /** The mean size of the fetched cells; a cautious guess before the first. */
-  int cellBytes() {
-    return hasFetched() ? (int) Math.max(1, fetchedBytes / fetchedCells) : FIRST_GUESS_BYTES;
+  /** The listed size of a cell. For an older peer, the mean so far, or a cautious first guess. */
+  int bytesOf(RepairMessage.Version version) {
+    if (version.bytes() > 0) {
+      return version.bytes();
+    }
+    return fetchedCells > 0 ? (int) Math.max(1, fetchedBytes / fetchedCells) : FIRST_GUESS_BYTES;
   }
 
   void fail(Throwable failure) {

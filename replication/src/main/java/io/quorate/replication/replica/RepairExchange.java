@@ -209,12 +209,13 @@ final class RepairExchange {
 
   private CompletableFuture<Void> list() {
     List<Integer> batch = take(leaves, leavesPerRequest);
+    RepairMessage.Leaves question = new RepairMessage.Leaves(scope, batch, all.listsSizes);
     lists++;
     CompletableFuture<Void> compared =
-        ask(all.summaries, encode(new RepairMessage.Leaves(scope, batch)), all.listBytes)
+        ask(all.summaries, encode(question), all.listBytes)
             .handle(
                 (answer, failure) ->
-                    failure == null ? compareLeaves(batch, answer) : split(batch, failure))
+                    failure == null ? compareLeaves(batch, answer) : listAgain(question, failure))
             .thenCompose(next -> next);
     then(
         compared,
@@ -223,6 +224,26 @@ final class RepairExchange {
           proceed();
         });
     return DONE;
+  }
+
+  /** Only an older release refuses even the sizes of no leaves. It is then asked without sizes. */
+  private CompletableFuture<Void> listAgain(RepairMessage.Leaves question, Throwable failure) {
+    List<Integer> batch = question.leaves();
+    if (!question.withSizes() || !(Failures.cause(failure) instanceof RefusedException)) {
+      return split(batch, failure);
+    }
+    return ask(all.summaries, encode(new RepairMessage.Leaves(scope, List.of(), true)), 0)
+        .handle(
+            (answer, again) -> again != null && Failures.cause(again) instanceof RefusedException)
+        .thenCompose(
+            isOlder -> {
+              if (!isOlder) {
+                return split(batch, failure);
+              }
+              all.listsSizes = false;
+              leaves.addAll(batch);
+              return DONE;
+            });
   }
 
   /** With very many keys, or long ones, the answer may be more than a message carries. */
@@ -327,33 +348,39 @@ final class RepairExchange {
     return tools.intake.turn(set, this).thenCompose(turn -> nextWanted()).thenCompose(this::fetch);
   }
 
-  private CompletableFuture<Map<Key, Tag>> nextWanted() {
-    int count = Math.max(1, Math.min(KEYS_PER_REQUEST, all.cells.pieceBytes() / all.cellBytes()));
-    Map<Key, Tag> batch = new LinkedHashMap<>();
-    for (int size = 0; !wanted.isEmpty() && batch.size() < count && size < FETCH_BYTES; ) {
+  private CompletableFuture<Map<Key, RepairMessage.Version>> nextWanted() {
+    Map<Key, RepairMessage.Version> batch = new LinkedHashMap<>();
+    int roomBytes = all.cells.pieceBytes();
+    int keyBytes = 0;
+    while (!wanted.isEmpty() && batch.size() < KEYS_PER_REQUEST && keyBytes < FETCH_BYTES) {
+      roomBytes -= all.bytesOf(wanted.peek());
+      if (roomBytes < 0 && !batch.isEmpty()) {
+        break;
+      }
       RepairMessage.Version version = wanted.poll();
-      size += version.key().bytes().length;
-      batch.put(version.key(), version.tag());
+      keyBytes += version.key().bytes().length;
+      batch.put(version.key(), version);
     }
     return table
         .keys()
         .forEachFound(
             List.copyOf(batch.keySet()),
             key -> {
-              if (batch.remove(key, table.tagOf(key))) {
+              if (batch.get(key).tag().equals(table.tagOf(key))) {
+                batch.remove(key);
                 lastSequence = Math.max(lastSequence, table.store().sequenceOf(key));
               }
             })
         .thenApply(found -> batch);
   }
 
-  private CompletableFuture<Void> fetch(Map<Key, Tag> batch) {
+  private CompletableFuture<Void> fetch(Map<Key, RepairMessage.Version> batch) {
     if (batch.isEmpty()) {
       return DONE;
     }
     byte[] question = encode(new RepairMessage.Fetch(scope, List.copyOf(batch.keySet())));
-    int expectedBytes = batch.size() * all.cellBytes();
-    int paidBytes = all.hasFetched() ? expectedBytes : 0;
+    int expectedBytes = batch.values().stream().mapToInt(all::bytesOf).sum();
+    int paidBytes = all.knowsSizes() ? expectedBytes : 0;
     fetches++;
     then(
         ask(all.cells, question, expectedBytes)
@@ -368,7 +395,7 @@ final class RepairExchange {
     return spend(question.length + paidBytes);
   }
 
-  private CompletableFuture<Void> store(Map<Key, Tag> batch, byte[] answer) {
+  private CompletableFuture<Void> store(Map<Key, RepairMessage.Version> batch, byte[] answer) {
     List<RepairMessage.Held> cells = decode(answer, RepairMessage.Cells.class).cells();
     received += cells.size();
     all.fetched(cells.size(), answer.length);
@@ -378,7 +405,7 @@ final class RepairExchange {
     if (cells.isEmpty()) {
       missing += batch.size();
     } else {
-      batch.forEach((key, tag) -> wanted.addFirst(new RepairMessage.Version(key, tag)));
+      batch.values().forEach(wanted::addFirst);
     }
     CompletableFuture<Long> taken = Arrivals.takeAll(tools.arrival, cells);
     all.cells.hold(answer.length, taken.thenCompose(tools.pending::durable));

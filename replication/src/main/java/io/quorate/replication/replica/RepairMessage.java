@@ -31,6 +31,8 @@ import java.util.List;
  * Shared    (13) serving (1), used (1), floor (8), count, then of each group its set, keys (varint)
  *                and bytes (varint)
  * SharedRoots (14) serving (1), used (1), floor (8), count, then of each set its nodes and root (8)
+ * Leaves    (15) as 3, and asks for sizes; releases before 0.2.0 refuse this kind
+ * Versions  (16) as 8, with the size of the cell (varint) after each tag
  * </pre>
  */
 sealed interface RepairMessage {
@@ -46,7 +48,7 @@ sealed interface RepairMessage {
 
   record Children(Scope scope, int level, List<Integer> nodes) implements Ask {}
 
-  record Leaves(Scope scope, List<Integer> leaves) implements Ask {}
+  record Leaves(Scope scope, List<Integer> leaves, boolean withSizes) implements Ask {}
 
   record Fetch(Scope scope, List<Key> keys) implements Ask {}
 
@@ -86,7 +88,7 @@ sealed interface RepairMessage {
 
   record Hashes(long[] hashes) implements RepairMessage {}
 
-  record Versions(List<Version> versions) implements RepairMessage {}
+  record Versions(List<Version> versions, boolean withSizes) implements RepairMessage {}
 
   record Cells(List<Held> cells) implements RepairMessage {}
 
@@ -96,8 +98,12 @@ sealed interface RepairMessage {
   /** The other is at another epoch. */
   record Elsewhere(long epoch) implements RepairMessage {}
 
-  /** A key and the version that is held of it. */
-  record Version(Key key, Tag tag) {}
+  /**
+   * A key and the version that is held of it.
+   *
+   * @param bytes the approximate size of key and cell; 0 if the peer has not sent it
+   */
+  record Version(Key key, Tag tag, int bytes) {}
 
   /** A key and the cell that is held of it. */
   record Held(Key key, Cell cell) {}
@@ -117,7 +123,7 @@ sealed interface RepairMessage {
             scope(out.int8(2), children.scope);
             numbers(out.int8(children.level), children.nodes);
           } else if (message instanceof Leaves leaves) {
-            scope(out.int8(3), leaves.scope);
+            scope(out.int8(leaves.withSizes ? 15 : 3), leaves.scope);
             numbers(out, leaves.leaves);
           } else if (message instanceof Fetch fetch) {
             scope(out.int8(4), fetch.scope);
@@ -134,9 +140,13 @@ sealed interface RepairMessage {
               out.int64(hash);
             }
           } else if (message instanceof Versions versions) {
-            out.int8(8).varint(versions.versions.size());
-            versions.versions.forEach(
-                version -> Tag.CODEC.write(out.block(version.key.bytes()), version.tag));
+            out.int8(versions.withSizes ? 16 : 8).varint(versions.versions.size());
+            for (Version version : versions.versions) {
+              Tag.CODEC.write(out.block(version.key.bytes()), version.tag);
+              if (versions.withSizes) {
+                out.varint(version.bytes);
+              }
+            }
           } else if (message instanceof Cells held) {
             cells(out.int8(9), held.cells);
           } else if (message instanceof Taken) {
@@ -166,12 +176,12 @@ sealed interface RepairMessage {
           return switch (kind) {
             case 1 -> new Root(scope(in));
             case 2 -> new Children(scope(in), in.uint8(), numbers(in));
-            case 3 -> new Leaves(scope(in), numbers(in));
+            case 3, 15 -> new Leaves(scope(in), numbers(in), kind == 15);
             case 4 -> new Fetch(scope(in), keys(in));
             case 5 -> new Push(scope(in), cells(in));
             case 6 -> new Summary(standing(in), in.int64());
             case 7 -> new Hashes(hashes(in));
-            case 8 -> new Versions(versions(in));
+            case 8, 16 -> versions(in, kind == 16);
             case 9 -> new Cells(cells(in));
             case 10 -> new Taken();
             case 11 -> new Elsewhere(in.varint());
@@ -276,13 +286,15 @@ sealed interface RepairMessage {
           return hashes;
         }
 
-        private List<Version> versions(ByteReader in) {
+        private Versions versions(ByteReader in, boolean withSizes) {
           List<Version> versions = new ArrayList<>();
           for (int i = in.count(19, "versions"); i > 0; i--) {
             Key key = new Key(in.block());
-            versions.add(new Version(key, Tag.CODEC.read(in)));
+            Tag tag = Tag.CODEC.read(in);
+            int bytes = withSizes ? in.varint(2 * MAX_VALUE_BYTES, "size") : 0;
+            versions.add(new Version(key, tag, bytes));
           }
-          return versions;
+          return new Versions(versions, withSizes);
         }
       };
 }

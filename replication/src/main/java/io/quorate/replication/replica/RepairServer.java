@@ -117,7 +117,7 @@ final class RepairServer implements Handler {
     } else if (ask instanceof RepairMessage.Children children) {
       children(request, tree, children);
     } else if (ask instanceof RepairMessage.Leaves leaves) {
-      leaves(request, set, leaves.leaves());
+      leaves(request, set, leaves.leaves(), leaves.withSizes());
     } else if (ask instanceof RepairMessage.Fetch fetch) {
       Answer answer = new Answer();
       fill(answer, fetch.keys(), 0)
@@ -145,7 +145,7 @@ final class RepairServer implements Handler {
     }
   }
 
-  private void leaves(Request request, List<NodeId> set, List<Integer> leaves) {
+  private void leaves(Request request, List<NodeId> set, List<Integer> leaves, boolean withSizes) {
     for (int leaf : leaves) {
       if (leaf >= MerkleTree.LEAVES) {
         request.refuse("leaf " + leaf);
@@ -162,8 +162,10 @@ final class RepairServer implements Handler {
                     request,
                     new RepairMessage.Versions(
                         listed.stream()
-                            .map(held -> new RepairMessage.Version(held.key(), held.tag()))
-                            .toList()));
+                            .map(
+                                its -> new RepairMessage.Version(its.key(), its.tag(), its.bytes()))
+                            .toList(),
+                        withSizes));
               } else {
                 request.fail(String.valueOf(Failures.cause(failure).getMessage()));
               }

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.replication.Tag;
+import io.quorate.replication.local.Key;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
@@ -29,6 +31,21 @@ class RepairMessageTest {
     assertBytes(
         new RepairMessage.SharedRoots(STANDING, List.of(new RepairMessage.SetRoot(SET, 7))),
         "010e" + "01000000000000000005" + "01" + "0201610162" + "0000000000000007");
+  }
+
+  @Test
+  void sizes_travel_only_in_the_kinds_that_older_releases_refuse() {
+    RepairMessage.Scope scope = new RepairMessage.Scope(1, List.of());
+    assertBytes(new RepairMessage.Leaves(scope, List.of(7), false), "010301000107");
+    assertBytes(new RepairMessage.Leaves(scope, List.of(7), true), "010f01000107");
+    Key key = new Key(new byte[] {9});
+    String listed = "010109" + HexFormat.of().formatHex(Tag.CODEC.encode(Tag.NONE));
+    assertBytes(
+        new RepairMessage.Versions(List.of(new RepairMessage.Version(key, Tag.NONE, 0)), false),
+        "0108" + listed);
+    assertBytes(
+        new RepairMessage.Versions(List.of(new RepairMessage.Version(key, Tag.NONE, 300)), true),
+        "0110" + listed + "ac02");
   }
 
   private static void assertBytes(RepairMessage message, String hex) {
