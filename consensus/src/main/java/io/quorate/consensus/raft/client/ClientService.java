@@ -31,14 +31,14 @@ import java.util.function.Consumer;
  * 1      version, 1 or 2
  * 1      kind of request: 1 commands, 2 a question, 3 members, 4 nodes to ask, 5 a part of a file,
  *        6 a full disk, 7 as 4, but refused by a member that cannot lead, 8 the zone of the node,
- *        9 the state of the group
+ *        9 the state of the group, 10 a member that cannot reach the leader
  * 8      id of the group
  * 4      only in version 2: the digest of the client's {@link Roster}
  * rest   1: as in {@link Forwarding}; 2: see {@link Questions}; 3: see {@link MemberRequest};
  *        4: nothing, answered with a {@link Roster}; 5: see {@code SnapshotDownload};
  *        6: nothing, see {@code FullDisks}; 7: as 4; 8: nothing, answered with the
  *        zone as a text, which is empty if the node has none; 9: nothing, answered with a
- *        {@link ReplicaState}
+ *        {@link ReplicaState}; 10: that member, in a list as in a roster; see {@code BrokenLinks}
  * </pre>
  *
  * <p>An answer has the same kind as its request. Released nodes have no such service.
@@ -60,6 +60,7 @@ public final class ClientService {
   public static final int SUCCESSOR = 7;
   static final int ZONE = 8;
   static final int STATE = 9;
+  public static final int CUT_OFF = 10;
   private static final int VERSION = 1;
   private static final int VERSION_WITH_DIGEST = 2;
   private static final long SILENT_NANOS = 30_000_000_000L;

@@ -4,10 +4,12 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.flow.Timeouts;
 import io.quorate.core.transport.Endpoint;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.SortedSet;
@@ -54,6 +56,23 @@ public final class NodeQueries {
     return request(node, ClientService.SUCCESSOR, group)
         .thenApply(answer -> Roster.read(answer).leader().equals(Optional.of(self)))
         .exceptionally(unable -> false);
+  }
+
+  /**
+   * Reports to {@code node} that {@code member} cannot reach the leader. The outcome does not
+   * matter: the member repeats its report, and releases before 0.2.0 refuse it.
+   */
+  public void reportCutOff(long group, NodeId node, NodeId member) {
+    ByteWriter out = ClientService.header(ClientService.CUT_OFF, group);
+    MemberRequest.writeIds(out, List.of(member));
+    request(node, out.toByteArray());
+  }
+
+  /** Decodes the member in a request from {@link #reportCutOff}. */
+  public static NodeId readCutOff(ByteReader in) {
+    return MemberRequest.readIds(in).stream()
+        .findFirst()
+        .orElseThrow(() -> in.malformed("no member"));
   }
 
   /** The zones of {@code nodes}. Leaves out nodes that have none, are silent, or are too old. */

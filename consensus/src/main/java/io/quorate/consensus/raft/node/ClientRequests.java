@@ -5,6 +5,7 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.apply.Reader;
 import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.client.MemberRequest;
+import io.quorate.consensus.raft.client.NodeQueries;
 import io.quorate.consensus.raft.client.Questions;
 import io.quorate.consensus.raft.client.ReplicaState;
 import io.quorate.consensus.raft.client.Roster;
@@ -71,9 +72,11 @@ final class ClientRequests implements ClientService.Server {
       }
       case ClientService.SUCCESSOR ->
           driver
-              .eligibility()
-              .whyNotLead()
+              .brokenLinks()
+              .whyNotSucceed()
               .ifPresentOrElse(request::refuse, () -> request.respond(roster(driver.board())));
+      case ClientService.CUT_OFF ->
+          driver.brokenLinks().reported(request, NodeQueries.readCutOff(in));
       case ClientService.FILE -> driver.snapshots().sender().sendPart(request, in);
       case ClientService.FULL -> driver.fullDisks().reported(request);
       default -> request.refuse("nothing here answers requests of kind " + kind);

@@ -71,6 +71,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   private final FullDisks fullDisks;
   private final LeaderCalls calls;
   private final Eligibility eligibility;
+  private final BrokenLinks brokenLinks;
   private final Diagnosis diagnosis;
   private final Proposals<C, R> proposals;
   private final Relay<C, R> relay;
@@ -107,6 +108,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     this.fullDisks = new FullDisks(environment, group.id());
     this.calls = new LeaderCalls(state, contacts);
     this.eligibility = new Eligibility(state, snapshots, calls);
+    this.brokenLinks = new BrokenLinks(state, eligibility, calls);
     this.diagnosis = new Diagnosis(state, contacts, removal, eligibility);
     this.proposals =
         new Proposals<>(
@@ -183,8 +185,8 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     return snapshots;
   }
 
-  Eligibility eligibility() {
-    return eligibility;
+  BrokenLinks brokenLinks() {
+    return brokenLinks;
   }
 
   Diagnosis diagnosis() {

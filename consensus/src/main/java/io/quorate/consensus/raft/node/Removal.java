@@ -9,8 +9,10 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
+import java.util.Map;
 import java.util.Optional;
 import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
@@ -19,11 +21,16 @@ import org.slf4j.LoggerFactory;
 /**
  * Finds out whether this node was removed from its group. The leader sends no more entries to a
  * removed node, so its log still names it as a member. The answer explains failures, and sends
- * clients to other nodes. Owned by the group's loop.
+ * clients to other nodes. It also reveals a leader that only others reach; see {@link BrokenLinks}.
+ * Owned by the group's loop.
  */
 final class Removal {
   private static final long WARNING_NANOS = 10_000_000_000L;
   private static final long PERIOD_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+  /** Longer than a link needs to reconnect after a partition. */
+  private static final int ANSWERS_UNTIL_CUT_OFF = 3;
+
   private static final Logger log = LoggerFactory.getLogger(Removal.class);
 
   private final Scope scope;
@@ -36,6 +43,11 @@ final class Removal {
 
   /** The voters in the last such list. */
   private SortedSet<NodeId> remaining = new TreeSet<>();
+
+  /**
+   * For each voter, its answers in a row that have named a leader which has not answered itself.
+   */
+  private final Map<NodeId, Integer> withLeader = new TreeMap<>();
 
   /** The reason why a voter has refused the latest query or was not reached; empty if none. */
   private String refusal = "";
@@ -90,6 +102,7 @@ final class Removal {
     long now = scope.nowNanos();
     if (!searching) {
       searching = true;
+      withLeader.clear();
       witnesses.clear();
       refusal = "";
       sinceNanos = now;
@@ -117,10 +130,24 @@ final class Removal {
             });
   }
 
+  private void noteLeader(NodeId voter, Optional<NodeId> leader) {
+    if (leader.isEmpty()) {
+      withLeader.remove(voter);
+    } else if (leader.get().equals(voter)) {
+      withLeader.clear();
+    } else if (withLeader.merge(voter, 1, Integer::sum) >= ANSWERS_UNTIL_CUT_OFF) {
+      queries.reportCutOff(ClientService.idOf(group), voter, self());
+    }
+  }
+
   private void answered(NodeId voter, Roster roster, Electorate known) {
     SortedSet<NodeId> voters = roster.voters();
     boolean learner = roster.learners().orElse(known.learners()).contains(self());
-    if (!searching || voters.isEmpty() || voters.contains(self()) || learner) {
+    if (!searching || voters.isEmpty()) {
+      return;
+    }
+    if (voters.contains(self()) || learner) {
+      noteLeader(voter, roster.leader());
       return;
     }
     witnesses.add(voter);
