@@ -70,7 +70,8 @@ public final class Reconciler {
    *
    * @param able false if this node cannot change one of the groups
    * @param components the components that some reachable node can change, in their order
-   * @param working the leaving nodes whose replica of the list's group works
+   * @param working the leaving nodes whose replica of the list's group works; if no node joins,
+   *     only those that have left this group
    * @param survey the reports of all nodes; needed only if nodes leave
    */
   public record Observations(
@@ -152,6 +153,12 @@ public final class Reconciler {
     List<String> order = new ArrayList<>(seen.components);
     if (list.joining().isEmpty() && !departing.isEmpty()) {
       Collections.reverse(order);
+      if (!seen.working.isEmpty() && isStuck(list)) {
+        // A former leader may have taken them for dead. They need the list's group to hand off.
+        SortedSet<NodeId> all = new TreeSet<>(nodes);
+        departing.stream().filter(node -> !seen.survey.isSilent(node.value())).forEach(all::add);
+        plan.add(new Converge(OWN, all));
+      }
     }
     order.forEach(
         component -> plan.add(new Converge(component, Collections.unmodifiableSortedSet(nodes))));
@@ -160,6 +167,12 @@ public final class Reconciler {
     }
     progress(list, nodes, seen.components).ifPresent(plan::add);
     return plan;
+  }
+
+  private static boolean isStuck(ListState list) {
+    Listing problem = list.get(Listing.PROBLEM);
+    return problem.number() == list.wanted().number()
+        && Collections.disjoint(problem.components(), List.of(OWN, CATALOG));
   }
 
   private static Optional<String> obstacle(

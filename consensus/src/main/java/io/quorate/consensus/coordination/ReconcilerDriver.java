@@ -408,8 +408,11 @@ final class ReconcilerDriver {
       asked.addAll(list.leaving());
       CompletableFuture<Survey> survey =
           observer.survey(needsReports ? list.all() : List.<NodeId>of());
-      CompletableFuture<List<NodeId>> working =
-          firstWorking(list.joining().isEmpty() ? 0 : list.leaving().size(), list.leaving());
+      List<NodeId> probed =
+          list.joining().isEmpty()
+              ? ListState.without(list.leaving(), group.status().configuration().members())
+              : list.leaving();
+      CompletableFuture<List<NodeId>> working = firstWorking(probed.size(), probed);
       return remote
           .find(list.isChanging() ? asked : List.of())
           .thenCombineAsync(

@@ -122,6 +122,12 @@ class ReconcilerTest {
     assertThat(plan(list(from, to, ""), open, unreachable(down, 0))).isEqualTo(expected);
   }
 
+  @Test
+  void a_running_node_that_has_left_the_lists_group_too_early_joins_it_again() {
+    assertThat(plan(list("abcd", "abc", "q/x"), "abcd", unreachable("", 0)))
+        .isEqualTo(Reconciler.OWN + ":abcd q/x:abc own:abc receipt:d done");
+  }
+
   @ParameterizedTest
   @CsvSource({"119, Hold", "120, own:abc lost:d done"})
   void a_node_that_was_held_back_has_time_to_restart(int seconds, String expected) {
