@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** A scan of a quorum store shares slow links with the application. */
 @Tag("slow")
@@ -18,14 +18,18 @@ class SlowScanTest {
   private static final int KEYS = 800;
 
   @ParameterizedTest
-  @ValueSource(strings = {"a b c d", "a b c d e"})
-  void reads_succeed_while_a_scan_fetches_small_and_large_values(String nodes) {
+  @CsvSource({"a b c d, k", "a b c d e, k", "a b c d, large"})
+  void reads_succeed_while_a_scan_fetches_small_and_large_values(
+      String nodes, String prefixOfLarge) {
     try (Fleet<QuorumStore<String, byte[]>> fleet =
         new Fleet<>(
             1, nodes, cluster -> QuorumStore.open(cluster, "x", Codec.STRING, Codec.BYTES))) {
       fleet.ready();
       for (int i = 0; i < KEYS; i++) {
-        fleet.await(fleet.on("a").put("k" + i, new byte[i % 3 == 0 ? 100_000 : 20]));
+        fleet.await(
+            fleet
+                .on("a")
+                .put((i % 3 == 0 ? prefixOfLarge : "k") + i, new byte[i % 3 == 0 ? 100_000 : 20]));
       }
       fleet.sim.network().bandwidth(10_000_000);
       List<String> scanned = new ArrayList<>();

@@ -32,6 +32,7 @@ import io.quorate.replication.scan.Pages;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.Iterator;
 import java.util.List;
@@ -73,6 +74,8 @@ final class QuorumPages implements Handler, AutoCloseable {
 
   /** Operations with this timeout must succeed behind the values that a scan has requested. */
   private static final long BYSTANDER_NANOS = 1_000_000_000;
+
+  private static final int GUESSED_BYTES = 128 << 10;
 
   private final Environment environment;
   private final int maxOperations;
@@ -210,6 +213,11 @@ final class QuorumPages implements Handler, AutoCloseable {
 
     private long pageBytes;
 
+    /** The values from other nodes. A first guess keeps a few small ones from causing a flood. */
+    private long fetchedValues = 1;
+
+    private long fetchedBytes = GUESSED_BYTES;
+
     @Override
     public CompletableFuture<Page> page(int from, boolean withValues) {
       if (hasUnread()) {
@@ -220,7 +228,11 @@ final class QuorumPages implements Handler, AutoCloseable {
       return answered.thenCompose(
           answers -> {
             if (withValues) {
-              answers.newest().forEach(listed::add);
+              List<Answers.Newest> keys = new ArrayList<>();
+              answers.newest().forEach(keys::add);
+              // Similar keys have similar sizes. In this order, the mean predicts the next values.
+              keys.sort(Comparator.comparingLong(its -> its.key().hash()));
+              listed.addAll(keys);
               restEnd = answers.nextLeaf();
               return read(from);
             }
@@ -273,7 +285,15 @@ final class QuorumPages implements Handler, AutoCloseable {
     private CompletableFuture<?> fetch(
         Key key, List<Page.Found> found, Map<Key, String> unreadable) {
       return linkPace
-          .read(size -> readAnew(key).thenAccept(cell -> size.accept(add(key, cell, found))))
+          .write(
+              (int) (fetchedBytes / fetchedValues),
+              () ->
+                  readAnew(key)
+                      .thenAccept(
+                          cell -> {
+                            fetchedValues++;
+                            fetchedBytes += add(key, cell, found);
+                          }))
           .exceptionally(
               failure -> {
                 unreadable.put(key, Failures.cause(failure).getMessage());
