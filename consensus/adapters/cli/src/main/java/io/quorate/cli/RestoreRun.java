@@ -15,6 +15,12 @@ import java.util.concurrent.CompletableFuture;
 
 /** Writes a checked archive to its targets. */
 final class RestoreRun {
+  /**
+   * Stores without a leader order writes by wall clocks. A write within this time could lose to a
+   * restored value.
+   */
+  private static final Duration MAX_CLOCK_SKEW = Duration.ofSeconds(2);
+
   private static final int SKIP_ATTEMPTS = 5;
 
   private final Session session;
@@ -144,6 +150,9 @@ final class RestoreRun {
                       .map(part -> open(part, section, replace)),
               new Tally(out, session, "restoring"));
         }
+      }
+      if (!targets.in(Layer.SCANNED).isEmpty()) {
+        session.pause(MAX_CLOCK_SKEW);
       }
       if (targets.isWhole()) {
         mark("end-restore");
