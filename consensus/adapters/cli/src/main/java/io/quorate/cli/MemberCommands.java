@@ -81,6 +81,7 @@ final class MemberCommands {
       requireOpen(survey, leaving, next);
       noteLoss(survey, leaving);
       requireMovable(survey, leaving);
+      noteSilent(survey, present.stream().filter(next::contains).toList());
       if (confirm("Change the nodes from " + present + " to " + next + ", and move their data.")) {
         Report arguments =
             Report.of("node", leaving.isEmpty() ? joining.get(0) : leaving.get(0))
@@ -107,6 +108,17 @@ final class MemberCommands {
     private int done(String advice) {
       out.say("Done." + advice);
       return Main.DONE;
+    }
+
+    /** The change itself would report these nodes only after all earlier steps. */
+    private void noteSilent(Survey survey, List<String> staying) {
+      List<String> silent = staying.stream().filter(survey::isSilent).toList();
+      if (group.isEmpty() && !silent.isEmpty()) {
+        out.say(
+            "No answer from "
+                + Words.names(silent)
+                + ". The change may have to wait until you start or remove these nodes.");
+      }
     }
 
     /** A silent node cannot hand over the data that has not reached other nodes. */
