@@ -43,14 +43,9 @@ final class StoreItem<K, V> implements AgreedValue<V> {
 
   @Override
   public CompletableFuture<Boolean> compareAndSet(long version, V next) {
-    if (version == 0) {
-      return store.putIfAbsent(key, next).thenApply(Optional::isPresent);
-    }
-    // The new value may add the nodes that relieve the full ones.
-    return store
-        .transaction()
-        .evenIfFull()
-        .ifVersion(key, version)
+    // The new value may be needed to add the nodes that relieve the full ones.
+    Transaction<K, V> write = store.transaction().evenIfFull();
+    return (version == 0 ? write.ifAbsent(key) : write.ifVersion(key, version))
         .put(key, next)
         .commit()
         .thenApply(Transaction.Outcome::held);
