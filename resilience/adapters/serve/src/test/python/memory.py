@@ -41,7 +41,7 @@ with cleanup():
         with http.InferenceServerClient(server.address("http")) as client:
             wait_until(lambda: all(infer(http, client, WIDTH) == version for _ in range(20)), f"version {version} serves")
         if version in (2, RELEASES):
-            wait_until(lambda: loaded_models() <= 2, "only the main and the previous version are loaded")
+            wait_until(lambda: loaded_models() <= 3, "only the main version, the previous one and the fallback are loaded")
             resident[version] = resident_megabytes()
     ratio = resident[RELEASES] / resident[2]
     print(f"{resident[2]:.0f} MB after 2 releases, {resident[RELEASES]:.0f} MB after {RELEASES}: ratio {ratio:.2f}")
