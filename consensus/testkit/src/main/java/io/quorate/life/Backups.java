@@ -134,9 +134,7 @@ final class Backups<S> {
     all.forEach(Machine::start);
     site.found();
     if (archive != null) {
-      if (archive.lacksNodes()) {
-        site.life.losses.soleCopiesLost(List.of());
-      }
+
       load(archive.beganNanos());
     }
     // The new cluster owes every write from now on.
@@ -146,6 +144,9 @@ final class Backups<S> {
 
   private void load(long lostFromNanos) {
     Archive loaded = archive;
+    if (loaded.lacksNodes()) {
+      site.life.losses.soleCopiesLost(List.of());
+    }
     site.loaded = false;
     for (int attempt = 1; ; attempt++) {
       site.life.losses.named(lostFromNanos);
