@@ -3,6 +3,8 @@ package io.quorate.consensus.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.raft.RaftStatus;
+import io.quorate.consensus.raft.client.ClientService;
+import io.quorate.consensus.raft.client.NodeQueries;
 import io.quorate.core.NodeId;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -36,6 +38,30 @@ class PartialPartitionTest {
 
       assertThat(NAMES).allMatch(name -> nodes.succeeds(nodes.prices(name).put("mug", 1L)));
       assertStableLeader(nodes);
+    }
+  }
+
+  @Test
+  void a_former_leader_declines_transfers_until_its_link_works_again() {
+    try (Nodes nodes = new Nodes(1, "a", "b", "c")) {
+      nodes.run("a", "b", "c");
+      NodeId former = status(nodes).leader().orElseThrow();
+      List<String> others =
+          nodes.voters("a").stream().filter(name -> !name.equals(former.value())).toList();
+      NodeQueries bridge = new NodeQueries(nodes.on(others.get(0)).environment());
+      long group = ClientService.idOf("coordination");
+      nodes.simulation.network().partition(List.of(former), List.of(NodeId.of(others.get(1))));
+      nodes.pass(10);
+      assertThat(status(nodes).leader()).contains(NodeId.of(others.get(0)));
+      assertThat(nodes.await(bridge.canSucceed(group, former))).isFalse();
+
+      nodes.simulation.network().heal();
+      nodes.pass(10);
+      // This question makes the former leader test its link.
+      nodes.await(bridge.canSucceed(group, former));
+      nodes.pass(1);
+
+      assertThat(nodes.await(bridge.canSucceed(group, former))).isTrue();
     }
   }
 

@@ -205,6 +205,7 @@ class FullDisksTest {
 
     assertThat(await(store.item("placement").compareAndSet(version, new byte[20]))).isTrue();
     assertThat(await(store.item("placement").compareAndSet(version, new byte[30]))).isFalse();
+    assertThat(await(store.item("of a new store").compareAndSet(0, new byte[20]))).isTrue();
   }
 
   @Test
