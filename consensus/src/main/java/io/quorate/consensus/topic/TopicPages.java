@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 
 /** Reads and changes topics for an operator. */
 record TopicPages(
@@ -41,6 +42,21 @@ record TopicPages(
   CompletableFuture<List<BrokerCore.Item>> page(
       BrokerCore.Hold hold, String topic, int partition, long from) {
     return node.read(machine -> hold.read(topic, partition, from, PAGE_BYTES), Read.LOCAL);
+  }
+
+  /**
+   * Passes the delayed messages of {@code topic} to {@code visitor}, in the order of their numbers.
+   */
+  CompletableFuture<Void> forEachDelayed(String topic, Consumer<BrokerCore.Item> visitor) {
+    return repeat(
+        0L,
+        from ->
+            page(topic, OptionalInt.empty(), from)
+                .thenApply(
+                    page -> {
+                      page.forEach(visitor);
+                      return page.stream().map(item -> item.sequence() + 1).max(Long::compare);
+                    }));
   }
 
   /** Runs {@code command}; fails if a part of it is refused. */

@@ -12,7 +12,6 @@ import io.quorate.core.pubsub.TopicStatus;
 import java.io.InputStream;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.OptionalInt;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
@@ -56,16 +55,7 @@ record TopicRecovery(TopicPages pages) implements Recoverable {
   /** Adds the stored and the delayed messages of {@code topic} to {@code count}. */
   private CompletableFuture<Void> addMessages(TopicStatus topic, AtomicLong count) {
     topic.partitions().forEach(partition -> count.addAndGet(partition.messages()));
-    return pages.repeat(
-        0L,
-        from ->
-            pages
-                .page(topic.topic(), OptionalInt.empty(), from)
-                .thenApply(
-                    page -> {
-                      count.addAndGet(page.size());
-                      return page.stream().map(item -> item.sequence() + 1).max(Long::compare);
-                    }));
+    return pages.forEachDelayed(topic.topic(), item -> count.incrementAndGet());
   }
 
   private static List<TopicStatus> selected(List<TopicStatus> all, Report arguments) {

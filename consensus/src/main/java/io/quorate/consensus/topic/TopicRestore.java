@@ -42,8 +42,11 @@ final class TopicRestore {
   /** The own options of the topics whose size limits are lifted for this restore. */
   private final SortedMap<String, TopicOptions> widened = new TreeMap<>();
 
-  /** The number of each topic's first delayed message that the comparison has not matched. */
+  /** The number of each topic's first delayed message that no archived one has matched. */
   private final SortedMap<String, Long> unmatched = new TreeMap<>();
+
+  /** For each topic, the number after those of the delayed messages from before this restore. */
+  private final SortedMap<String, Long> delayedEnds = new TreeMap<>();
 
   private long messages;
   private Comparison comparison = Comparison.NONE;
@@ -100,8 +103,29 @@ final class TopicRestore {
   private CompletableFuture<Void> restore(BrokerCommand command) {
     if (command instanceof BrokerCommand.Seek saved) {
       return rewind(saved);
+    } else if (command instanceof BrokerCommand.Schedule saved) {
+      return schedule(saved);
     }
     return command instanceof BrokerCommand.Load load ? load(load) : pages.load(command);
+  }
+
+  /** Leaves out the messages that still wait, so that a repeated restore does not double them. */
+  private CompletableFuture<Void> schedule(BrokerCommand.Schedule saved) {
+    return findDelayedEnd(saved.topic())
+        .thenCompose(
+            found ->
+                pages.node().read(machine -> absentOf(saved, machine.core()), Read.LINEARIZABLE))
+        .thenCompose(
+            absent ->
+                absent.isEmpty()
+                    ? CompletableFuture.allOf()
+                    : pages.load(new BrokerCommand.Schedule(saved.topic(), saved.stamp(), absent)));
+  }
+
+  private CompletableFuture<Void> findDelayedEnd(String topic) {
+    return delayedEnds.putIfAbsent(topic, 0L) != null
+        ? CompletableFuture.allOf()
+        : pages.forEachDelayed(topic, item -> delayedEnds.put(topic, item.sequence() + 1));
   }
 
   /** The messages of a long backup may exceed a partition. Publishers then wait for the groups. */
@@ -152,23 +176,27 @@ final class TopicRestore {
       return compareMessages(load, core);
     }
     return command instanceof BrokerCommand.Schedule delayed
-        ? compareDelayed(delayed, core)
+        ? new Comparison(delayed.messages().size() - absentOf(delayed, core).size(), 0, 0)
         : Comparison.NONE;
   }
 
   /** The archived messages that still wait have kept their order, and precede all newer ones. */
-  private Comparison compareDelayed(BrokerCommand.Schedule saved, BrokerCore core) {
-    long equal = 0;
+  private List<Message> absentOf(BrokerCommand.Schedule saved, BrokerCore core) {
+    long end = delayedEnds.getOrDefault(saved.topic(), Long.MAX_VALUE);
+    List<Message> absent = new ArrayList<>();
     for (Message message : saved.messages()) {
       List<BrokerCore.Item> next =
           core.read(
               saved.topic(), OptionalInt.empty(), unmatched.getOrDefault(saved.topic(), 0L), 0);
-      if (!next.isEmpty() && next.get(0).message().equals(message)) {
+      if (!next.isEmpty()
+          && next.get(0).sequence() < end
+          && next.get(0).message().equals(message)) {
         unmatched.put(saved.topic(), next.get(0).sequence() + 1);
-        equal++;
+      } else {
+        absent.add(message);
       }
     }
-    return new Comparison(equal, 0, 0);
+    return absent;
   }
 
   private Comparison compareMessages(BrokerCommand.Load load, BrokerCore core) {

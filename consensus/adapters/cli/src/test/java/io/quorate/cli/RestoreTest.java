@@ -326,6 +326,27 @@ class RestoreTest {
   }
 
   @Test
+  void repeated_restores_keep_the_number_of_equal_delayed_messages() {
+    try (Simulated cluster = new Simulated(1, 3)) {
+      MessageBus bus = topic(cluster, "reminders", ONE_PARTITION, 0);
+      Instant tomorrow =
+          Instant.ofEpochMilli(cluster.node(1).environment().clock().wallMillis())
+              .plus(Duration.ofDays(1));
+      for (int i = 0; i < 7; i++) {
+        cluster.await(
+            bus.publish("reminders", Message.of("x".repeat(100_000)).withDeliverAt(tomorrow)));
+      }
+      cluster.quorate("backup " + archive()).text();
+
+      restore(cluster, " --replace").text();
+      restore(cluster, " --merge").text();
+
+      assertThat(cluster.quorate("backup " + archive() + ".again").text())
+          .containsPattern("topics/\\S+ +7 ");
+    }
+  }
+
+  @Test
   void a_delayed_message_is_newer_data_unless_the_archive_has_it() {
     try (Simulated cluster = new Simulated(1, 3)) {
       MessageBus bus = topic(cluster, "reminders", ONE_PARTITION, 0);
