@@ -1,5 +1,6 @@
 package io.quorate.replication.quorum;
 
+import java.nio.charset.StandardCharsets;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -64,6 +65,24 @@ class WholeStoreTest {
 
       assertThat(await(cluster, cluster.store(1).count())).isEqualTo(1_999);
       assertThat(visited(cluster, 2)).isEqualTo(entries);
+    }
+  }
+
+  @Test
+  void a_backup_has_the_writes_that_only_one_replica_stores() {
+    try (QuorumCluster cluster = new QuorumCluster(1, 3).ready();
+        QuorumCluster other = new QuorumCluster(2, 1).ready()) {
+      cluster.put(0, "k0", "older", Consistency.ALL);
+      cluster.nodes.subList(0, 2).forEach(node -> node.disk().freeBytes(0));
+      cluster.run(5_000);
+      Map<String, String> entries = entries(20);
+      entries.forEach((key, value) -> cluster.put(2, key, value, Consistency.ONE));
+      ByteArrayOutputStream backup = new ByteArrayOutputStream();
+
+      await(cluster, cluster.store(0).backup(backup));
+
+      await(other, other.store(0).restore(new ByteArrayInputStream(backup.toByteArray())));
+      assertThat(visited(other, 0)).isEqualTo(entries);
     }
   }
 
@@ -199,7 +218,7 @@ class WholeStoreTest {
             .hasCauseInstanceOf(OperationException.class)
             .hasMessageContaining("ends early");
       }
-      bytes[bytes.length / 2] ^= 1;
+      bytes[new String(bytes, StandardCharsets.ISO_8859_1).indexOf("v1500")] ^= 1;
       assertThatThrownBy(
               () -> await(other, other.store(0).restore(new ByteArrayInputStream(bytes))))
           .hasMessageContaining("damaged backup, at offset");

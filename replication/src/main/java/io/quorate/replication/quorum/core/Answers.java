@@ -38,8 +38,9 @@ public final class Answers {
    * The newest version of a key.
    *
    * @param isAgreed whether enough nodes have it for every later read to include one of them
+   * @param holder a node that has it
    */
-  public record Newest(Key key, Cell cell, boolean isAgreed) {}
+  public record Newest(Key key, Cell cell, boolean isAgreed, NodeId holder) {}
 
   /** Adds the answer of a node. */
   public void add(NodeId node, Page page) {
@@ -85,9 +86,9 @@ public final class Answers {
   public List<Newest> newest() {
     int end = nextLeaf();
     Map<Key, Cell> newest = new TreeMap<>();
-    Map<Key, Integer> holders = new TreeMap<>();
-    for (Page page : pages.values()) {
-      for (Page.Found found : page.found()) {
+    Map<Key, List<NodeId>> holders = new TreeMap<>();
+    for (NodeId node : pages.keySet()) {
+      for (Page.Found found : pages.get(node).found()) {
         if (MerkleTree.leafOf(found.key().hash()) >= end) {
           continue;
         }
@@ -95,9 +96,9 @@ public final class Answers {
         int order = found.cell().tag().compareTo(before.tag());
         if (order > 0) {
           newest.put(found.key(), found.cell());
-          holders.put(found.key(), 1);
+          holders.put(found.key(), new ArrayList<>(List.of(node)));
         } else if (order == 0) {
-          holders.merge(found.key(), 1, Integer::sum);
+          holders.computeIfAbsent(found.key(), key -> new ArrayList<>()).add(node);
         }
       }
     }
@@ -106,7 +107,8 @@ public final class Answers {
         (key, cell) -> {
           int replicas = state.current().replicasOf(key.bytes()).size();
           int needed = replicas - sizes.read(replicas) + 1;
-          all.add(new Newest(key, cell, !state.isMoving() && holders.get(key) >= needed));
+          List<NodeId> nodes = holders.get(key);
+          all.add(new Newest(key, cell, !state.isMoving() && nodes.size() >= needed, nodes.get(0)));
         });
     return all;
   }

@@ -295,8 +295,8 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   }
 
   /** The pages of one scan. */
-  Pages pages() {
-    return pages.pages();
+  Pages pages(boolean complete) {
+    return pages.pages(complete);
   }
 
   int maxPayloadBytes() {

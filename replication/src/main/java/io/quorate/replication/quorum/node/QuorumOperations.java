@@ -103,6 +103,6 @@ final class QuorumOperations<K, V> extends KeyValueActions<K, V> implements Oper
 
   @Override
   protected CompletableFuture<Scan> scan(boolean complete) {
-    return store.scanWhenOpen();
+    return store.scanWhenOpen(complete);
   }
 }

@@ -32,13 +32,17 @@ import io.quorate.replication.scan.Pages;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.stream.Stream;
@@ -46,7 +50,8 @@ import java.util.stream.Stream;
 /**
  * Pages of the keys of all nodes together. Every node is asked for its versions. Once the answers
  * include every read quorum, no acknowledged write can be missing. Values are read like any read at
- * {@code QUORUM}. Owned by the event loop.
+ * {@code QUORUM}. A complete scan also finds weaker writes: it waits for all nodes that answer, and
+ * gets the values that a quorum lacks from their holders. Owned by the event loop.
  *
  * <pre>
  * 1 byte    version, 1
@@ -54,11 +59,16 @@ import java.util.stream.Stream;
  *           nodes neither send nor read the latter
  * answer:   the leaf behind the last one told of (varint), count, then of each key (block) and its
  *           cell, without the value
+ *
+ * 1 byte    2, which releases before 0.2.0 refuse
+ * question: key (block)
+ * answer:   its cell
  * </pre>
  */
 final class QuorumPages implements Handler, AutoCloseable {
   private static final String SERVICE = "quorum-scan";
   private static final int VERSION = 1;
+  private static final int ONE_VALUE = 2;
   private static final Duration MIN_TIMEOUT = Duration.ofSeconds(2);
   private static final Duration MAX_TIMEOUT = Duration.ofSeconds(30);
 
@@ -120,6 +130,11 @@ final class QuorumPages implements Handler, AutoCloseable {
     int to;
     try {
       ByteReader in = new ByteReader(request.payload());
+      if (in.remaining() > 0 && request.payload()[0] == ONE_VALUE) {
+        in.uint8();
+        tellValue(request, new Key(in.block()));
+        return;
+      }
       in.expectVersion(VERSION, "page");
       epoch = in.varint();
       from = in.varint(MerkleTree.LEAVES, "leaf");
@@ -144,6 +159,33 @@ final class QuorumPages implements Handler, AutoCloseable {
                 request.respond(out.toByteArray());
               }
             });
+  }
+
+  private void tellValue(Request request, Key key) {
+    valueOn(self, key)
+        .thenAccept(
+            cell -> {
+              ByteWriter out = new ByteWriter();
+              cell.write(out);
+              request.respond(out.toByteArray());
+            })
+        .exceptionally(
+            failure -> {
+              request.refuse(Failures.reason(failure));
+              return null;
+            });
+  }
+
+  private CompletableFuture<Cell> valueOn(NodeId holder, Key key) {
+    if (holder.equals(self)) {
+      return table
+          .read(key)
+          .thenApply(held -> held.orElseThrow(() -> new RefusedException("the key is gone")));
+    }
+    byte[] question = new ByteWriter().int8(ONE_VALUE).block(key.bytes()).toByteArray();
+    return endpoint
+        .request(holder, question, Duration.ofNanos(READ_NANOS))
+        .thenApply(answer -> Cell.read(new ByteReader(answer), answer.length));
   }
 
   /** The keys of this node, if other nodes may rely on them. */
@@ -189,9 +231,9 @@ final class QuorumPages implements Handler, AutoCloseable {
     return page;
   }
 
-  /** The pages of one scan. */
-  Pages pages() {
-    return new ScanPages();
+  /** The pages of one scan; if {@code complete}, with the writes that only a minority has. */
+  Pages pages(boolean complete) {
+    return new ScanPages(complete ? node.topology().state().nodes() : List.of());
   }
 
   /** Divides the keys of all nodes into pages with few values. */
@@ -218,13 +260,23 @@ final class QuorumPages implements Handler, AutoCloseable {
 
     private long fetchedBytes = GUESSED_BYTES;
 
+    /**
+     * The nodes to wait for even beyond a quorum. Empty unless the scan is complete. Another node
+     * is left out from its first failure until its next answer.
+     */
+    private final Set<NodeId> awaited;
+
+    ScanPages(Collection<NodeId> awaited) {
+      this.awaited = new TreeSet<>(awaited);
+    }
+
     @Override
     public CompletableFuture<Page> page(int from, boolean withValues) {
       if (hasUnread()) {
         return read(from);
       }
       CompletableFuture<Answers> answered = new CompletableFuture<>();
-      ask(from, clock.monotonicNanos() + PATIENCE_NANOS, answered);
+      ask(from, clock.monotonicNanos() + PATIENCE_NANOS, awaited, answered);
       return answered.thenCompose(
           answers -> {
             if (withValues) {
@@ -254,7 +306,7 @@ final class QuorumPages implements Handler, AutoCloseable {
       TreeMap<Key, String> unreadable = new TreeMap<>();
       pageBytes = 0;
       return drain(listed, diskPace, its -> readHere(its, found))
-          .thenCompose(done -> drain(remote, linkPace, its -> fetch(its.key(), found, unreadable)))
+          .thenCompose(done -> drain(remote, linkPace, its -> fetch(its, found, unreadable)))
           .thenApply(done -> new Page(found, unreadable, hasUnread() ? from : restEnd));
     }
 
@@ -283,12 +335,13 @@ final class QuorumPages implements Handler, AutoCloseable {
     }
 
     private CompletableFuture<?> fetch(
-        Key key, List<Page.Found> found, Map<Key, String> unreadable) {
+        Answers.Newest its, List<Page.Found> found, Map<Key, String> unreadable) {
+      Key key = its.key();
       return linkPace
           .write(
               (int) (fetchedBytes / fetchedValues),
               () ->
-                  readAnew(key)
+                  readRemote(its)
                       .thenAccept(
                           cell -> {
                             fetchedValues++;
@@ -301,6 +354,14 @@ final class QuorumPages implements Handler, AutoCloseable {
               });
     }
 
+    private CompletableFuture<Cell> readRemote(Answers.Newest its) {
+      if (its.isAgreed() || !awaited.contains(its.holder())) {
+        return readAnew(its.key());
+      }
+      // The holder may have stopped, or run an earlier release.
+      return valueOn(its.holder(), its.key()).exceptionallyCompose(failure -> readAnew(its.key()));
+    }
+
     /** Adds a cell to the page, and returns the size of its value. */
     private int add(Key key, Cell cell, List<Page.Found> found) {
       pageBytes += cell.value().length;
@@ -310,18 +371,24 @@ final class QuorumPages implements Handler, AutoCloseable {
   }
 
   /** Asks all nodes for their keys from leaf {@code from} on. */
-  private void ask(int from, long endNanos, CompletableFuture<Answers> result) {
+  private void ask(
+      int from, long endNanos, Set<NodeId> awaited, CompletableFuture<Answers> result) {
     PlacementState state = node.topology().state();
     Answers answers = new Answers(state, sizes);
-    int[] left = {state.nodes().size()};
+    Set<NodeId> left = new TreeSet<>(state.nodes());
     boolean[] slow = {false};
     // Keys are spread evenly, so other nodes have about as many in this range.
-    int to = table.rangeEnd(from, Math.max(1, KEYS_PER_ROUND / left[0]));
+    int to = table.rangeEnd(from, Math.max(1, KEYS_PER_ROUND / left.size()));
     for (NodeId peer : state.nodes()) {
       ask(peer, state.epoch(), from, to)
           .whenCompleteAsync(
               (page, failure) -> {
-                left[0]--;
+                left.remove(peer);
+                if (failure == null && !awaited.isEmpty()) {
+                  awaited.add(peer);
+                } else if (!peer.equals(self)) {
+                  awaited.remove(peer);
+                }
                 if (answers.isUsed()) {
                   return;
                 }
@@ -333,14 +400,14 @@ final class QuorumPages implements Handler, AutoCloseable {
                 if (failure != null && lists.mayBeSlow(peer)) {
                   slow[0] = true;
                 }
-                if (answers.suffice()) {
+                if (answers.suffice() && Collections.disjoint(left, awaited)) {
                   answers.use();
                   result.complete(answers);
-                } else if (left[0] == 0 && !slow[0] && clock.monotonicNanos() - endNanos >= 0) {
+                } else if (left.isEmpty() && !slow[0] && clock.monotonicNanos() - endNanos >= 0) {
                   result.completeExceptionally(
                       new RefusedException("too few nodes list their keys: " + answers.problems()));
-                } else if (left[0] == 0) {
-                  loop.schedule(RETRY_NANOS, () -> ask(from, endNanos, result));
+                } else if (left.isEmpty()) {
+                  loop.schedule(RETRY_NANOS, () -> ask(from, endNanos, awaited, result));
                 }
               },
               loop);

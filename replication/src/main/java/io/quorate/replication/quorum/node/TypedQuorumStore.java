@@ -410,12 +410,12 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     return environment.callbackExecutor();
   }
 
-  CompletableFuture<Scan> scanWhenOpen() {
-    return gate.pass(TIMEOUT, left -> CompletableFuture.completedFuture(scan()));
+  CompletableFuture<Scan> scanWhenOpen(boolean complete) {
+    return gate.pass(TIMEOUT, left -> CompletableFuture.completedFuture(scan(complete)));
   }
 
-  private Scan scan() {
-    return new Scan(node.calls(), node.clock(), node.pages());
+  private Scan scan(boolean complete) {
+    return new Scan(node.calls(), node.clock(), node.pages(complete));
   }
 
   @Override
@@ -425,7 +425,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   }
 
   private CompletableFuture<Long> visit(BiConsumer<? super K, ? super Versioned<V>> visitor) {
-    return scan()
+    return scan(false)
         .forEach(
             found -> {
               K key = values.read(found.key());
@@ -437,13 +437,13 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
 
   @Override
   public CompletableFuture<Long> count() {
-    return gate.pass(TIMEOUT, left -> scan().count());
+    return gate.pass(TIMEOUT, left -> scan(false).count());
   }
 
   @Override
   public CompletableFuture<Long> backup(OutputStream out) {
     required("out", out);
-    return gate.pass(TIMEOUT, left -> scan().backup(out));
+    return gate.pass(TIMEOUT, left -> scan(true).backup(out));
   }
 
   @Override
