@@ -238,6 +238,8 @@ class ClusterLifeTest {
     "shop, 3301",
     "shop, 3388",
     "shop, 3444",
+    "shop, 4004",
+    "shop, 4277",
     "payments, 9",
     "counter, 14",
     "payments, 14",

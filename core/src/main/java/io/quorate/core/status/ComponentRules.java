@@ -32,12 +32,16 @@ final class ComponentRules {
     // A component is pending only after a wait, so one survey is enough.
     now.components(part -> now.isPending(part.title())).forEach(this::checkPending);
     now.unopened().stream().filter(before.unopened()::contains).forEach(this::noteUnopened);
-    now.up().stream()
+    return findings;
+  }
+
+  /** The problems that components report themselves. Their remedies need a cluster that works. */
+  List<Finding> reported() {
+    return now.up().stream()
         .flatMap(node -> node.parts().stream())
         .flatMap(part -> part.status().problems().stream())
         .distinct()
-        .forEach(findings::add);
-    return findings;
+        .toList();
   }
 
   private void noteUnopened(ComponentId id) {

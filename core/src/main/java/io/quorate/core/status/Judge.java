@@ -102,6 +102,7 @@ public final class Judge {
     List<Finding> problems = new ArrayList<>(components.findings());
     problems.addAll(new GroupRules(before, now).findings());
     problems.addAll(new NodeRules(before, now, nowMillis).findings());
+    problems.addAll(components.reported());
     return new Assessment(
         problems.isEmpty() ? components.unready() : problems, components.warnings());
   }
