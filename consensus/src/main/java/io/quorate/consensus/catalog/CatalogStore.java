@@ -7,16 +7,19 @@ import io.quorate.consensus.store.StoreWatch;
 import io.quorate.consensus.store.Transaction;
 import io.quorate.consensus.store.Versioned;
 import io.quorate.consensus.store.WatchOptions;
+import io.quorate.consensus.store.access.StoreService;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.Catalog.Entry;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.JobRecord;
 import io.quorate.core.catalog.Phase;
 import io.quorate.core.catalog.Spec;
+import io.quorate.core.checksum.SplitMix;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.status.Kinds;
 import java.util.ArrayList;
@@ -30,6 +33,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
 /**
@@ -51,10 +55,13 @@ public final class CatalogStore {
   private static final String LEVELS = PREFIX + "level/";
   private static final String BEGUN = "begun/";
   private static final int MAX_ITEMS = 100_000;
+  private static final int CONFLICTS_WITHOUT_PAUSE = 7;
+  private static final long MAX_PAUSE_NANOS = 10_000_000_000L;
 
   /** The number of removed nodes whose receipts are kept. */
   private static final int MAX_REMOVED = 64;
 
+  private final Scope scope;
   private final ConsistentStore<String, byte[]> keys;
   private final ConsistentStore<String, Entry> entries;
   private final ConsistentStore<String, JobRecord> jobs;
@@ -64,6 +71,11 @@ public final class CatalogStore {
 
   /** Uses {@code all}, the whole store of the coordination group. */
   public CatalogStore(ConsistentStore<byte[], byte[]> all) {
+    this.scope =
+        new Scope(
+            all.environment().eventLoop(StoreService.LOOP),
+            all.environment().clock(),
+            "the catalog");
     this.keys = view(all, "", Codec.BYTES);
     this.entries = view(all, ENTRIES, CatalogCodec.ENTRY);
     this.jobs = view(all, JOBS, CatalogCodec.JOB);
@@ -172,16 +184,51 @@ public final class CatalogStore {
 
   /** Changes an entry atomically, and completes with the result. */
   CompletableFuture<Optional<Entry>> update(ComponentId id, Update update) {
+    return update(id, update, 0);
+  }
+
+  private CompletableFuture<Optional<Entry>> update(ComponentId id, Update update, int conflicts) {
+    long beganNanos = scope.nowNanos();
+    Supplier<CompletableFuture<Optional<Entry>>> again =
+        () ->
+            backOff(conflicts, scope.nowNanos() - beganNanos)
+                .thenCompose(paused -> update(id, update, conflicts + 1));
     return entries
         .get(id.toString())
         .thenCombine(
-            keys.get(begunKey(id)), (found, begun) -> update(id, update, found, begun.isPresent()))
+            keys.get(begunKey(id)),
+            (found, begun) -> attempt(id, update, found, begun.isPresent(), again))
         .thenCompose(result -> result);
   }
 
+  /** All founders declare a component at once, and each failed attempt takes room in every log. */
+  private CompletableFuture<Void> backOff(int conflicts, long attemptNanos) {
+    if (conflicts < CONFLICTS_WITHOUT_PAUSE) {
+      return CompletableFuture.allOf();
+    }
+    long maxNanos =
+        Math.min(
+            MAX_PAUSE_NANOS,
+            attemptNanos << Math.min(7, 2 + 2 * (conflicts - CONFLICTS_WITHOUT_PAUSE)));
+    long nanos =
+        Math.floorMod(
+            SplitMix.mix(scope.nowNanos() ^ keys.environment().self().value().hashCode()),
+            maxNanos + 1);
+    return scope.call(
+        () -> {
+          CompletableFuture<Void> paused = new CompletableFuture<>();
+          scope.later(nanos, () -> paused.complete(null));
+          return paused;
+        });
+  }
+
   /** The two keys are read concurrently, so the write checks both. */
-  private CompletableFuture<Optional<Entry>> update(
-      ComponentId id, Update update, Optional<Versioned<Entry>> found, boolean begun) {
+  private CompletableFuture<Optional<Entry>> attempt(
+      ComponentId id,
+      Update update,
+      Optional<Versioned<Entry>> found,
+      boolean begun,
+      Supplier<CompletableFuture<Optional<Entry>>> again) {
     Optional<Entry> stored = found.map(Versioned::value);
     Optional<Entry> next = update.apply(stored, begun);
     if (next.isEmpty() || next.equals(stored)) {
@@ -191,8 +238,7 @@ public final class CatalogStore {
     return (begun ? write.ifPresent(begunKey(id)) : write.ifAbsent(begunKey(id)))
         .commit()
         .thenCompose(
-            outcome ->
-                outcome.held() ? CompletableFuture.completedFuture(next) : update(id, update));
+            outcome -> outcome.held() ? CompletableFuture.completedFuture(next) : again.get());
   }
 
   private static String begunKey(ComponentId id) {
