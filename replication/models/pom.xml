@@ -15,6 +15,11 @@
   <name>Quorate model registry</name>
   <description>Publishes a model once, brings it to every replica, and releases it step by step</description>
 
+  <properties>
+    <!-- The simulated disks of 200 members are in the heap. -->
+    <test.heap>3g</test.heap>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.quorate</groupId>
