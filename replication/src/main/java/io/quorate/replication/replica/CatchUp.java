@@ -349,7 +349,10 @@ final class CatchUp {
     }
     boolean isNew =
         !used && set.stream().allMatch(peer -> peer.equals(self) || unused.contains(peer));
-    return isNew || count(compared, set) >= quorums.catchUp(set.size());
+    // A peer that has never opened the store was in no write quorum.
+    long absent =
+        set.stream().filter(peer -> unused.contains(peer) && !known.contains(peer)).count();
+    return isNew || count(compared, set) + absent >= quorums.catchUp(set.size());
   }
 
   private boolean hasCopyCaughtUpIn(List<NodeId> set) {

@@ -118,6 +118,19 @@ class CatchUpTest {
   }
 
   @Test
+  void a_dead_peer_is_not_awaited_if_it_has_never_opened_the_store() {
+    CatchUp catchUp = fresh(A, Sets.of(A, B, C));
+    catchUp.failed(C, true, false, 0);
+    catchUp.openedOnlyBy(List.of(A, B, C));
+    compared(catchUp, B);
+    assertThat(catchUp.hasCaughtUp()).isFalse();
+
+    catchUp.openedOnlyBy(List.of(A, B));
+    catchUp.consider(true);
+    assertThat(catchUp.hasCaughtUp()).isTrue();
+  }
+
+  @Test
   void p15_who_does_not_serve_counts_for_nothing() {
     CatchUp catchUp = fresh(A, Sets.of(A, B, C));
     compared(catchUp, B);
