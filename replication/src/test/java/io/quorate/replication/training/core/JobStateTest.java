@@ -38,6 +38,14 @@ class JobStateTest {
   }
 
   @Test
+  void a_new_node_does_not_retry_a_failed_job_alone() {
+    JobState waiting =
+        LED.report(7, Phase.FAILED, "cause").remove(List.of(A)).join(NodeId.of("c"), PLAN);
+    assertThat(waiting.phase()).isEqualTo(Phase.FAILED);
+    assertThat(waiting.join(B, PLAN).phase()).isEqualTo(Phase.ACTIVE);
+  }
+
+  @Test
   void an_outcome_never_changes_and_each_state_survives_its_encoding() {
     SplittableRandom random = new SplittableRandom(1);
     Map<Long, List<Object>> outcomes = new TreeMap<>();
