@@ -10,6 +10,7 @@ import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
+import io.quorate.replication.eventual.EventualStore;
 import io.quorate.replication.quorum.QuorumStore;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -157,6 +158,24 @@ class OverloadTest {
     sim.run(Duration.ofSeconds(2));
 
     assertThat(writes.succeeded()).isGreaterThan(LINK * SECONDS * 9 / 10);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {REGIONS, RACK})
+  void surplus_writes_of_an_eventual_store_arrive_later(String nodes) {
+    start(nodes);
+    var stores =
+        clusters.stream()
+            .map(cluster -> EventualStore.open(cluster, "clicks", Codec.STRING, Codec.BYTES))
+            .toList();
+    stores.forEach(store -> await(store.ready()));
+
+    Tally writes = offer(3 * LINK / 2, SECONDS, i -> stores.get(0).put("k" + i, VALUE));
+    sim.run(Duration.ofMinutes(2));
+
+    finish(nodes + " eventual", writes);
+    assertThat(stores)
+        .allSatisfy(store -> assertThat(await(store.count())).isEqualTo(writes.calls().size()));
   }
 
   @AfterEach

@@ -9,6 +9,7 @@ import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
+import io.quorate.core.transport.Request;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.calls.Values;
 import io.quorate.replication.clock.TagClock;
@@ -31,7 +32,7 @@ import org.slf4j.LoggerFactory;
 final class News implements Handler, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(News.class);
   private static final int VERSION = 1;
-  private static final int FRAME_BYTES = 256 << 10;
+  static final int FRAME_BYTES = 32 << 10;
 
   private final EventLoop loop;
   private final CellTable table;
@@ -39,6 +40,7 @@ final class News implements Handler, AutoCloseable {
   private final Arrival arrival;
   private final LeftOut leftOut;
   private final Endpoint endpoint;
+  private final NewsQueues queues;
   private final Metrics.Histogram staleness;
   private final ByteWriter frame = new ByteWriter();
   private List<NodeId> receivers = List.of();
@@ -64,6 +66,7 @@ final class News implements Handler, AutoCloseable {
         .describe("eventual_staleness_millis", "Age of other members' writes when they arrive.");
     this.staleness = environment.metrics().histogram("eventual_staleness_millis", name.labels());
     this.endpoint = name.open(environment.transport(), kind, loop, this);
+    this.queues = new NewsQueues(environment, loop, endpoint);
   }
 
   int maxPayloadBytes() {
@@ -102,10 +105,15 @@ final class News implements Handler, AutoCloseable {
 
   private void send() {
     if (frame.size() > 0 && !closed) {
-      byte[] payload = frame.toByteArray();
-      receivers.forEach(other -> endpoint.send(other, payload));
+      queues.send(receivers, frame.toByteArray());
     }
     frame.clear();
+  }
+
+  /** Confirms that the earlier messages have arrived; see {@link NewsQueues}. */
+  @Override
+  public void onRequest(Request request) {
+    request.respond(new byte[0]);
   }
 
   @Override
@@ -150,6 +158,7 @@ final class News implements Handler, AutoCloseable {
   public void close() {
     send();
     closed = true;
+    queues.close();
     endpoint.close();
   }
 }
