@@ -36,6 +36,7 @@ import io.quorate.replication.replica.TablePages;
 import io.quorate.replication.scan.Page;
 import io.quorate.replication.scan.Restore;
 import io.quorate.replication.scan.Scan;
+import java.io.InputStream;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -47,12 +48,15 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * One member: a table of cells, the news of its own writes to the others, and repair for whatever
  * news did not arrive. All state belongs to the event loop.
  */
 final class EventualNode implements AgreedMembers.Steps, Opener.Node {
+  private static final Logger log = LoggerFactory.getLogger(EventualNode.class);
   /** Of operations that are begun without one. */
   static final Duration TIMEOUT = Duration.ofSeconds(10);
 
@@ -478,8 +482,32 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
         others, peer -> repair.staleNanos(peer).isPresent());
   }
 
-  Restore restore(Restore.Target target) {
-    return new Restore(calls, clock(), target);
+  /** Completes with the number of keys, once all members that can take them have them. */
+  CompletableFuture<Long> restore(InputStream in, Restore.Target target) {
+    return new Restore(calls, clock(), target)
+        .from(in)
+        .thenCompose(
+            count ->
+                calls.<Long>begin(
+                    Calls.NO_LIMIT,
+                    result -> {
+                      calls.takesEffect(result);
+                      Futures.pipe(
+                          Futures.each(others, this::spreadTo).thenApply(done -> count), result);
+                    }));
+  }
+
+  private CompletableFuture<?> spreadTo(NodeId member) {
+    return repair
+        .compareWith(member)
+        .exceptionally(
+            failure -> {
+              log.warn(
+                  "member gets the restored keys later member={} reason={}",
+                  member,
+                  Failures.reason(failure));
+              return 0;
+            });
   }
 
   /** Completes once this member holds what the others held. */

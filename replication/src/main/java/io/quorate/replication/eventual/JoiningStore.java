@@ -407,12 +407,12 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
     return whenOpen(
         () ->
             node.restore(
-                    (key, value, timeToLive) ->
-                        update(
-                            key,
-                            (old, its) -> merge.merge(old, values.read(key, value)),
-                            EventualNode.TIMEOUT,
-                            timeToLive))
-                .from(in));
+                in,
+                (key, value, timeToLive) ->
+                    update(
+                        key,
+                        (old, its) -> merge.merge(old, values.read(key, value)),
+                        EventualNode.TIMEOUT,
+                        timeToLive)));
   }
 }

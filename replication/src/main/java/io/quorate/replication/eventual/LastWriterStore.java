@@ -173,7 +173,6 @@ final class LastWriterStore<K, V> extends MemberStore<K, V> implements EventualS
     return whenOpen(
         () ->
             node.restore(
-                    (key, value, timeToLive) -> put(key, value, EventualNode.TIMEOUT, timeToLive))
-                .from(in));
+                in, (key, value, timeToLive) -> put(key, value, EventualNode.TIMEOUT, timeToLive)));
   }
 }

@@ -219,6 +219,23 @@ class OneBadItemTest {
   }
 
   @Test
+  void a_restore_ends_once_the_reachable_members_have_the_keys() {
+    try (var cluster = EventualCluster.ofTexts(7, 3, 3)) {
+      cluster.await(cluster.store(0).put("key", "x".repeat(200_000)));
+      ByteArrayOutputStream backup = new ByteArrayOutputStream();
+      cluster.await(cluster.store(0).backup(backup));
+      cluster.await(cluster.store(0).delete("key"));
+      cluster.simulation.run(Duration.ofSeconds(10));
+      cluster.nodes.get(2).kill();
+      cluster.simulation.network().bandwidth(10_000_000);
+
+      cluster.await(cluster.store(0).restore(new ByteArrayInputStream(backup.toByteArray())));
+
+      assertThat(cluster.await(cluster.store(1).get("key")).value()).isPresent();
+    }
+  }
+
+  @Test
   void keys_are_counted_and_visited_expire_and_come_back_from_a_backup() {
     try (var cluster = EventualCluster.ofTexts(7, 3, 3)) {
       for (int i = 0; i < 1_200; i++) {
