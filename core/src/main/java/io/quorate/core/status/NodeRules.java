@@ -159,8 +159,15 @@ final class NodeRules {
             "Store " + store + " has not caught up on " + Words.names(waiting) + ".",
             "A replica with a new disk serves once it has synced with enough intact replicas.",
             "Start all nodes, and wait.");
+    // A node that the placement does not include yet has lost nothing.
+    long replicas =
+        parts.stream()
+            .filter(
+                part ->
+                    waiting.contains(part.node()) && part.status().members().contains(part.node()))
+            .count();
     findings.add(
-        waiting.size() > parts.get(0).status().spare().orElse(0L)
+        replicas > parts.get(0).status().spare().orElse(0L)
             ? new Finding(
                     finding.problem(),
                     finding.cause(),
