@@ -196,6 +196,23 @@ class JudgeTest {
         .isEqualTo(problem);
   }
 
+  @ParameterizedTest
+  @CsvSource({"b, c, true", "d, e, false"})
+  void only_replicas_that_are_behind_suggest_a_loss(String one, String other, boolean isLoss) {
+    Survey survey =
+        new Survey(
+            List.of(
+                node("a", part("quorum", "fine")),
+                node(one, part("quorum", "behind")),
+                node(other, part("quorum", "behind"))),
+            "a");
+
+    assertThat(Judge.assess(survey, survey, 0).problems())
+        .filteredOn(finding -> finding.problem().contains("not caught up"))
+        .singleElement()
+        .matches(finding -> finding.remedy().contains("give up") == isLoss);
+  }
+
   @Test
   void a_components_own_finding_is_named_once() {
     Finding finding = new Finding("It is cold.", "The heating is off.", "Turn it on.");
