@@ -71,7 +71,7 @@ public final class Reconciler {
    * @param able false if this node cannot change one of the groups
    * @param components the components that some reachable node can change, in their order
    * @param working the leaving nodes whose replica of the list's group works; if no node joins,
-   *     only those that have left this group
+   *     only those that left this group long ago
    * @param survey the reports of all nodes; needed only if nodes leave
    */
   public record Observations(

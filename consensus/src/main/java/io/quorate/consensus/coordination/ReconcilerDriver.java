@@ -68,6 +68,9 @@ final class ReconcilerDriver {
   /** Limits the changes of the leader if a group has stopped on all nodes. */
   private static final int ATTEMPTS_BEFORE_TRANSFER = 10;
 
+  /** A former leader that has removed itself may still complete its change within this time. */
+  private static final long STRANDED_NANOS = 30_000_000_000L;
+
   /** The longest delay of a closing node that gives up its vote. */
   private static final long RESIGN_NANOS = 10_000_000_000L;
 
@@ -106,6 +109,9 @@ final class ReconcilerDriver {
   private long rounds;
   private int attemptsWhileStopped;
   private int transfers;
+
+  /** The rounds in a row in which this node has led, and a leaving node was outside the group. */
+  private volatile long strandedRounds;
 
   ReconcilerDriver(
       ConsistentStore<String, Listing> store,
@@ -175,6 +181,7 @@ final class ReconcilerDriver {
   private void round() {
     if (!leads()) {
       observer.retain(List.of());
+      strandedRounds = 0;
     }
     if (!reading && (leads() || clients.isLeaving())) {
       reading = true;
@@ -192,7 +199,16 @@ final class ReconcilerDriver {
     }
   }
 
+  private List<NodeId> outside(ListState list) {
+    return ListState.without(list.leaving(), group.status().configuration().members());
+  }
+
+  private List<NodeId> stranded(ListState list) {
+    return strandedRounds * ROUND_NANOS < STRANDED_NANOS ? List.of() : outside(list);
+  }
+
   private void reconcile(ListState list) {
+    strandedRounds = outside(list).isEmpty() ? 0 : strandedRounds + 1;
     SortedSet<NodeId> preferred = new TreeSet<>(list.get(Listing.FOUNDERS).nodes());
     preferred.retainAll(list.wanted().nodes());
     groups(followers.all()).forEach(some -> some.prefer(preferred));
@@ -408,10 +424,7 @@ final class ReconcilerDriver {
       asked.addAll(list.leaving());
       CompletableFuture<Survey> survey =
           observer.survey(needsReports ? list.all() : List.<NodeId>of());
-      List<NodeId> probed =
-          list.joining().isEmpty()
-              ? ListState.without(list.leaving(), group.status().configuration().members())
-              : list.leaving();
+      List<NodeId> probed = list.joining().isEmpty() ? stranded(list) : list.leaving();
       CompletableFuture<List<NodeId>> working = firstWorking(probed.size(), probed);
       return remote
           .find(list.isChanging() ? asked : List.of())

@@ -226,6 +226,43 @@ class SickClusterTest {
   }
 
   @Test
+  void a_leaving_node_that_has_lost_the_lists_group_gets_it_back_to_hand_off() {
+    try (Nodes own = new Nodes(1, "n1", "n2", "n3")) {
+      List<NodeId> founders = Stream.of("n1", "n2", "n3").map(NodeId::of).toList();
+      AtomicBoolean armed = new AtomicBoolean();
+      own.application =
+          cluster ->
+              cluster
+                  .nodes()
+                  .follow(
+                      "needy",
+                      listed -> {
+                        if (listed.size() == 4 || !armed.get()) {
+                          return CompletableFuture.allOf();
+                        }
+                        return own.prices("n4").get("mug");
+                      });
+      own.run("n1", "n2", "n3");
+      own.add("n1", "n4");
+      armed.set(true);
+      own.simulation.network().isolate(NodeId.of("n4"));
+      CompletableFuture<Void> removal = own.on("n1").nodes().remove(NodeId.of("n4"), Nodes.LONG);
+      own.pass(5);
+      // The late step of a former leader.
+      own.await(own.on("n1").coordination().node().setMembers(founders, List.of(), Nodes.LONG));
+      own.simulation.network().heal();
+      own.pass(20);
+      assertThat(removal).isNotDone();
+
+      own.pass(60);
+
+      assertThat(removal).isCompleted();
+      assertThat(own.on("n1").coordination().node().status().configuration().members())
+          .containsExactlyElementsOf(founders);
+    }
+  }
+
+  @Test
   void a_change_that_leaves_only_a_learner_continues_after_a_failed_step() {
     try (Nodes own = new Nodes(1, "n1", "n2", "n3")) {
       AtomicBoolean failed = new AtomicBoolean();

@@ -149,7 +149,8 @@ class NoLeaderTest {
     NodeId leader = nodes.get(0).status().leader().orElseThrow();
     int other = IDS.indexOf(leader) == 0 ? 1 : 0;
     simulation.network().block(leader, IDS.get(other));
-    simulation.run(Duration.ofSeconds(5));
+    // The call ends before the leadership moves to the third node.
+    simulation.run(Duration.ofSeconds(1));
 
     assertThat(whyNot(nodes.get(other))).contains("[" + leader + "]");
   }
