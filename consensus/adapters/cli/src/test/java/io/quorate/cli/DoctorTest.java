@@ -132,8 +132,11 @@ class DoctorTest {
       cluster.simulation.network().block(NodeId.of("n2"), NodeId.of("n3"));
       cluster.simulation.network().block(NodeId.of("n3"), NodeId.of("n2"));
       write(cluster, 1);
+      cluster.run(1);
 
-      assertThat(diagnosis(cluster)).contains("n3 is behind in", "does not hear the leader");
+      assertThat(cluster.quorate("doctor").text(Main.NO))
+          .contains("n3 is behind in", "does not hear the leader");
+      assertThat(diagnosis(cluster)).contains("n2 cannot reach n3");
 
       cluster.simulation.network().heal();
       assertHealthy(cluster);

@@ -20,6 +20,7 @@ import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.status.Aspect;
 import io.quorate.core.status.Detail;
+import io.quorate.core.status.Finding;
 import io.quorate.core.status.Status;
 import io.quorate.core.status.StatusCodec;
 import java.io.InputStream;
@@ -125,11 +126,22 @@ public final class GroupOperations implements Operable {
 
   @Override
   public CompletableFuture<Report> report() {
-    return inspection
-        .details()
-        .thenApply(driver -> describe(node.status(), driver.map(this::withoutData)))
-        .thenApply(StatusCodec::encode)
-        .thenApply(Report::from);
+    return inspection.details().thenApply(this::report);
+  }
+
+  private Report report(GroupInspection.Details details) {
+    Report report =
+        Report.from(
+            StatusCodec.encode(describe(node.status(), details.driver().map(this::withoutData))));
+    List<Finding> links = details.unreached().stream().map(this::brokenLink).toList();
+    return links.isEmpty() ? report : report.with(Report.from(StatusCodec.problems(links)));
+  }
+
+  private Finding brokenLink(NodeId member) {
+    return new Finding(
+        environment.self() + " cannot reach " + member + ".",
+        "The link between them is broken, so other nodes have to lead.",
+        "Check the addresses of both nodes, and the network between them.");
   }
 
   private Detail.Driver withoutData(Detail.Driver driver) {

@@ -60,7 +60,8 @@ final class MemberGauges {
                       .thenApply(
                           count ->
                               new Measurement(
-                                  count, details.map(Detail.Driver::largestLag).orElse(0L))))
+                                  count,
+                                  details.driver().map(Detail.Driver::largestLag).orElse(0L))))
           .whenComplete((report, closed) -> measured = closed == null ? report : Measurement.NONE);
     }
     return measured;

@@ -65,7 +65,7 @@ public final class NodeQueries {
   public void reportCutOff(long group, NodeId node, NodeId member) {
     ByteWriter out = ClientService.header(ClientService.CUT_OFF, group);
     MemberRequest.writeIds(out, List.of(member));
-    request(node, out.toByteArray());
+    request(node, out.toByteArray()).exceptionally(repeatedLater -> new byte[0]);
   }
 
   /** Decodes the member in a request from {@link #reportCutOff}. */

@@ -4,9 +4,10 @@ import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.client.NodeQueries;
 import io.quorate.core.NodeId;
 import io.quorate.core.transport.Request;
-import java.util.Map;
+import java.util.List;
 import java.util.Optional;
-import java.util.TreeMap;
+import java.util.Set;
+import java.util.TreeSet;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -17,8 +18,6 @@ import org.slf4j.LoggerFactory;
  * group's loop.
  */
 final class BrokenLinks {
-  /** A member that stays silent for this long is probably down, and no reason to decline. */
-  private static final long MEMORY_NANOS = 600_000_000_000L;
 
   /** A group accepts no writes during a transfer, so one that has failed is not repeated soon. */
   private static final long PAUSE_NANOS = 10_000_000_000L;
@@ -30,8 +29,8 @@ final class BrokenLinks {
   private final LeaderCalls calls;
   private final NodeQueries queries;
 
-  /** The members that could not reach this node while it led, with the time of their report. */
-  private final Map<NodeId, Long> unreached = new TreeMap<>();
+  /** The members that could not reach this node while it led, and have not answered it since. */
+  private final Set<NodeId> unreached = new TreeSet<>();
 
   private boolean transferring;
 
@@ -42,19 +41,31 @@ final class BrokenLinks {
     this.queries = new NodeQueries(state.node().environment());
   }
 
-  /** The reason to decline a transfer to this node, if any. Tests the broken links again. */
+  /** The members that this node cannot reach. Tests their links again for the next call. */
+  List<NodeId> unreached() {
+    unreached.removeIf(
+        member -> !state.isRunning() || !state.log().configuration().members().contains(member));
+    List<NodeId> members = List.copyOf(unreached);
+    for (NodeId member : members) {
+      state
+          .scope()
+          .then(
+              queries.roster(state.group().id(), member),
+              (roster, failure) -> {
+                if (failure == null) {
+                  unreached.remove(member);
+                }
+              });
+    }
+    return members;
+  }
+
+  /** The reason to decline a transfer to this node, if any. */
   Optional<String> whyNotSucceed() {
-    unreached.values().removeIf(nanos -> state.nowNanos() - nanos > MEMORY_NANOS);
-    if (unreached.isEmpty()) {
-      return eligibility.whyNotLead();
-    }
-    unreached.keySet().retainAll(state.log().configuration().members());
-    for (NodeId member : unreached.keySet()) {
-      queries
-          .roster(state.group().id(), member)
-          .thenRunAsync(() -> unreached.remove(member), state.scope());
-    }
-    return Optional.of(state.self() + " has recently failed to reach a member");
+    List<NodeId> members = unreached();
+    return members.isEmpty()
+        ? eligibility.whyNotLead()
+        : Optional.of(state.self() + " cannot reach " + members);
   }
 
   /** Handles a request of the kind {@link ClientService#CUT_OFF} about {@code member}. */
@@ -75,7 +86,7 @@ final class BrokenLinks {
   }
 
   private void transfer(NodeId successor, NodeId member) {
-    unreached.put(member, state.nowNanos());
+    unreached.add(member);
     if (!transferring) {
       transferring = true;
       log.warn(

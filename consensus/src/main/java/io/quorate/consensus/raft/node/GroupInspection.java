@@ -36,6 +36,7 @@ public final class GroupInspection {
   private final GroupState<?, ?> state;
   private final NodeResources node;
   private final Eligibility eligibility;
+  private final BrokenLinks brokenLinks;
   private final Proposals<?, ?> proposals;
   private final CompletableFuture<Void> started;
   private final Scope scope;
@@ -43,12 +44,14 @@ public final class GroupInspection {
   GroupInspection(
       GroupState<?, ?> state,
       Eligibility eligibility,
+      BrokenLinks brokenLinks,
       Proposals<?, ?> proposals,
       CompletableFuture<Void> started) {
     this.proposals = proposals;
     this.state = state;
     this.node = state.node();
     this.eligibility = eligibility;
+    this.brokenLinks = brokenLinks;
     this.started = started;
     // A group that has stopped still reports, which its own scope would refuse.
     this.scope = new Scope(node.loop(), node.environment().clock(), "raft");
@@ -59,12 +62,21 @@ public final class GroupInspection {
     state.closed.whenComplete((done, never) -> task.run());
   }
 
-  /** The facts that the public status lacks; empty unless the group runs. */
-  public CompletableFuture<Optional<Detail.Driver>> details() {
+  /**
+   * The facts that the public status lacks.
+   *
+   * @param driver empty unless the group runs
+   * @param unreached see {@link BrokenLinks#unreached}
+   */
+  public record Details(Optional<Detail.Driver> driver, List<NodeId> unreached) {}
+
+  public CompletableFuture<Details> details() {
     return scope.call(
         () ->
             CompletableFuture.completedFuture(
-                state.isRunning() ? Optional.of(driver()) : Optional.empty()));
+                new Details(
+                    state.isRunning() ? Optional.of(driver()) : Optional.empty(),
+                    brokenLinks.unreached())));
   }
 
   private Detail.Driver driver() {

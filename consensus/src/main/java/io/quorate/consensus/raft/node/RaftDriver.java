@@ -156,7 +156,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
 
   /** The access of operators to this group. */
   public GroupInspection inspection() {
-    return new GroupInspection(state, eligibility, proposals, started);
+    return new GroupInspection(state, eligibility, brokenLinks, proposals, started);
   }
 
   public StatusBoard<C, R> board() {
