@@ -240,6 +240,7 @@ class ClusterLifeTest {
     "shop, 3444",
     "shop, 4004",
     "shop, 4277",
+    "shop, 5133",
     "shop, 5234",
     "shop, 5302",
     "shop, 5346",

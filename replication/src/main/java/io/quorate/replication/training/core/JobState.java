@@ -128,10 +128,9 @@ public record JobState(
       return with(nodes.replacedBy(plus(nodes.participants, node)));
     } else if (phase == Phase.FAILED) {
       Nodes waiting = new Nodes(nodes.participants, nodes.retired, plus(nodes.retrying, node));
-      // A newcomer alone would be a master whose workers have all ended.
-      boolean isLoneNewcomer =
-          waiting.retrying.size() == 1 && !waiting.retrying.containsAll(nodes.participants);
-      return waiting.retrying.size() > nodes.participants.size() / 2 && !isLoneNewcomer
+      // One node alone would be a master whose workers have all ended.
+      boolean hadOthers = !nodes.participants.equals(List.of(node)) || !nodes.retired.isEmpty();
+      return waiting.retrying.size() > Math.max(hadOthers ? 1 : 0, nodes.participants.size() / 2)
           ? start(wanted, waiting.retrying, checkpoint)
           : with(waiting);
     } else if (plan.run == 0 && wanted.steps != plan.steps && wanted.steps > step()) {

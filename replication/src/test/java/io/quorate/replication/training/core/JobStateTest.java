@@ -38,10 +38,13 @@ class JobStateTest {
   }
 
   @Test
-  void a_new_node_does_not_retry_a_failed_job_alone() {
+  void one_node_does_not_retry_a_failed_job_alone() {
     JobState waiting =
         LED.report(7, Phase.FAILED, "cause").remove(List.of(A)).join(NodeId.of("c"), PLAN);
     assertThat(waiting.phase()).isEqualTo(Phase.FAILED);
+    assertThat(waiting.remove(List.of(B)).join(NodeId.of("c"), PLAN).phase())
+        .isEqualTo(Phase.FAILED);
+    assertThat(waiting.withdraw(NodeId.of("c")).join(B, PLAN).phase()).isEqualTo(Phase.FAILED);
     assertThat(waiting.join(B, PLAN).phase()).isEqualTo(Phase.ACTIVE);
   }
 
