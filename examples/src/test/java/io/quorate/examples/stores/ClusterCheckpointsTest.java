@@ -108,6 +108,8 @@ class ClusterCheckpointsTest {
   @Tag("slow")
   void the_copies_of_dead_nodes_are_made_again_but_not_those_of_collected_checkpoints() {
     try (var fleet = fleet(4, "a b c d e").ready()) {
+      // A node's first rounds would fetch surplus copies of saves in progress.
+      fleet.run(2);
       List<CheckpointInfo> saved =
           IntStream.rangeClosed(1, 5).mapToObj(step -> save(fleet, "a", step)).toList();
       fleet.run(2);
