@@ -20,7 +20,7 @@ import java.util.TreeMap;
  * refuse that request, so their share does not grow. Owned by the event loop.
  */
 final class NewsQueues {
-  /** So many bytes in each period, for all members together, need neither budget nor receipt. */
+  /** The bytes in each period, for all members together, that need no budget and no receipt. */
   private static final int FREE_BYTES = 8 << 10;
 
   private static final long PERIOD_NANOS = 100_000_000;
