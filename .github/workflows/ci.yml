@@ -18,10 +18,10 @@ jobs:
           java-version: |
             25
             17
-      # The last commit that passed with nothing left out. Later runs test the changes since then.
+      # The commit at which each part and job last passed. Later runs test the changes since then.
       - uses: actions/cache@v4
         with:
-          path: ~/.cache/quorate/passed
-          key: passed-${{ github.run_id }}
-          restore-keys: passed-
+          path: ~/.cache/quorate/passes
+          key: passes-${{ github.run_id }}
+          restore-keys: passes-
       - run: bash .ci/run ${{ (github.event_name == 'schedule' || github.ref_type == 'tag') && 'all' || '' }}
