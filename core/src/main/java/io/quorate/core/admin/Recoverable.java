@@ -1,8 +1,11 @@
 package io.quorate.core.admin;
 
+import io.quorate.core.NodeId;
 import io.quorate.core.callback.Futures;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.util.Collection;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -39,6 +42,14 @@ public interface Recoverable {
       return Report.EMPTY;
     }
 
+    /**
+     * The nodes that {@link #writeTo} could not read, once it has completed. The backup lacks the
+     * writes that only these nodes have.
+     */
+    default Collection<NodeId> unreadNodes() {
+      return List.of();
+    }
+
     /** Frees the data. Called once, when no write is running or can follow. Must not block. */
     default void release() {}
 
@@ -58,6 +69,11 @@ public interface Recoverable {
         @Override
         public Report description() {
           return description;
+        }
+
+        @Override
+        public Collection<NodeId> unreadNodes() {
+          return data.unreadNodes();
         }
 
         @Override

@@ -154,7 +154,14 @@ final class Transfers {
     Pipe.Output out = transfer.pipe.new Output(() -> Waits.areAllowed(environment));
     CompletableFuture<Long> written = call(() -> snapshot.writeTo(out));
     scope.then(written, (count, failure) -> snapshot.release());
-    return run(transfer, written.thenCompose(count -> out.end().thenApply(taken -> items(count))));
+    return run(
+        transfer,
+        written.thenCompose(count -> out.end().thenApply(taken -> saved(count, snapshot))));
+  }
+
+  private static Report saved(long count, Recoverable.Snapshot snapshot) {
+    List<String> unread = snapshot.unreadNodes().stream().map(NodeId::value).toList();
+    return unread.isEmpty() ? items(count) : items(count).with("unread", unread);
   }
 
   private CompletableFuture<Report> read(

@@ -38,6 +38,7 @@ import io.quorate.replication.scan.Restore;
 import io.quorate.replication.scan.Scan;
 import java.io.InputStream;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
@@ -551,6 +552,32 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
                                 failure));
                       }
                     }));
+  }
+
+  /** Fetches the writes of each other member in turn; completes with the members that failed. */
+  CompletableFuture<List<NodeId>> fetchFromAll() {
+    return calls.begin(
+        Calls.NO_LIMIT,
+        result -> {
+          List<NodeId> failed = new ArrayList<>();
+          CompletableFuture<?> done = CompletableFuture.completedFuture(null);
+          for (NodeId member : others) {
+            done = done.thenCompose(before -> fetchFrom(member, failed));
+          }
+          Futures.pipe(done.thenApply(all -> failed), result);
+        });
+  }
+
+  private CompletableFuture<?> fetchFrom(NodeId member, List<NodeId> failed) {
+    return repair
+        .fetchFrom(member)
+        .handle((missing, failure) -> failure == null && missing == 0)
+        .thenAccept(
+            complete -> {
+              if (!complete) {
+                failed.add(member);
+              }
+            });
   }
 
   /** Repeats {@link #repair} for a while: the restore of another store may have filled a queue. */

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 
 /** The reports and the actions of the two kinds of eventually consistent stores. */
 final class EventualOperations {
@@ -49,8 +50,8 @@ final class EventualOperations {
     }
 
     @Override
-    public CompletableFuture<Long> backup(OutputStream out, Report arguments) {
-      return store.backupAfterRepair(out);
+    protected CompletableFuture<Long> save(OutputStream out, Consumer<NodeId> unread) {
+      return store.backupAfterRepair(out, unread);
     }
   }
 
@@ -64,6 +65,11 @@ final class EventualOperations {
             @Override
             protected CompletableFuture<Scan> scan(boolean complete) {
               return store.scanWhenOpen(complete);
+            }
+
+            @Override
+            protected CompletableFuture<Long> save(OutputStream out, Consumer<NodeId> unread) {
+              return store.backupAfterRepair(out, unread);
             }
 
             @Override
@@ -100,7 +106,7 @@ final class EventualOperations {
 
     @Override
     public CompletableFuture<Long> backup(OutputStream out, Report arguments) {
-      return store.backupAfterRepair(out);
+      return store.backupAfterRepair(out, node -> {});
     }
 
     @Override

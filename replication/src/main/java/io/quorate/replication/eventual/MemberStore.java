@@ -192,19 +192,28 @@ abstract class MemberStore<K, V> implements Lifecycle {
 
   /**
    * Refuses the backup of a member that is new or cut off, and so lacks the writes of others. A
-   * dead member fails the repair, but must not prevent a backup.
+   * dead member must not prevent a backup, and is passed to {@code unread}.
    */
-  final CompletableFuture<Long> backupAfterRepair(OutputStream out) {
+  final CompletableFuture<Long> backupAfterRepair(OutputStream out, Consumer<NodeId> unread) {
     return ready()
-        .thenCompose(synced -> repair())
-        .thenApply(cells -> true)
-        .exceptionallyCompose(unreachable -> staleness().thenApply(MemberStore::hasRecentPeer))
+        .handle((synced, failure) -> failure == null)
+        .thenCompose(isReady -> fetchFromAll(unread).thenApply(fetched -> isReady && fetched))
+        .thenCompose(complete -> staleness().thenApply(peers -> complete || hasRecentPeer(peers)))
         .thenCompose(
             current -> {
               if (!current) {
                 throw new RefusedException("this node has not synced with any other member lately");
               }
               return backup(out);
+            });
+  }
+
+  private CompletableFuture<Boolean> fetchFromAll(Consumer<NodeId> unread) {
+    return whenOpen(() -> node.fetchFromAll())
+        .thenApply(
+            failed -> {
+              failed.forEach(unread);
+              return failed.isEmpty();
             });
   }
 

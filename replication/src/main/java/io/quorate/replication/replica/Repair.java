@@ -598,7 +598,7 @@ public final class Repair implements AutoCloseable {
   }
 
   /** As {@link #compareWith}, but succeeds even if the peer does not store what it lacks. */
-  CompletableFuture<Integer> fetchFrom(NodeId peer) {
+  public CompletableFuture<Integer> fetchFrom(NodeId peer) {
     return comparisons.fetch(peer).thenApply(RepairExchange.Result::missing);
   }
 

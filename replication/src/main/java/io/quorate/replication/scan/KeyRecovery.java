@@ -1,5 +1,6 @@
 package io.quorate.replication.scan;
 
+import io.quorate.core.NodeId;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
@@ -9,13 +10,18 @@ import io.quorate.core.codec.Codec;
 import io.quorate.replication.local.Key;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 
 /**
  * Compares and replaces the keys of a store without a leader. Such a store has no snapshots, so its
@@ -43,6 +49,9 @@ public abstract class KeyRecovery<K, V> implements Recoverable {
   /** A scan of the store; if {@code complete}, it must find the writes of all nodes. */
   protected abstract CompletableFuture<Scan> scan(boolean complete);
 
+  /** Writes a backup, and passes each node whose writes it could not read to {@code unread}. */
+  protected abstract CompletableFuture<Long> save(OutputStream out, Consumer<NodeId> unread);
+
   protected abstract CompletableFuture<Optional<V>> get(K key);
 
   protected abstract CompletableFuture<?> delete(K key);
@@ -54,7 +63,19 @@ public abstract class KeyRecovery<K, V> implements Recoverable {
 
   @Override
   public CompletableFuture<Snapshot> secure(Report arguments) {
-    return CompletableFuture.completedFuture(out -> component.backup(out, arguments));
+    Set<NodeId> unread = new ConcurrentSkipListSet<>();
+    return CompletableFuture.completedFuture(
+        new Snapshot() {
+          @Override
+          public CompletableFuture<Long> writeTo(OutputStream out) {
+            return save(out, unread::add);
+          }
+
+          @Override
+          public Collection<NodeId> unreadNodes() {
+            return unread;
+          }
+        });
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.quorate.replication.scan;
 
+import io.quorate.core.NodeId;
 import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.admin.keys.KeyActions;
@@ -11,6 +12,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 
 /** The actions and the backup of a {@link KeyValue} store, for operators. */
 public abstract class KeyValueActions<K, V> extends KeyActions<K, V> {
@@ -39,6 +41,11 @@ public abstract class KeyValueActions<K, V> extends KeyActions<K, V> {
           }
 
           @Override
+          protected CompletableFuture<Long> save(OutputStream out, Consumer<NodeId> unread) {
+            return KeyValueActions.this.save(out, unread);
+          }
+
+          @Override
           protected CompletableFuture<Optional<V>> get(K key) {
             return KeyValueActions.this.get(key);
           }
@@ -52,6 +59,9 @@ public abstract class KeyValueActions<K, V> extends KeyActions<K, V> {
 
   /** See {@link KeyRecovery#scan}. */
   protected abstract CompletableFuture<Scan> scan(boolean complete);
+
+  /** See {@link KeyRecovery#save}. */
+  protected abstract CompletableFuture<Long> save(OutputStream out, Consumer<NodeId> unread);
 
   @Override
   protected CompletableFuture<Optional<V>> get(K key) {
@@ -75,7 +85,7 @@ public abstract class KeyValueActions<K, V> extends KeyActions<K, V> {
 
   @Override
   public CompletableFuture<Long> backup(OutputStream out, Report arguments) {
-    return store.backup(out);
+    return save(out, node -> {});
   }
 
   @Override

@@ -28,6 +28,7 @@ import java.util.TreeMap;
  * varint number | 4                                  the archive ends; "QRA2" has no more fields
  *   | varint unsaved | (text title | text reason)*
  *   | varint logs | (text title | varint index)*
+ *   | text omission*                                 up to the end of the block
  * </pre>
  */
 final class Archive {
@@ -64,10 +65,12 @@ final class Archive {
    * @param unsaved the reason why a component is missing; its sections are incomplete, and must be
    *     ignored. The reason is empty for a component that has no backup function
    * @param indexes the log index that bounds the versions of a component's keys
+   * @param omissions sentences that name the data which the saved components lack
    */
-  record Trailer(SortedMap<String, String> unsaved, SortedMap<String, Long> indexes) {
+  record Trailer(
+      SortedMap<String, String> unsaved, SortedMap<String, Long> indexes, List<String> omissions) {
     static Trailer empty() {
-      return new Trailer(new TreeMap<>(), new TreeMap<>());
+      return new Trailer(new TreeMap<>(), new TreeMap<>(), new ArrayList<>());
     }
 
     /** The components that a backup with {@code --partial} has failed to save. */
@@ -76,9 +79,12 @@ final class Archive {
     }
 
     List<String> sentences() {
-      return failed().stream()
-          .map(title -> "The archive lacks " + title + ": " + unsaved.get(title) + ".")
-          .toList();
+      List<String> sentences = new ArrayList<>(omissions);
+      failed()
+          .forEach(
+              title ->
+                  sentences.add("The archive lacks " + title + ": " + unsaved.get(title) + "."));
+      return sentences;
     }
   }
 
@@ -121,6 +127,7 @@ final class Archive {
       trailer.unsaved.forEach((title, reason) -> last.text(title).text(reason));
       last.varint(trailer.indexes.size());
       trailer.indexes.forEach((title, index) -> last.text(title).varint(index));
+      trailer.omissions.forEach(last::text);
       blocks.write(last);
     }
 
@@ -163,6 +170,9 @@ final class Archive {
       }
       for (int left = block.count(2, "logs"); left > 0; left--) {
         read.indexes.put(block.text(), block.varint());
+      }
+      while (block.remaining() > 0) {
+        read.omissions.add(block.text());
       }
       return read;
     }

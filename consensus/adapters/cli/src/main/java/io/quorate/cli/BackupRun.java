@@ -325,6 +325,21 @@ final class BackupRun implements AutoCloseable {
     transfers.remove(transfer);
     archive.endSection(next.number("items"));
     tally.add(part.title(), next.number("items"), 0);
+    noteUnread(part, next.texts("unread"));
+  }
+
+  /** A node may answer this command, and yet not the node that saves {@code part}. */
+  private void noteUnread(Part part, List<String> nodes) {
+    List<String> unnamed = nodes.stream().filter(node -> !survey.silent().contains(node)).toList();
+    if (!unnamed.isEmpty()) {
+      trailer
+          .omissions()
+          .add(
+              part.title()
+                  + " was saved without "
+                  + Units.names(unnamed)
+                  + ". The archive lacks its writes at weak levels that no other node has.");
+    }
   }
 
   private Report await(Part part, CompletableFuture<Report> answer) {

@@ -16,7 +16,8 @@ import org.junit.jupiter.api.Test;
 
 class ArchiveTest {
   private static final Archive.Trailer TRAILER =
-      new Archive.Trailer(new TreeMap<>(Map.of("a/b", "no")), new TreeMap<>(Map.of("c/d", 300L)));
+      new Archive.Trailer(
+          new TreeMap<>(Map.of("a/b", "no")), new TreeMap<>(Map.of("c/d", 300L)), List.of("x"));
 
   private static byte[] archive() throws IOException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
@@ -42,7 +43,7 @@ class ArchiveTest {
   void the_version_and_the_trailer_have_pinned_bytes() throws IOException {
     assertThat(HexFormat.of().formatHex(archive()))
         .startsWith("51524133")
-        .endsWith("04040103612f62026e6f0103632f64ac02");
+        .endsWith("04040103612f62026e6f0103632f64ac020178");
     assertThat(read(archive())).contains(TRAILER);
   }
 

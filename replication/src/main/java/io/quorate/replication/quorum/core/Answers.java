@@ -77,6 +77,11 @@ public final class Answers {
     return problems;
   }
 
+  /** The nodes whose keys are not among the answers. */
+  public List<NodeId> unheard() {
+    return state.nodes().stream().filter(node -> !pages.containsKey(node)).toList();
+  }
+
   /** The end of the range that all answers cover. */
   public int nextLeaf() {
     return pages.values().stream().mapToInt(Page::nextLeaf).min().orElse(MerkleTree.LEAVES);

@@ -50,6 +50,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -295,8 +296,8 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   }
 
   /** The pages of one scan. */
-  Pages pages(boolean complete) {
-    return pages.pages(complete);
+  Pages pages(boolean complete, Consumer<NodeId> unread) {
+    return pages.pages(complete, unread);
   }
 
   int maxPayloadBytes() {

@@ -14,11 +14,13 @@ import io.quorate.replication.quorum.ReplicaStatus;
 import io.quorate.replication.quorum.core.QuorumSizes;
 import io.quorate.replication.scan.KeyValueActions;
 import io.quorate.replication.scan.Scan;
+import java.io.OutputStream;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 
 /** The report and the actions of a quorum store. */
 final class QuorumOperations<K, V> extends KeyValueActions<K, V> implements Operable.Movable {
@@ -104,5 +106,10 @@ final class QuorumOperations<K, V> extends KeyValueActions<K, V> implements Oper
   @Override
   protected CompletableFuture<Scan> scan(boolean complete) {
     return store.scanWhenOpen(complete);
+  }
+
+  @Override
+  protected CompletableFuture<Long> save(OutputStream out, Consumer<NodeId> unread) {
+    return store.backup(out, unread);
   }
 }

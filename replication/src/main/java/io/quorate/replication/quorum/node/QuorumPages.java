@@ -44,6 +44,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
@@ -231,9 +232,13 @@ final class QuorumPages implements Handler, AutoCloseable {
     return page;
   }
 
-  /** The pages of one scan; if {@code complete}, with the writes that only a minority has. */
-  Pages pages(boolean complete) {
-    return new ScanPages(complete ? node.topology().state().nodes() : List.of());
+  /**
+   * The pages of one scan; if {@code complete}, with the writes that only a minority has.
+   *
+   * @param unread receives each node whose keys or values a page lacks, possibly more than once
+   */
+  Pages pages(boolean complete, Consumer<NodeId> unread) {
+    return new ScanPages(complete ? node.topology().state().nodes() : List.of(), unread);
   }
 
   /** Divides the keys of all nodes into pages with few values. */
@@ -266,19 +271,23 @@ final class QuorumPages implements Handler, AutoCloseable {
      */
     private final Set<NodeId> awaited;
 
-    ScanPages(Collection<NodeId> awaited) {
+    private final Consumer<NodeId> unread;
+
+    ScanPages(Collection<NodeId> awaited, Consumer<NodeId> unread) {
       this.awaited = new TreeSet<>(awaited);
+      this.unread = unread;
     }
 
     @Override
     public CompletableFuture<Page> page(int from, boolean withValues) {
-      if (hasUnread()) {
+      if (hasMoreKeys()) {
         return read(from);
       }
       CompletableFuture<Answers> answered = new CompletableFuture<>();
       ask(from, clock.monotonicNanos() + PATIENCE_NANOS, awaited, answered);
       return answered.thenCompose(
           answers -> {
+            answers.unheard().forEach(unread);
             if (withValues) {
               List<Answers.Newest> keys = new ArrayList<>();
               answers.newest().forEach(keys::add);
@@ -296,7 +305,7 @@ final class QuorumPages implements Handler, AutoCloseable {
           });
     }
 
-    private boolean hasUnread() {
+    private boolean hasMoreKeys() {
       return !listed.isEmpty() || !remote.isEmpty();
     }
 
@@ -307,7 +316,7 @@ final class QuorumPages implements Handler, AutoCloseable {
       pageBytes = 0;
       return drain(listed, diskPace, its -> readHere(its, found))
           .thenCompose(done -> drain(remote, linkPace, its -> fetch(its, found, unreadable)))
-          .thenApply(done -> new Page(found, unreadable, hasUnread() ? from : restEnd));
+          .thenApply(done -> new Page(found, unreadable, hasMoreKeys() ? from : restEnd));
     }
 
     /** Reads keys until the page is full, since a page is in memory as a whole. */
@@ -355,11 +364,19 @@ final class QuorumPages implements Handler, AutoCloseable {
     }
 
     private CompletableFuture<Cell> readRemote(Answers.Newest its) {
-      if (its.isAgreed() || !awaited.contains(its.holder())) {
+      if (its.isAgreed()) {
         return readAnew(its.key());
+      } else if (!awaited.contains(its.holder())) {
+        return readWithoutHolder(its);
       }
       // The holder may have stopped, or run an earlier release.
-      return valueOn(its.holder(), its.key()).exceptionallyCompose(failure -> readAnew(its.key()));
+      return valueOn(its.holder(), its.key())
+          .exceptionallyCompose(failure -> readWithoutHolder(its));
+    }
+
+    private CompletableFuture<Cell> readWithoutHolder(Answers.Newest its) {
+      unread.accept(its.holder());
+      return readAnew(its.key());
     }
 
     /** Adds a cell to the page, and returns the size of its value. */

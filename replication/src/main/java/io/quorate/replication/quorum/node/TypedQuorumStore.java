@@ -415,7 +415,11 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   }
 
   private Scan scan(boolean complete) {
-    return new Scan(node.calls(), node.clock(), node.pages(complete));
+    return scan(complete, unread -> {});
+  }
+
+  private Scan scan(boolean complete, Consumer<NodeId> unread) {
+    return new Scan(node.calls(), node.clock(), node.pages(complete, unread));
   }
 
   @Override
@@ -443,7 +447,11 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   @Override
   public CompletableFuture<Long> backup(OutputStream out) {
     required("out", out);
-    return gate.pass(TIMEOUT, left -> scan(true).backup(out));
+    return backup(out, unread -> {});
+  }
+
+  CompletableFuture<Long> backup(OutputStream out, Consumer<NodeId> unread) {
+    return gate.pass(TIMEOUT, left -> scan(true, unread).backup(out));
   }
 
   @Override
