@@ -1,12 +1,20 @@
 package io.quorate.life;
 
 import io.quorate.cli.SimulatedCommandLine.Result;
+import io.quorate.core.sim.SimDisk;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.random.RandomGenerator;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /** The operator's backups and restores. */
 final class Backups<S> {
+  private static final Pattern UNREAD =
+      Pattern.compile("(?:No report from|was saved without) ([^.]+)\\.");
+
   private final Site<S> site;
   private final Faults<S> faults;
   private final Console<S> console;
@@ -15,8 +23,13 @@ final class Backups<S> {
   /** The last archive; null if there is none. */
   private Archive archive;
 
-  /** An archive, which has all writes that were acknowledged before {@code beganNanos}. */
-  private record Archive(byte[] bytes, long beganNanos, long endedNanos, boolean lacksNodes) {}
+  /**
+   * An archive, which has the writes that were acknowledged before {@code beganNanos}.
+   *
+   * @param sources the members' disks at that time, except those that the command could not read
+   */
+  private record Archive(
+      byte[] bytes, long beganNanos, long endedNanos, List<SimDisk> sources, boolean lacksNodes) {}
 
   Backups(Site<S> site, Faults<S> faults, Console<S> console, Operator<S> operator) {
     this.site = site;
@@ -29,14 +42,20 @@ final class Backups<S> {
   void backUp() {
     for (int attempt = 1; ; attempt++) {
       long beganNanos = site.simulation.nowNanos();
+      Map<String, SimDisk> disks = new TreeMap<>();
+      site.living().forEach(member -> disks.put(member.id.value(), member.node.copyOfDisk()));
       Result result = console.change("backup -");
       if (result.code() == 0) {
+        List<String> unread = unreadNodes(result);
+        unread.forEach(disks::remove);
         archive =
             new Archive(
                 result.output(),
                 beganNanos,
                 site.simulation.nowNanos(),
-                result.text().contains("The archive lacks"));
+                List.copyOf(disks.values()),
+                !unread.isEmpty());
+        site.life.losses.archived(archive.sources());
         site.story.count(Step.BACKUP.title());
         rehearse();
         return;
@@ -45,6 +64,14 @@ final class Backups<S> {
       }
       operator.treatment.cure();
     }
+  }
+
+  private static List<String> unreadNodes(Result backup) {
+    return UNREAD
+        .matcher(backup.text())
+        .results()
+        .flatMap(match -> Stream.of(match.group(1).split(", ")))
+        .toList();
   }
 
   /** Restores the new archive into a second cluster, where the application examines it. */
@@ -134,7 +161,6 @@ final class Backups<S> {
     all.forEach(Machine::start);
     site.found();
     if (archive != null) {
-
       load(archive.beganNanos());
     }
     // The new cluster owes every write from now on.
@@ -145,7 +171,7 @@ final class Backups<S> {
   private void load(long lostFromNanos) {
     Archive loaded = archive;
     if (loaded.lacksNodes()) {
-      site.life.losses.soleCopiesLost(List.of());
+      site.life.losses.soleCopiesLost(loaded.sources());
     }
     site.loaded = false;
     for (int attempt = 1; ; attempt++) {

@@ -28,6 +28,7 @@ final class Losses {
   private int era;
   private final List<Consumer<List<SimDisk>>> listeners = new ArrayList<>();
   private final List<ObjLongConsumer<SimDisk>> recoveryListeners = new ArrayList<>();
+  private final List<Consumer<List<SimDisk>>> backupListeners = new ArrayList<>();
 
   /** Writes up to the level {@code strongest} that overlap this period may be lost. */
   private static final class Period {
@@ -93,6 +94,16 @@ final class Losses {
   /** Passes the survivor's disk in each forced recovery, and the time since which it may lag. */
   void listenToRecoveries(ObjLongConsumer<SimDisk> listener) {
     recoveryListeners.add(listener);
+  }
+
+  /** Passes the disks whose writes each new archive must have. */
+  void listenToBackups(Consumer<List<SimDisk>> listener) {
+    backupListeners.add(listener);
+  }
+
+  /** A backup has claimed all writes that are on {@code sources}. */
+  void archived(List<SimDisk> sources) {
+    backupListeners.forEach(listener -> listener.accept(sources));
   }
 
   /** A fault has destroyed a disk, or a command has given one up. */

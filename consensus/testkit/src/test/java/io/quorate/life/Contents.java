@@ -40,6 +40,9 @@ final class Contents {
   private final SortedMap<String, List<Write>> writes = new TreeMap<>();
   private int begun;
 
+  /** The values on the disks that the last backup has read. */
+  private Set<String> archived = Set.of();
+
   private final class Write {
     /** Empty for a delete. */
     final Optional<String> value;
@@ -101,6 +104,7 @@ final class Contents {
     this.store = store;
     life.losses.listen(this::keepOnly);
     life.losses.listenToRecoveries(this::keepOnlyReplicated);
+    life.losses.listenToBackups(disks -> archived = valuesOn(disks, path -> path.contains(store)));
   }
 
   /**
@@ -167,14 +171,19 @@ final class Contents {
     if (puts.isEmpty()) {
       return;
     }
-    Set<String> surviving = new HashSet<>();
+    Set<String> surviving = valuesOn(disks, searched);
+    puts.forEach(write -> write.destroyed |= !surviving.contains(write.value.orElseThrow()));
+  }
+
+  private static Set<String> valuesOn(List<SimDisk> disks, Predicate<String> searched) {
+    Set<String> values = new HashSet<>();
     for (SimDisk disk : disks) {
       disk.paths().stream()
           .filter(searched)
           .flatMap(path -> VALUE.matcher(syncedText(disk, path)).results())
-          .forEach(match -> surviving.add(match.group()));
+          .forEach(match -> values.add(match.group()));
     }
-    puts.forEach(write -> write.destroyed |= !surviving.contains(write.value.orElseThrow()));
+    return values;
   }
 
   private static String syncedText(SimDisk disk, String path) {
@@ -190,13 +199,14 @@ final class Contents {
     require(found, Write::isOwed);
   }
 
-  /** As {@link #require(Map)} for an archive, which may lack the writes to a node that was down. */
+  /** As {@link #require(Map)} for an archive, which lacks the sole copies on unread nodes. */
   void requireArchived(Map<String, String> found, long backupNanos) {
     require(
         found,
         write ->
             write.acknowledgedNanos < backupNanos
-                && write.level != Durability.ONE_DISK
+                && (write.level != Durability.ONE_DISK
+                    || write.value.filter(archived::contains).isPresent())
                 && write.isOwed());
   }
 
