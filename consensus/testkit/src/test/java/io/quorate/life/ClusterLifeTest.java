@@ -246,6 +246,7 @@ class ClusterLifeTest {
     "shop, 5346",
     "shop, 5413",
     "shop, 5441",
+    "shop, 7256",
     "payments, 9",
     "counter, 14",
     "payments, 14",

@@ -20,11 +20,13 @@ import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.replication.calls.Requests;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
@@ -64,6 +66,7 @@ public final class HandOver implements Handler, AutoCloseable {
   private static final int IMPOSSIBLE = 3;
 
   private static final int MAX_REASON = 500;
+  private static final int MAX_QUESTIONS = 64;
   private static final long POLL_NANOS = 100_000_000L;
   private static final long SILENCE_NANOS = 5_000_000_000L;
 
@@ -86,8 +89,8 @@ public final class HandOver implements Handler, AutoCloseable {
   private List<NodeId> members = List.of();
   private long lastChange;
 
-  /** The question that has begun {@link #running}. */
-  private byte[] question = {};
+  /** The work that the latest questions have begun. A former leader may ask beside the new one. */
+  private final Map<ByteBuffer, CompletableFuture<?>> begun = new LinkedHashMap<>();
 
   private CompletableFuture<?> running = CompletableFuture.completedFuture(null);
 
@@ -272,19 +275,24 @@ public final class HandOver implements Handler, AutoCloseable {
 
   /** Only work that began after a question can answer it. */
   private byte[] answer(byte[] asked) {
-    if (running.isDone() && !Arrays.equals(asked, question)) {
+    ByteBuffer question = ByteBuffer.wrap(asked);
+    if (running.isDone() && !begun.containsKey(question)) {
       ByteReader in = new ByteReader(asked);
       in.expectVersion(VERSION, "hand-over");
       in.int64();
       List<NodeId> nodes = NodeLists.read(in);
-      question = asked;
       running = scope.call(() -> work.apply(nodes).thenRun(() -> {}));
+      begun.put(question, running);
+      if (begun.size() > MAX_QUESTIONS) {
+        begun.remove(begun.keySet().iterator().next());
+      }
     }
+    CompletableFuture<?> outcome = begun.get(question);
     ByteWriter out = new ByteWriter().int8(VERSION);
-    if (!running.isDone()) {
+    if (outcome == null || !outcome.isDone()) {
       out.int8(WORKING);
-    } else if (running.isCompletedExceptionally()) {
-      Throwable cause = running.handle((none, failure) -> Failures.cause(failure)).join();
+    } else if (outcome.isCompletedExceptionally()) {
+      Throwable cause = outcome.handle((none, failure) -> Failures.cause(failure)).join();
       out.int8(cause instanceof Impossible ? IMPOSSIBLE : FAILED)
           .text(Text.excerpt(Failures.reason(cause), MAX_REASON));
     } else {
