@@ -247,6 +247,7 @@ class ClusterLifeTest {
     "shop, 5413",
     "shop, 5441",
     "shop, 7256",
+    "shop, 7295",
     "payments, 9",
     "counter, 14",
     "payments, 14",
@@ -319,6 +320,22 @@ class ClusterLifeTest {
       Console<Shop> console = new Console<>(site);
       assertThat(console.ask("can-stop n1").text()).contains("No.", "on n2, the disk is full");
       assertThat(console.ask("can-stop n2").text()).startsWith("Yes");
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void can_stop_keeps_a_learner_while_its_group_has_no_majority() {
+    try (Site<Shop> site = founded(7)) {
+      site.loaded = false;
+      Console<Shop> console = new Console<>(site);
+      assertThat(console.change("add " + site.newMachine() + " --execute").code()).isZero();
+      site.run(10_000);
+      assertThat(console.ask("can-stop n8").text()).startsWith("Yes");
+      site.members.subList(3, 7).forEach(Machine::switchOff);
+      site.run(10_000);
+      assertThat(console.ask("can-stop n8").text())
+          .containsPattern("coordination[^:]* would have no majority");
     }
   }
 

@@ -72,7 +72,8 @@ record StopRules(String node) {
     for (Group group : survey.groups()) {
       boolean votes =
           group.voters().contains(node) || group.newest().replica().outgoing().contains(node);
-      if (votes && matters(survey, group.replicas())) {
+      // A learner may have to replace a voter, and cannot become ready again without a majority.
+      if ((votes || group.members().contains(node)) && matters(survey, group.replicas())) {
         whyNoMajority(group)
             .ifPresent(
                 cause ->
