@@ -7,9 +7,15 @@ import java.util.stream.IntStream;
 /** The median and the range of the ratios of two products' throughput, round by round. */
 record Ratio(double median, double low, double high) {
   static Ratio of(List<Outcome> ours, List<Outcome> theirs) {
+    return ofRates(
+        ours.stream().map(Outcome::perSecond).toList(),
+        theirs.stream().map(Outcome::perSecond).toList());
+  }
+
+  static Ratio ofRates(List<Double> ours, List<Double> theirs) {
     double[] ratios =
         IntStream.range(0, ours.size())
-            .mapToDouble(round -> ours.get(round).perSecond() / theirs.get(round).perSecond())
+            .mapToDouble(round -> ours.get(round) / theirs.get(round))
             .sorted()
             .toArray();
     return new Ratio(ratios[ratios.length / 2], ratios[0], ratios[ratios.length - 1]);

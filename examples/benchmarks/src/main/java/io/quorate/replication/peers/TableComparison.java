@@ -35,7 +35,9 @@ import io.quorate.replication.training.TrainingListener;
 import io.quorate.replication.training.TrainingMaster;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.TrainingWorker;
-import java.lang.management.ManagementFactory;
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -44,13 +46,11 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -65,6 +65,9 @@ import java.util.concurrent.TimeUnit;
  * 1.0).
  */
 public final class TableComparison {
+  /** The beginning of each line with a result. */
+  public static final String RESULT = "result ";
+
   private static final int NODES = 4;
   private static final int WIDTH = 64;
   private static final int SHARDS = 16;
@@ -76,7 +79,7 @@ public final class TableComparison {
 
   private static final int PIECE = (512 << 10) / (Float.BYTES * WIDTH);
   private static final long WARM_UP_NANOS = TimeUnit.SECONDS.toNanos(15);
-  private static final int SECONDS = Integer.getInteger("seconds", 10);
+  private static final int SECONDS = Integer.getInteger("seconds", 5);
   private static final ParameterTable TABLE = ParameterTable.of("rows", WIDTH);
   private static final NodeId MASTER = NodeId.of("master");
 
@@ -93,37 +96,34 @@ public final class TableComparison {
     }
   }
 
-  /** Runs all measurements; {@code args[0]} is the number of rounds, one by default. */
+  /**
+   * The process of one product in {@code RowsTable}. Reads lines of the form {@code PRODUCT COPIES
+   * MEBIBYTES}, and answers each with {@link #RESULT} and the rows per second.
+   */
   public static void main(String[] args) throws Exception {
     TableComparison comparison = new TableComparison();
-    long rows = Arrays.stream(comparison.batches[0]).mapToLong(keys -> keys.length).sum();
-    System.out.printf(
-        Locale.ROOT,
-        "%d nodes, %d shards, %,d rows of %d floats in a step, %d s each%n",
-        NODES,
-        SHARDS,
-        rows,
-        WIDTH,
-        SECONDS);
-    for (int round = 0; round < (args.length == 0 ? 1 : Integer.parseInt(args[0])); round++) {
-      tell("bare requests, two copies", () -> comparison.bare(2));
-      tell("ParameterStore, one copy", () -> comparison.ours(1, 200 << 20));
-      tell("Hazelcast IMap, no backup", () -> comparison.hazelcast(0));
-      tell("ParameterStore, two copies", () -> comparison.ours(2, 200 << 20));
-      tell("Hazelcast IMap, one backup", () -> comparison.hazelcast(1));
-      tell("ParameterStore, two copies, a tenth in memory", () -> comparison.ours(2, 4 << 20));
+    BufferedReader in =
+        new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
+    // The threads of the products would keep this process alive after a failure.
+    Thread.currentThread()
+        .setUncaughtExceptionHandler(
+            (thread, failure) -> {
+              failure.printStackTrace();
+              System.exit(1);
+            });
+    for (String line = in.readLine(); line != null; line = in.readLine()) {
+      String[] words = line.split(" ", -1);
+      int copies = Integer.parseInt(words[1]);
+      double rate =
+          switch (words[0]) {
+            case "quorate" -> comparison.ours(copies, Long.parseLong(words[2]) << 20);
+            case "hazelcast" -> comparison.hazelcast(copies - 1);
+            case "bare" -> comparison.bare(copies);
+            default -> throw new IllegalArgumentException("there is no product " + words[0]);
+          };
+      System.out.println(RESULT + rate);
     }
     System.exit(0);
-  }
-
-  private static void tell(String what, Callable<Double> measurement) throws Exception {
-    double rowsPerSecond = measurement.call();
-    System.out.printf(
-        Locale.ROOT,
-        "%-46s %,12.0f rows/s, load %.1f%n",
-        what,
-        rowsPerSecond,
-        ManagementFactory.getOperatingSystemMXBean().getSystemLoadAverage());
   }
 
   /** Counts the rows per step, after the warm-up. */
