@@ -103,7 +103,11 @@ final class Front implements AutoCloseable {
     routers.put(
         home,
         new RegionRouter<>(
-            nearestFirst, ROUTES, time.clock(), time.seeds().getAsLong(), new Routes(home, chronicle)));
+            nearestFirst,
+            ROUTES,
+            time.clock(),
+            time.seeds().getAsLong(),
+            new Routes(home, chronicle)));
   }
 
   private LoadBalancer<NodeId> balancer(String home, String region) {

@@ -58,6 +58,7 @@ import org.slf4j.LoggerFactory;
  */
 final class EventualNode implements AgreedMembers.Steps, Opener.Node {
   private static final Logger log = LoggerFactory.getLogger(EventualNode.class);
+
   /** Of operations that are begun without one. */
   static final Duration TIMEOUT = Duration.ofSeconds(10);
 

@@ -76,12 +76,12 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
       return;
     }
     readOnly = mayOnlyRead;
- signsOfWork = readOnly ? 0 : Readers.SIGNS_OF_A_WORKER;
+    signsOfWork = readOnly ? 0 : Readers.SIGNS_OF_A_WORKER;
     for (String topic : topics) {
       Group group = turn.topics.get(topic).groups.get(groupKey());
       if (!readOnly) {
         group.ofReaders = false;
- group.hasConsumers = true;
+        group.hasConsumers = true;
         group.cursors.forEach(cursor -> cursor.provisional = null);
       } else if (group.members.stream().noneMatch(BrokerSubscription::isWorker)) {
         // The workers themselves have turned out to be readers.
@@ -108,7 +108,8 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
   private void noteSignsOfWork(int signs) {
     if (turn.hasHadReaders && !readOnly && !isWorker()) {
       signsOfWork = signs;
-      topics.forEach(topic -> turn.topics.get(topic).groups.get(groupKey()).hasConsumers |= isWorker());
+      topics.forEach(
+          topic -> turn.topics.get(topic).groups.get(groupKey()).hasConsumers |= isWorker());
     }
   }
 
@@ -172,7 +173,7 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
         && !readOnly
         && settlement.verdict() != BrokerCommand.Verdict.RELEASE) {
       cursor.provisional = null;
- noteSignsOfWork(Readers.SIGNS_OF_A_WORKER);
+      noteSignsOfWork(Readers.SIGNS_OF_A_WORKER);
     }
     if (cursor.topic.options.kind() == TopicKind.MEMORY) {
       return Outcome.DONE;

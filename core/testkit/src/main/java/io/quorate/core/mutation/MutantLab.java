@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
  */
 public final class MutantLab {
   private final ClassLoader loader;
- private final List<Mutant> edits;
+  private final List<Mutant> edits;
 
   /** Loads the same packages without the bug. */
   private final ClassLoader unchanged;
@@ -45,7 +45,7 @@ public final class MutantLab {
   /** As the other constructor, for a bug that needs one edit in each of several classes. */
   public MutantLab(List<Mutant> edits, Path sources, String... packages) {
     this.edits = List.copyOf(edits);
- this.loader = new MutantLoader(edits, sources, List.of(packages));
+    this.loader = new MutantLoader(edits, sources, List.of(packages));
     this.unchanged = new MutantLoader(List.of(), sources, List.of(packages));
   }
 
@@ -55,8 +55,12 @@ public final class MutantLab {
       Class<?> tests = here(original);
       for (Method test : annotated(tests, Test.class)) {
         if (test.getDeclaringClass() == tests) {
-          Optional<String> failure = failureOf(tests, test).map(text -> test.getName() + ": " + text).filter(this::namesCheck);
-if (failure.isPresent()) { return failure;
+          Optional<String> failure =
+              failureOf(tests, test)
+                  .map(text -> test.getName() + ": " + text)
+                  .filter(this::namesCheck);
+          if (failure.isPresent()) {
+            return failure;
           }
         }
       }
@@ -83,7 +87,9 @@ if (failure.isPresent()) { return failure;
    */
   public Optional<String> firstFailureOf(Class<?> campaign, String method, int seeds) {
     for (long seed = 1; seed <= seeds; seed++) {
-      Optional<String> failure = failureOf(loader, campaign, method, seed).filter(this::namesCheck); if (failure.isPresent()) { Optional<String> unrelated = failureOf(unchanged, campaign, method, seed);
+      Optional<String> failure = failureOf(loader, campaign, method, seed).filter(this::namesCheck);
+      if (failure.isPresent()) {
+        Optional<String> unrelated = failureOf(unchanged, campaign, method, seed);
         if (unrelated.isPresent()) {
           throw new IllegalStateException(
               "seed " + seed + " also fails without the bug: " + unrelated.get());
@@ -126,10 +132,10 @@ if (failure.isPresent()) { return failure;
   }
 
   private boolean namesCheck(String failure) {
-return edits.stream().allMatch(edit -> failure.contains(edit.check()));
-}
+    return edits.stream().allMatch(edit -> failure.contains(edit.check()));
+  }
 
-private Class<?> here(Class<?> original) {
+  private Class<?> here(Class<?> original) {
     try {
       return loader.loadClass(original.getName());
     } catch (ClassNotFoundException e) {
