@@ -578,7 +578,9 @@ public final class ModelRegistry<I, O> implements Lifecycle {
 
   @Override
   public CompletableFuture<Void> ended() {
-    return Reply.ofEnd(environment, ended);
+    CompletableFuture<Void> reply = Reply.ofEnd(environment, ended);
+    // The reply completes with the environment, before the scratch folder is deleted.
+    return ownNode.isEmpty() ? reply : reply.thenCompose(done -> closed.get() ? ended : reply);
   }
 
   /**
