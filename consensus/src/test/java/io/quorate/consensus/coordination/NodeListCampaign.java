@@ -44,6 +44,11 @@ final class NodeListCampaign implements AutoCloseable {
   /** The nodes of the last call of a user's component. */
   private SortedSet<NodeId> used = new TreeSet<>();
 
+  /**
+   * After the storm, the component fails once for each change. These nodes have had their failure.
+   */
+  private SortedSet<NodeId> refused = new TreeSet<>();
+
   private NodeListCampaign(long seed) {
     group = new StormyGroup<>(seed, service -> service.shared().node());
     simulation = group.simulation();
@@ -77,7 +82,8 @@ final class NodeListCampaign implements AutoCloseable {
   }
 
   private CompletableFuture<Void> use(SortedSet<NodeId> nodes) {
-    if (group.isStorming() && random.nextInt(4) == 0) {
+    if (group.isStorming() ? random.nextInt(4) == 0 : !nodes.equals(refused)) {
+      refused = nodes;
       return CompletableFuture.failedFuture(new IllegalStateException("busy"));
     }
     used = nodes;

@@ -425,8 +425,8 @@ class MutantTest {
     @Override
     public String toString() {
       return String.format(
-          "| %d | %s | %s | %s |", bug.item(), bug.name(), test == null ? "-" : test,
-          seed == null ? "-" : seed);
+          "| %d | %s | %s | %s |",
+          bug.item(), bug.name(), test == null ? "-" : test, seed == null ? "-" : seed);
     }
   }
 
