@@ -64,16 +64,15 @@ class ManyReplicasTest {
   @Timeout(2_400)
   void two_hundred_replicas_in_three_zones() {
     int count = Integer.getInteger("replicas", 200);
-    try (Replicas all = new Replicas(1, names(count, ZONES), RegistryOptions.defaults())) {
-      all.sim
-          .network()
-          .roundTrip("eu", "us", Duration.ofMillis(80))
-          .roundTrip("us", "ap", Duration.ofMillis(150))
-          .roundTrip("eu", "ap", Duration.ofMillis(220));
-      note(all, "ready");
+    // The other traffic varies between releases, so the baseline is the same release in a twin.
+    Map<String, Long> usual;
+    try (Replicas twin = onThreeContinents(count)) {
+      usual = bytesOfRelease(twin, ZONES, "two", 100);
+    }
+    try (Replicas all = onThreeContinents(count)) {
       // The simulated disks are in the heap, so the version is small beside the other traffic.
       int bytes = 1 << 20;
-      Map<String, Long> usual = bytesOfRelease(all, ZONES, "one", 100);
+
       Map<String, Long> more = bytesOfRelease(all, ZONES, "two", bytes);
       more.replaceAll((link, sent) -> sent - usual.get(link));
       assertThat(Collections.max(more.values())).isBetween((long) bytes, 2L * bytes);
@@ -107,6 +106,18 @@ class ManyReplicasTest {
       note(all, "restarted " + all.answers);
       assertThat(all.answers).doesNotContainKey("failed");
     }
+  }
+
+  private static Replicas onThreeContinents(int count) {
+    Replicas all = new Replicas(1, names(count, ZONES), RegistryOptions.defaults());
+    all.sim
+        .network()
+        .roundTrip("eu", "us", Duration.ofMillis(80))
+        .roundTrip("us", "ap", Duration.ofMillis(150))
+        .roundTrip("eu", "ap", Duration.ofMillis(220));
+    note(all, "ready");
+    bytesOfRelease(all, ZONES, "one", 100);
+    return all;
   }
 
   private static void note(Replicas all, String text) {
