@@ -26,6 +26,7 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -143,9 +144,10 @@ public final class CatalogAgent {
 
   /**
    * Stores this node as a holder of {@code id}, however long that takes. Completes with the reason
-   * if the catalog refuses that.
+   * if the catalog refuses that, and otherwise passes the generation to {@code accepted} first.
    */
-  public CompletableFuture<Optional<String>> declare(ComponentId id, Spec spec) {
+  public CompletableFuture<Optional<String>> declare(
+      ComponentId id, Spec spec, LongConsumer accepted) {
     CatalogStore.Update update =
         (stored, ready) ->
             Optional.of(
@@ -156,7 +158,15 @@ public final class CatalogAgent {
     return scope
         .call(() -> begun)
         .thenCompose(member -> scope.repeat(() -> store.update(id, update), INSISTING))
-        .thenApply(entry -> Entries.refusal(id, spec, entry.orElseThrow()));
+        .thenApply(Optional::orElseThrow)
+        .thenApply(
+            entry -> {
+              Optional<String> refusal = Entries.refusal(id, spec, entry);
+              if (refusal.isEmpty()) {
+                accepted.accept(entry.generation());
+              }
+              return refusal;
+            });
   }
 
   /** Records that {@code id} has been ready. */

@@ -70,6 +70,12 @@ final class OpenComponents {
       own(OpenComponents.this.await(id, () -> declared.thenCompose(stored -> answers.get())));
     }
 
+    private void accepted(long generation) {
+      if (component instanceof ClusterNode.Component adopted) {
+        adopted.onDeclared(generation);
+      }
+    }
+
     private CompletableFuture<Void> shutdown() {
       return context
           .scope()
@@ -112,7 +118,7 @@ final class OpenComponents {
     Futures.pipe(
         context
             .catalog()
-            .declare(id, spec)
+            .declare(id, spec, added::accepted)
             .thenCompose(
                 refusal ->
                     refusal.map(reason -> refuse(added, reason)).orElse(CompletableFuture.allOf())),

@@ -248,6 +248,7 @@ class ClusterLifeTest {
     "shop, 5441",
     "shop, 7256",
     "shop, 7295",
+    "shop, 8252",
     "payments, 9",
     "counter, 14",
     "payments, 14",

@@ -128,6 +128,14 @@ public interface ClusterNode {
     }
 
     /**
+     * Receives the generation of the component's entry, before {@link #listedNodes} answers. Files
+     * of an earlier generation belong to a dropped component. Must neither block nor throw.
+     *
+     * @since 0.2.0
+     */
+    default void onDeclared(long generation) {}
+
+    /**
      * The name of an agreed value in which the cluster tracks {@link Reconfiguration#former}; empty
      * if the component does not need that list.
      *

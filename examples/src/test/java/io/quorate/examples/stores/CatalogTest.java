@@ -288,6 +288,64 @@ class CatalogTest {
     assertThat(keys("a", "quorum/x")).isEqualTo(KEYS);
   }
 
+  /** Leaves the node e with the files of the dropped store. */
+  private void dropAfterRemoval(String store) {
+    start("a b c d e", store);
+    fleet.await(fleet.remove("d"));
+    fleet.node("d").crash();
+    fleet.run(5);
+    fleet.node("e").crash();
+    fleet.await(fleet.remove("e"));
+    deploy();
+    fleet.await(drop(store));
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "quorum/x",
+        "eventual/x",
+        "sharded/x",
+        "group/x",
+        "checkpoints/x",
+        "eventual/a-name-with-the-greatest-length-of-forty"
+      })
+  void a_removed_node_with_a_dropped_store_does_not_affect_the_next_generation(String store) {
+    dropAfterRemoval(store);
+    version = List.of(store);
+    fleet.node("e").restart();
+    fleet.run(10);
+    fleet.node("e").crash();
+    deploy(store);
+
+    fleet.node("e").restart();
+    fleet.run(60);
+
+    assertThat(keys("a", store)).isZero();
+    fill(store);
+    assertThat(keys("b", store)).isEqualTo(KEYS);
+    assertThat(status("a", "/can-stop")).isEqualTo(200);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"quorum/x", "eventual/x"})
+  void a_node_that_is_added_with_a_dropped_store_stops_and_names_its_directory(String store) {
+    dropAfterRemoval(store);
+    deploy(store);
+
+    CompletableFuture<Void> added = fleet.cluster("a").nodes().add(NodeId.of("e"), Fleet.LIMIT);
+    fleet.run(2);
+    fleet.node("e").restart();
+
+    assertThat(failure(fleet.cluster("e").ended()))
+        .hasMessageContainingAll("directories [x", "was dropped");
+    fleet.node("e").wipe();
+    fleet.node("e").restart();
+    fleet.await(added);
+    fleet.ready();
+    assertThat(keys("e", store)).isZero();
+  }
+
   @Test
   void a_node_with_a_pending_write_on_its_full_disk_is_replaced() {
     start("a b c");

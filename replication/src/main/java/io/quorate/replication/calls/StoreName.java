@@ -6,18 +6,29 @@ import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Transport;
 import java.util.Arrays;
+import java.util.HexFormat;
 
 /**
  * Identifies a store among others of its kind on the same node, in the names of its services and in
  * its metrics. The default store has an empty name, and keeps the names of earlier releases.
  *
  * @param value empty, or a {@linkplain Text#requireName name} of at most 40 characters
+ * @param generation that of the store's catalog entry. Each has its own services, so a node with
+ *     the files of a dropped store cannot reach a later store of the same name
  */
-public record StoreName(String value) {
+public record StoreName(String value, long generation) {
   private static final int MAX_LENGTH = 40;
+
+  /** Leaves room for a generation, since the name of a service has at most 64 characters. */
+  private static final int MAX_SHORT_LENGTH = 32;
 
   public StoreName {
     check(value);
+  }
+
+  /** The name of a store in its first generation, or outside a catalog. */
+  public StoreName(String value) {
+    this(value, 1);
   }
 
   /** The name under which operators see a store: its own, or else that of its directory. */
@@ -39,7 +50,15 @@ public record StoreName(String value) {
 
   /** The name of one of the store's services, with a dot after the store's name. */
   public String service(String kind) {
-    return value.isEmpty() ? kind : kind + "." + value;
+    String prefix = generation == 1 ? kind : kind + generation;
+    return value.isEmpty() ? prefix : prefix + "." + (generation == 1 ? value : shortened());
+  }
+
+  private String shortened() {
+    String hash = HexFormat.of().toHexDigits(value.hashCode());
+    return value.length() <= MAX_SHORT_LENGTH
+        ? value
+        : value.substring(0, MAX_SHORT_LENGTH - hash.length()) + hash;
   }
 
   /**

@@ -8,11 +8,13 @@ import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.catalog.Spec;
 import io.quorate.core.status.Aspect;
 import io.quorate.core.status.Condition;
 import io.quorate.core.status.Detail;
 import io.quorate.core.status.Status;
 import io.quorate.core.status.StatusCodec;
+import io.quorate.core.storage.StorageException;
 import io.quorate.replication.calls.Endings;
 import java.util.Deque;
 import java.util.List;
@@ -33,6 +35,9 @@ public final class Opener {
 
     /** As {@link Lifecycle#ended}. */
     CompletableFuture<Void> outcome();
+
+    /** The generation of the catalog entry to which the files belong. */
+    long generation();
   }
 
   private final Environment environment;
@@ -43,6 +48,7 @@ public final class Opener {
       new java.util.concurrent.ConcurrentLinkedDeque<>();
 
   private volatile Optional<String> stoppedBy = Optional.empty();
+  private volatile long generation = 1;
 
   /** Creates the life of a store that runs on the event loop called {@code loop}. */
   public Opener(Environment environment, String loop) {
@@ -63,6 +69,35 @@ public final class Opener {
   /** Closes with the store, and so ends the waits for the cluster. */
   public Scope scope() {
     return scope;
+  }
+
+  /** The generation for new files; known once the cluster has listed its nodes. */
+  public long generation() {
+    return generation;
+  }
+
+  /**
+   * Takes the catalog's generation, and stops the store if its files are those of a dropped one.
+   */
+  public void declared(long current, Spec spec) {
+    generation = current;
+    Background.watch(
+        scope,
+        "check the generation",
+        opened.thenCompose(
+            node -> {
+              if (node.generation() >= current) {
+                return CompletableFuture.allOf();
+              }
+              node.outcome()
+                  .completeExceptionally(
+                      new StorageException(
+                          "the directories "
+                              + spec.directories()
+                              + " belong to a store that was dropped; delete them, and start this"
+                              + " node again"));
+              return shutdown();
+            }));
   }
 
   /** Closes {@code registration} when the store closes. */

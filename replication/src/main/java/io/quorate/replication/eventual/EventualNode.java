@@ -47,6 +47,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -118,7 +119,7 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
     this.table = table;
     this.others = others(table.topology().nodes());
     this.arrival = table::arrive;
-    StoreName name = new StoreName(options.name());
+    StoreName name = new StoreName(options.name(), file.generation());
     this.calls = new Calls(environment, loop, "the store", MAX_OPERATIONS);
     this.leftOut = new LeftOut(environment.metrics(), name.service(kind));
     this.news =
@@ -180,7 +181,8 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
     required("environment", environment);
     required("options", options);
     List<NodeId> given = everywhere(environment, members).members();
-    return open(environment, given, () -> CompletableFuture.completedFuture(given), options, kind);
+    return open(
+        environment, given, () -> CompletableFuture.completedFuture(given), () -> 1, options, kind);
   }
 
   /**
@@ -188,11 +190,13 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
    *
    * @param given see {@link MembersFile}
    * @param first gives the members if the disk has none
+   * @param generation gives the generation of such a disk, once {@code first} has answered
    */
   static CompletableFuture<EventualNode> open(
       Environment environment,
       List<NodeId> given,
       Supplier<CompletableFuture<List<NodeId>>> first,
+      LongSupplier generation,
       EventualOptions options,
       String kind) {
     return Endings.untilClosed(
@@ -205,7 +209,10 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
                   kept ->
                       kept.map(CompletableFuture::completedFuture)
                           .orElseGet(
-                              () -> first.get().thenApply(its -> new Listing(Tag.NONE, its))))
+                              () ->
+                                  first
+                                      .get()
+                                      .thenApply(its -> file.begin(its, generation.getAsLong()))))
               .thenCompose(listing -> over(environment, loop, options, kind, file, listing));
         });
   }
@@ -407,6 +414,11 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
   /** Has what peers hold joined with what is here, instead of letting the newer win. */
   void joinWith(Arrival arrival) {
     this.arrival = arrival;
+  }
+
+  @Override
+  public long generation() {
+    return file.generation();
   }
 
   Environment environment() {

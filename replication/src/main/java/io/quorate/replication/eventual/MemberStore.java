@@ -96,13 +96,20 @@ abstract class MemberStore<K, V> implements Lifecycle {
           }
 
           @Override
+          public void onDeclared(long generation) {
+            opener.declared(generation, spec());
+          }
+
+          @Override
           public CompletableFuture<Handoff> converge(Reconfiguration change) {
             return whenOpen(() -> node.follow(NodeLists.idsOf(change.nodes()), change.former()));
           }
         };
     // The cluster refuses a second store of this name, so no file may be open yet.
     opener.own(cluster.adopt(kind, nameForOperators(), component));
-    opener.begin(EventualNode.open(environment, List.of(), listed, options, kind), this::opened);
+    opener.begin(
+        EventualNode.open(environment, List.of(), listed, opener::generation, options, kind),
+        this::opened);
   }
 
   /** Receives the node before any operation begins. */

@@ -4,6 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.replication.Tag;
 import io.quorate.replication.cluster.Background;
@@ -15,8 +16,9 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * Keeps the newest members of a store in the file {@code members}: those that the application gave
- * when it opened the store, see {@link NodeLists}, then the {@link Listing}. An application that
- * opens the store with other members overrules the file. Owned by the event loop.
+ * when it opened the store, see {@link NodeLists}, then the {@link Listing}, and then the
+ * generation of the store as a varint, unless it is 1. An application that opens the store with
+ * other members overrules the file. Owned by the event loop.
  */
 final class MembersFile {
   private final Scope scope;
@@ -24,6 +26,8 @@ final class MembersFile {
 
   /** Sorted; empty for a store that follows the list of a cluster. */
   private final List<NodeId> given;
+
+  private long generation = 1;
 
   MembersFile(Environment environment, EventLoop loop, String directory, List<NodeId> given) {
     this.scope = new Scope(loop, environment.clock(), "the store");
@@ -39,13 +43,31 @@ final class MembersFile {
     return file.read(
             in ->
                 NodeLists.read(in).equals(given) || followsCluster()
-                    ? Optional.of(Listing.read(in))
+                    ? Optional.of(readListing(in))
                     : Optional.<Listing>empty())
         .thenApply(found -> found.flatMap(listing -> listing));
   }
 
+  private Listing readListing(ByteReader in) {
+    Listing listing = Listing.read(in);
+    generation = in.remaining() > 0 ? in.varint() : 1;
+    return listing;
+  }
+
+  /** The first listing of a disk that has none, in the {@code current} generation. */
+  Listing begin(List<NodeId> members, long current) {
+    generation = current;
+    return new Listing(Tag.NONE, members);
+  }
+
+  /** Known after {@link #read} has found a listing, or after {@link #begin}. */
+  long generation() {
+    return generation;
+  }
+
   CompletableFuture<Void> write(Listing listing) {
-    return file.write(listing.write(NodeLists.write(new ByteWriter(), given)));
+    ByteWriter content = listing.write(NodeLists.write(new ByteWriter(), given));
+    return file.write(generation == 1 ? content : content.varint(generation));
   }
 
   /** Makes the next start use the members that the application gives, unless it gives none. */

@@ -10,6 +10,7 @@ import io.quorate.core.cluster.ListedNode;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.cluster.Background;
 import io.quorate.replication.cluster.NodeLists;
+import io.quorate.replication.cluster.Opener;
 import io.quorate.replication.quorum.Placement;
 import io.quorate.replication.quorum.PlacementRegister;
 import io.quorate.replication.quorum.PlacementState;
@@ -29,16 +30,18 @@ final class Forming {
   private static final long ABSENCE_NANOS = 2_000_000_000L;
 
   private final ClusterNode cluster;
+  private final Opener opener;
   private final Scope scope;
   private final PlacementRegister register;
 
   /** The value behind {@link #register}; empty if the application has provided the register. */
   private final Optional<AgreedValue<byte[]>> value;
 
-  /** Creates the forming of a store; it ends when {@code scope} closes. */
-  Forming(ClusterNode cluster, Scope scope, StoreName name, Optional<PlacementRegister> own) {
+  /** Creates the forming of a store; it ends when the store closes. */
+  Forming(ClusterNode cluster, Opener opener, StoreName name, Optional<PlacementRegister> own) {
     this.cluster = cluster;
-    this.scope = scope;
+    this.opener = opener;
+    this.scope = opener.scope();
     this.value =
         own.isPresent()
             ? Optional.empty()
@@ -48,6 +51,11 @@ final class Forming {
 
   PlacementRegister register() {
     return register;
+  }
+
+  /** The generation of the store; known once {@link #form} has completed. */
+  long generation() {
+    return opener.generation();
   }
 
   /** Returns {@code source} with notifications that a read has confirmed. */
@@ -134,15 +142,24 @@ final class Forming {
 
   /**
    * Agrees on the placement of this node's disk if the cluster has none: the store had another
-   * register before, or the cluster was restored.
+   * register before, or the cluster was restored. The placement of a dropped store must not return.
    */
-  void restore(PlacementState kept) {
+  void restore(PlacementState kept, long keptGeneration) {
     byte[] bytes = PlacementState.CODEC.encode(kept);
     if (value.isPresent()) {
       Background.watch(
           scope,
           "agree on the placement",
-          scope.repeat(() -> value.get().compareAndSet(0, bytes), INSISTING));
+          scope.repeat(
+              () ->
+                  cluster
+                      .listedNodes()
+                      .thenCompose(
+                          declared ->
+                              scope.isClosed() || keptGeneration < generation()
+                                  ? CompletableFuture.completedFuture(false)
+                                  : value.get().compareAndSet(0, bytes)),
+              INSISTING));
     }
   }
 

@@ -75,7 +75,8 @@ final class Mover implements Handler, AutoCloseable {
       Consumer<PlacementState> found,
       Consumer<NodeId> onNewerPlacement,
       Runnable readAgain,
-      QuorumOptions options) {
+      QuorumOptions options,
+      StoreName name) {
     this.scope = new Scope(loop, environment.clock(), "the move of keys");
     this.self = environment.self();
     this.table = table;
@@ -87,8 +88,7 @@ final class Mover implements Handler, AutoCloseable {
     this.options = options.moves();
     this.core =
         new MoveCore(self, QuorumSizes.of(options), Calls.nanosOf(this.options.dropDelay()));
-    this.endpoint =
-        new StoreName(options.name()).open(environment.transport(), SERVICE, loop, this);
+    this.endpoint = name.open(environment.transport(), SERVICE, loop, this);
     this.requests = new Requests(endpoint, environment.clock(), MIN_TIMEOUT);
     scope.every(Calls.nanosOf(this.options.pollInterval()), this::pollIfDue);
   }

@@ -45,6 +45,9 @@ final class Opening {
   private final String directory;
   private boolean formsInCluster;
 
+  /** The generation on the disk, or that of the catalog for a new disk. */
+  private long generation = 1;
+
   Opening(Environment environment, QuorumOptions options) {
     this.environment = environment;
     this.options = options;
@@ -89,11 +92,16 @@ final class Opening {
         () ->
             scope
                 .blocking(disk, () -> environment.storage().exists(directory))
-                .thenCompose(forming::form);
+                .thenCompose(forming::form)
+                .thenApply(
+                    state -> {
+                      generation = forming.generation();
+                      return state;
+                    });
     return kept()
         .thenCompose(
             kept -> {
-              kept.ifPresent(forming::restore);
+              kept.ifPresent(state -> forming.restore(state, generation));
               return following(register, kept, first);
             });
   }
@@ -142,7 +150,7 @@ final class Opening {
                 scope.<Void>blocking(
                     disk,
                     () -> {
-                      file.write(topology.state());
+                      file.write(topology.state(), generation);
                       return null;
                     }));
   }
@@ -169,6 +177,7 @@ final class Opening {
                           environment,
                           loop,
                           options,
+                          generation,
                           identity,
                           cells,
                           new HintLog(
@@ -180,7 +189,13 @@ final class Opening {
   }
 
   private CompletableFuture<Optional<PlacementState>> kept() {
-    return scope.blocking(disk, file::read);
+    return scope
+        .blocking(disk, file::read)
+        .thenApply(
+            kept -> {
+              kept.ifPresent(found -> generation = found.generation());
+              return kept.map(PlacementFile.Kept::state);
+            });
   }
 
   /** Waits up to a minute for a placement. */

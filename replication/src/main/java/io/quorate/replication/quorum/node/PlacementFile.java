@@ -20,6 +20,7 @@ import org.slf4j.LoggerFactory;
  *
  * <pre>
  * block     the state, see {@link PlacementState}
+ * varint    the generation of the store; absent if it is 1
  * 4 bytes   CRC32C of all before
  * </pre>
  *
@@ -43,9 +44,12 @@ final class PlacementFile {
     this.directory = directory;
   }
 
-  void write(PlacementState state) {
-    byte[] bytes =
-        ChecksummedFile.encode(new ByteWriter().block(PlacementState.CODEC.encode(state)));
+  /** The contents of the file. */
+  record Kept(PlacementState state, long generation) {}
+
+  void write(PlacementState state, long generation) {
+    ByteWriter content = new ByteWriter().block(PlacementState.CODEC.encode(state));
+    byte[] bytes = ChecksummedFile.encode(generation == 1 ? content : content.varint(generation));
     // A state in which keys move has two placements, of which the second may be larger.
     int settledBytes = PlacementState.CODEC.encode(PlacementState.first(state.current())).length;
     int roomBytes = (3 * settledBytes / BLOCK_BYTES + 1) * BLOCK_BYTES;
@@ -68,10 +72,10 @@ final class PlacementFile {
   }
 
   /** Writes {@code state} again if no spare file exists, as after release 4aa5a810. */
-  void keepRoom(PlacementState state) {
+  void keepRoom(PlacementState state, long generation) {
     try {
       if (!storage.exists(directory + "/" + SPARE)) {
-        write(state);
+        write(state, generation);
       }
     } catch (StorageException e) {
       log.debug("no room kept for the next placement directory={}", directory, e);
@@ -83,11 +87,15 @@ final class PlacementFile {
    *
    * @throws CorruptionException if it is damaged
    */
-  Optional<PlacementState> read() {
+  Optional<Kept> read() {
     String path = directory + "/" + FILE;
     try {
       return ChecksummedFile.find(storage, path, MAX_BYTES)
-          .map(in -> PlacementState.CODEC.decode(in.block()));
+          .map(
+              in ->
+                  new Kept(
+                      PlacementState.CODEC.decode(in.block()),
+                      in.remaining() > 0 ? in.varint() : 1));
     } catch (MalformedException e) {
       throw new CorruptionException(path, 0, e.getMessage());
     }

@@ -6,6 +6,7 @@ import io.quorate.replication.quorum.PlacementRegister;
 import io.quorate.replication.quorum.PlacementState;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -33,7 +34,7 @@ final class PlacementFollower implements AutoCloseable {
   private final Scope scope;
   private final PlacementRegister register;
   private final PlacementExchange exchange;
-  private final PlacementFile file;
+  private final Consumer<PlacementState> file;
   private final Executor disk;
   private final Steps steps;
   private final PlacementRegister.Watch watch;
@@ -58,7 +59,7 @@ final class PlacementFollower implements AutoCloseable {
       Scope scope,
       PlacementRegister register,
       PlacementExchange exchange,
-      PlacementFile file,
+      Consumer<PlacementState> file,
       Executor disk,
       Steps steps) {
     this.scope = scope;
@@ -166,7 +167,7 @@ final class PlacementFollower implements AutoCloseable {
     return scope.blocking(
         disk,
         () -> {
-          file.write(state);
+          file.accept(state);
           return null;
         });
   }

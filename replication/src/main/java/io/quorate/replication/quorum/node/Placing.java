@@ -51,6 +51,7 @@ final class Placing implements PlacementFollower.Steps, AutoCloseable {
       Identity identity,
       PlacementRegister register,
       QuorumOptions options,
+      StoreName name,
       Zones zones,
       Runnable onChange) {
     this.loop = loop;
@@ -69,8 +70,9 @@ final class Placing implements PlacementFollower.Steps, AutoCloseable {
             this::found,
             this::look,
             this::readRegister,
-            options);
-    this.labels = new StoreName(options.name()).labels();
+            options,
+            name);
+    this.labels = name.labels();
     this.metrics = environment.metrics();
     metrics.describe("quorum_placement_epoch", "Epoch of the placement that this node uses.");
     metrics.gauge("quorum_placement_epoch", this::epoch, labels);
@@ -91,13 +93,13 @@ final class Placing implements PlacementFollower.Steps, AutoCloseable {
     PlacementFile file = new PlacementFile(environment.storage(), directory);
     Executor disk = environment.blockingExecutor(Text.nameOfPath(directory) + "-placement");
     PlacementState first = state();
-    disk.execute(() -> file.keepRoom(first));
+    disk.execute(() -> file.keepRoom(first, name.generation()));
     this.follower =
         new PlacementFollower(
             new Scope(loop, environment.clock(), "the placement"),
             register,
-            new PlacementExchange(environment, new StoreName(options.name()), loop, this::state),
-            file,
+            new PlacementExchange(environment, name, loop, this::state),
+            state -> file.write(state, name.generation()),
             disk,
             this);
   }

@@ -77,6 +77,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   private final Scope scope;
   private final NodeId self;
   private final QuorumOptions options;
+  private final long generation;
   private final TagClock clock;
   private final CellTable table;
   private final Replica replica;
@@ -138,6 +139,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
       Environment environment,
       EventLoop loop,
       QuorumOptions options,
+      long generation,
       Identity identity,
       CellTable table,
       HintLog hintLog,
@@ -152,7 +154,8 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
     this.table = table;
     Plans plans = new Plans(this::topology, this::statedZones, options, self);
     this.coordinator = new CoordinatorCore(clock, plans, this);
-    StoreName name = new StoreName(options.name());
+    this.generation = generation;
+    StoreName name = new StoreName(options.name(), generation);
     this.labels = name.labels();
     this.submissions =
         new Submissions(environment, loop, options.limits().maxOperations(), this::drain);
@@ -198,7 +201,16 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
         register.map(
             its ->
                 new Placing(
-                    environment, loop, table, repair, identity, its, options, zones, this::replan));
+                    environment,
+                    loop,
+                    table,
+                    repair,
+                    identity,
+                    its,
+                    options,
+                    name,
+                    zones,
+                    this::replan));
     new ZoneWatch(scope, self, zones, () -> topology().state(), placing.map(Placing::changes))
         .begin();
     this.pages = new QuorumPages(environment, loop, name, this, table, options);
@@ -212,6 +224,11 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
     metrics.gauge("quorum_hints", hints.log()::count, name.labels());
     table.store().onFailure(outcome::completeExceptionally);
     this.environmentEnd = ClosingStage.COMPONENTS.add(environment, this::shutdown);
+  }
+
+  @Override
+  public long generation() {
+    return generation;
   }
 
   PlacementTopology topology() {

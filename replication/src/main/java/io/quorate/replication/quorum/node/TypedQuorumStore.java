@@ -141,7 +141,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     Environment environment = required("cluster", cluster).environment();
     TypedQuorumStore<K, V> store = new TypedQuorumStore<>(environment, keys, values, options);
     StoreName name = new StoreName(options.name());
-    Forming forming = new Forming(cluster, store.opener.scope(), name, register);
+    Forming forming = new Forming(cluster, store.opener, name, register);
     String directory = options.local().directory();
     Spec spec =
         Spec.of(Spec.Data.LOCAL)
@@ -217,6 +217,11 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
               node.calls()
                   .begin(
                       Calls.NO_LIMIT, has -> Readiness.awaitData(node, environment.clock(), has)));
+    }
+
+    @Override
+    public void onDeclared(long generation) {
+      opener.declared(generation, spec());
     }
 
     @Override

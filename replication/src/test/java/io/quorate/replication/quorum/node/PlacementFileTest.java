@@ -26,10 +26,10 @@ class PlacementFileTest {
     assertThat(file.read()).isEmpty();
     PlacementState state = PlacementState.first(Placement.everywhere(1, List.of(A, B)));
 
-    file.write(state.moveTo(Placement.everywhere(2, List.of(A))));
-    file.write(state);
+    file.write(state.moveTo(Placement.everywhere(2, List.of(A))), 2);
+    file.write(state, 2);
 
-    assertThat(file.read()).contains(state);
+    assertThat(file.read()).contains(new PlacementFile.Kept(state, 2));
     assertThat(hex(bytes(storage))).isEqualTo("0a01010001010201610162" + "28e347ca");
   }
 
@@ -37,7 +37,7 @@ class PlacementFileTest {
   void damage_in_the_kept_state_names_the_file() {
     Storage storage = Storage.inMemory();
     new PlacementFile(storage, "store")
-        .write(PlacementState.first(Placement.everywhere(1, List.of(A, B))));
+        .write(PlacementState.first(Placement.everywhere(1, List.of(A, B))), 1);
     for (int at = 0; at < bytes(storage).length; at++) {
       flip(storage, at);
       assertThatThrownBy(() -> new PlacementFile(storage, "store").read())
