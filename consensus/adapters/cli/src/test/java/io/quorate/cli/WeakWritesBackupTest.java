@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.replication.eventual.EventualOptions;
 import io.quorate.replication.eventual.EventualStore;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -15,6 +16,9 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A backup has the writes that only one node stores, or names that node. */
 class WeakWritesBackupTest {
+  private static final EventualOptions RARE_REPAIR =
+      EventualOptions.in("clicks").withRepairInterval(Duration.ofHours(1));
+
   private final Map<NodeId, EventualStore<String, String>> clicks = new TreeMap<>();
   @TempDir private Path directory;
 
@@ -25,7 +29,7 @@ class WeakWritesBackupTest {
         node ->
             clicks.put(
                 node.environment().self(),
-                EventualStore.open(node, "clicks", Codec.STRING, Codec.STRING)));
+                EventualStore.open(node, "clicks", Codec.STRING, Codec.STRING, RARE_REPAIR)));
   }
 
   @Test
@@ -56,8 +60,10 @@ class WeakWritesBackupTest {
       cluster.run(10);
       cluster.simulation.network().isolate(cluster.node(3).id());
       cluster.await(clicks.get(cluster.node(3).id()).put("home", "1"));
-      cluster.simulation.run(Duration.ofMillis(100));
+      cluster.run(120);
       cluster.simulation.network().heal();
+      cluster.run(20);
+      assertThat(cluster.await(clicks.get(cluster.node(1).id()).get("home")).value()).isEmpty();
 
       assertThat(cluster.quorate("backup " + directory.resolve("all")).text())
           .containsPattern("eventual/clicks +1 ")
