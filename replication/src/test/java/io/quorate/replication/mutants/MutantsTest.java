@@ -111,7 +111,7 @@ class MutantsTest {
                 + "        operation.holders = operation.plan.all();\n"
                 + "        written(operation);",
             QUORUM,
-            "has not come back"),
+            "linearizability of"),
         new Bug(
             "quorums that need not meet",
             "quorum/core/Plan",
@@ -260,8 +260,8 @@ class MutantsTest {
             "quorum/node/Replica",
             "    if (request.epoch() != table.topology().epoch()) {",
             "    if (request.epoch() > table.topology().epoch()) {",
-            QUORUM,
-            "a visit missed"),
+            CHANGE + "a_quorum_of_an_earlier_placement_answers_no_read",
+            "a stale value was read"),
         new Bug(
             "a source forgets its keys when they begin to move",
             "replica/Planting",
@@ -390,7 +390,7 @@ class MutantsTest {
   @ParameterizedTest
   @MethodSource("selectedBugs")
   void a_known_bug_is_caught(Bug bug) {
-    assertThat(bug.complaint(SEEDS)).isPresent();
+    assertThat(bug.complaint(SEEDS)).get().asString().contains(bug.check());
   }
 
   static Stream<String> detectors() {

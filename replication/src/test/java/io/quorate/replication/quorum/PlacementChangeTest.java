@@ -80,6 +80,26 @@ class PlacementChangeTest {
   }
 
   @Test
+  void a_quorum_of_an_earlier_placement_answers_no_read() {
+    try (QuorumCluster cluster = QuorumCluster.changing(3, 6, 3).ready()) {
+      List<NodeId> ids = cluster.ids;
+      NodeId stale = ids.get(5);
+      cluster.put(0, "key", "old", Consistency.QUORUM);
+      cluster.register.deafen(stale);
+      cluster.isolate(5);
+      cluster.change(0, PlacementChange.add(N4));
+      cluster.change(0, PlacementChange.add(ids.get(4)));
+      cluster.run(1_000);
+      cluster.simulation.network().heal();
+      cluster.simulation.network().partition(List.of(N1, N2, stale), ids.subList(2, 5));
+      cluster.put(2, "key", "new", Consistency.QUORUM);
+
+      assertThatThrownBy(() -> cluster.get(5, "key", Consistency.QUORUM), "a stale value was read")
+          .hasMessageContaining("no quorum");
+    }
+  }
+
+  @Test
   void a_dead_node_is_replaced_by_another() {
     try (QuorumCluster cluster = QuorumCluster.changing(3, 4, 3).ready()) {
       Map<String, Tag> written = written(cluster, 50);

@@ -184,7 +184,24 @@ public final class QuorumCampaign {
           CompletableFuture<?> done =
               what < 5 ? get(client, store, key) : what < 9 ? put(client, store, key) : delete(client, store, key);
           done.whenComplete((value, failure) -> next(client));
+          if (what >= 5 && random.nextInt(20) == 0) {
+            interrupt(node);
+          }
         });
+  }
+
+  /** Cuts a coordinator off during its write, which may so stay on a minority of the replicas. */
+  private void interrupt(int node) {
+    Duration delay = Duration.ofNanos(random.nextLong(1_500_000));
+    NodeId id = cluster.ids.get(node);
+    for (NodeId other : cluster.ids) {
+      if (!other.equals(id) && !cluster.simulation.network().isBlocked(id, other)) {
+        cluster.simulation.at(delay, () -> cluster.simulation.network().block(id, other));
+        cluster.simulation.at(
+            delay.plusMillis(1 + random.nextInt(400)),
+            () -> cluster.simulation.network().unblock(id, other));
+      }
+    }
   }
 
   private CompletableFuture<?> get(String client, QuorumStore<String, String> store, String key) {
