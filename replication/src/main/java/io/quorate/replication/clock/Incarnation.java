@@ -43,6 +43,9 @@ import org.slf4j.LoggerFactory;
  * 4 bytes   CRC32C of all before
  * </pre>
  *
+ * <p>The empty file {@code caught-up} sets the last field of an identity that a full disk could not
+ * replace.
+ *
  * <p>Replaced whole: written beside, forced, renamed. All methods block. Belongs to one thread.
  */
 public final class Incarnation {
@@ -52,6 +55,7 @@ public final class Incarnation {
   private static final int MAX_BYTES = 256;
   private static final String FILE = "identity";
   private static final String ACTOR = "actor";
+  private static final String CAUGHT_UP = "caught-up";
 
   private final Storage storage;
   private final String directory;
@@ -114,6 +118,7 @@ public final class Incarnation {
               : counted;
       next.oldCopy = oldCopy;
     }
+    next.readMark(storage.exists(path) && !next.oldCopy);
     boolean wasSetBack = Tag.millisOf(next.floor) > latestMillis;
     next.ceiling = wasSetBack ? ceiling : Math.max(next.floor, ceiling);
     next.write();
@@ -121,6 +126,16 @@ public final class Incarnation {
       next.renewWitness();
     }
     return next;
+  }
+
+  private void readMark(boolean isValid) {
+    String mark = directory + "/" + CAUGHT_UP;
+    if (isValid) {
+      caughtUp |= storage.exists(mark);
+    } else if (storage.exists(mark)) {
+      storage.delete(mark);
+      storage.syncDirectory(directory);
+    }
   }
 
   /** A number that no start of a node has had. */
@@ -215,7 +230,16 @@ public final class Incarnation {
   /** Makes durable that this replica has caught up. */
   public void markCaughtUp() {
     caughtUp = true;
-    write();
+    try {
+      write();
+    } catch (NoSpaceException e) {
+      // Without the mark, a restart would count as the loss of this disk.
+      String mark = directory + "/" + CAUGHT_UP;
+      if (!storage.exists(mark)) {
+        storage.create(mark).close();
+      }
+      storage.syncDirectory(directory);
+    }
     if (oldCopy) {
       renewWitness();
       oldCopy = false;

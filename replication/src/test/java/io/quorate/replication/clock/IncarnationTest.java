@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.Clock;
 import io.quorate.core.NodeId;
+import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.Simulation;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;
 import io.quorate.replication.Tag;
@@ -34,6 +36,10 @@ class IncarnationTest {
   private final Storage storage = Storage.inMemory();
 
   private Incarnation begin() {
+    return begin(storage);
+  }
+
+  private static Incarnation begin(Storage storage) {
     return Incarnation.begin(
         storage,
         "store",
@@ -59,6 +65,23 @@ class IncarnationTest {
     assertThat(first.actor(true)).isEqualTo(first.epoch());
     assertThat(begin().actor(true)).isEqualTo(first.epoch());
     assertThat(hexOf("store/actor")).isEqualTo("0100000007a1205d8d6319468a");
+  }
+
+  @Test
+  void a_full_disk_records_that_the_replica_has_caught_up() {
+    try (Simulation simulation = Simulation.seeded(1)) {
+      SimNode<Incarnation> node = simulation.node(NodeId.of("a"), own -> begin(own.storage()));
+      node.disk().freeBytes(0);
+      node.service().markCaughtUp();
+      node.crash();
+      node.disk().heal();
+      node.restart();
+      assertThat(node.service().caughtUp()).isTrue();
+
+      node.environment().storage().delete("store/identity");
+      begin(node.environment().storage());
+      assertThat(begin(node.environment().storage()).caughtUp()).isFalse();
+    }
   }
 
   @Test

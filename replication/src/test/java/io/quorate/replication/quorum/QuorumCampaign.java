@@ -1,7 +1,6 @@
 package io.quorate.replication.quorum;
 
 import io.quorate.core.Environment;
-import io.quorate.replication.local.LocalOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.codec.Codec;
@@ -14,6 +13,7 @@ import io.quorate.partitioning.RingOptions;
 import io.quorate.replication.Tag;
 import io.quorate.replication.Versioned;
 import io.quorate.replication.disk.DiskCopy;
+import io.quorate.replication.local.LocalOptions;
 import io.quorate.replication.scan.Backup;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
