@@ -155,6 +155,18 @@ final class Losses {
     }
   }
 
+  /** The time before which all replicas have all writes. */
+  long replicatedNanos() {
+    return healthyNanos;
+  }
+
+  /**
+   * A disk has returned to an image that was taken when {@link #replicatedNanos} was {@code nanos}.
+   */
+  void rolledBack(long nanos) {
+    healthyNanos = Math.min(healthyNanos, nanos);
+  }
+
   /** Odd while a command replaces data. */
   int era() {
     return era;

@@ -94,11 +94,13 @@ final class Mishaps<S> {
     operator.treatment.cure();
     Machine<S> victim = Site.pick(site.living(), random);
     SimDisk copy = victim.node.copyOfDisk();
+    long replicatedNanos = site.life.losses.replicatedNanos();
     long millis = random.nextLong(1_000, 10_000);
     site.run(millis);
     site.story.tell(victim + " starts from a copy of its disk that is " + millis + " ms old");
     faults.disturb();
     victim.node.replaceDisk(copy);
+    site.life.losses.rolledBack(replicatedNanos);
     site.life.losses.diskDestroyed(site.disks());
   }
 

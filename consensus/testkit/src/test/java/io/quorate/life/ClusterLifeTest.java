@@ -249,6 +249,7 @@ class ClusterLifeTest {
     "shop, 7256",
     "shop, 7295",
     "shop, 8252",
+    "shop, 9224",
     "shop, 9339",
     "payments, 9",
     "counter, 14",
