@@ -159,11 +159,27 @@ public record JobState(
     return with(new Nodes(nodes.participants, nodes.retired, minus(nodes.retrying, node)));
   }
 
-  /** The participants {@code gone} no longer take part. */
+  /**
+   * The participants {@code gone} no longer take part. A retry that is left with one node before
+   * its first checkpoint fails, since the other nodes have ended their parts.
+   */
   public JobState remove(List<NodeId> gone) {
     Nodes next =
         nodes.replacedBy(nodes.participants.stream().filter(node -> !gone.contains(node)).toList());
-    return with(new Nodes(next.participants, next.retired, nodes.retrying));
+    List<NodeId> retrying = nodes.retrying.stream().filter(node -> !gone.contains(node)).toList();
+    JobState rest = with(new Nodes(next.participants, next.retired, retrying));
+    boolean isFreshRetry =
+        phase == Phase.ACTIVE
+            && previous
+                .filter(
+                    before ->
+                        before.phase == Phase.FAILED
+                            && before.plan.run == plan.run
+                            && before.step() == step())
+                .isPresent();
+    return isFreshRetry && next.participants.size() == 1 && nodes.participants.size() > 1
+        ? rest.with(Phase.FAILED, "the other nodes of its retry have left the cluster")
+        : rest;
   }
 
   /**

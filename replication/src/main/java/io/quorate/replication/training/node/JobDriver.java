@@ -119,6 +119,7 @@ public final class JobDriver implements Lifecycle {
    */
   private CompletableFuture<JobState> removeUnlisted(JobState known) {
     List<NodeId> gone = new ArrayList<>(known.nodes().participants());
+    gone.addAll(known.nodes().retrying());
     if (listed.containsAll(gone)) {
       return CompletableFuture.completedFuture(known);
     }

@@ -49,6 +49,17 @@ class JobStateTest {
   }
 
   @Test
+  void a_node_that_was_removed_counts_for_no_retry() {
+    JobState waiting = LED.report(7, Phase.FAILED, "cause").join(A, PLAN);
+    assertThat(waiting.remove(List.of(A)).join(B, PLAN).phase()).isEqualTo(Phase.FAILED);
+
+    JobState retry = waiting.join(B, PLAN);
+    assertThat(retry.phase()).isEqualTo(Phase.ACTIVE);
+    assertThat(retry.remove(List.of(A)).phase()).isEqualTo(Phase.FAILED);
+    assertThat(LED.remove(List.of(A)).phase()).isEqualTo(Phase.ACTIVE);
+  }
+
+  @Test
   void an_outcome_never_changes_and_each_state_survives_its_encoding() {
     SplittableRandom random = new SplittableRandom(1);
     Map<Long, List<Object>> outcomes = new TreeMap<>();
