@@ -34,7 +34,7 @@ import org.slf4j.LoggerFactory;
  * values that are newer by then, and until then the nodes would differ.
  *
  * <p>A jump of the wall clock takes no tag above the {@linkplain #raiseCeiling ceiling}, the reading on
- * disk. A restart after a small step back therefore continues above the earlier tags. Time that has
+ * disk. A restart that notices a step back therefore continues above the earlier tags. Time that has
  * really passed does exceed the ceiling: otherwise, the first writes after a pause would lose to those
  * that other nodes accepted during the pause. Belongs to one thread.
  */

@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class Identity implements Repair.DiskRecord, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Identity.class);
-  /** A restart may begin so far in the future; small beside the drift that peers believe. */
+  /** The lead of the ceiling over the clock; small beside the drift that peers believe. */
   private static final long AHEAD_MILLIS = 5_000;
 
   private static final long CHECK_NANOS = 1_000_000_000L;
@@ -62,12 +62,21 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
             environment.clock(),
             environment.self(),
             incarnation.epoch(),
-            incarnation.floor(),
+            floorOf(incarnation, environment.clock().wallMillis()),
             maxDriftMillis);
     clock.raiseCeiling(ceiling);
     this.generations =
         new Generations(environment.storage(), directory, environment.self(), this::onDisk);
     generations.load(diskState, incarnation.epoch());
+  }
+
+  /**
+   * Continues above the last ceiling only if the wall clock is behind the time at which that
+   * ceiling was stored. The ceiling lies in the future, so after each quick restart the writes of
+   * this node would otherwise win over later writes of other nodes.
+   */
+  private static long floorOf(Incarnation incarnation, long wallMillis) {
+    return wallMillis < Tag.millisOf(incarnation.floor()) - AHEAD_MILLIS ? incarnation.floor() : 0;
   }
 
   /** Begins a new incarnation in the store's directory; the future completes on {@code loop}. */

@@ -43,6 +43,33 @@ class EventualStoreTest {
   }
 
   @Test
+  void a_write_after_a_restart_loses_to_a_later_one_on_another_node() {
+    try (var cluster = cluster(1)) {
+      cluster.store(0);
+      cluster.nodes.get(0).crash();
+      cluster.simulation.network().isolate(cluster.ids.get(0));
+      cluster.nodes.get(0).restart();
+      Tag earlier = cluster.await(cluster.store(0).put("k", "earlier"));
+      cluster.simulation.run(Duration.ofSeconds(1));
+
+      assertThat(cluster.await(cluster.store(1).put("k", "later"))).isGreaterThan(earlier);
+    }
+  }
+
+  @Test
+  void a_restart_with_a_clock_that_was_set_back_continues_above_its_versions() {
+    try (var cluster = cluster(1)) {
+      Tag before = cluster.await(cluster.store(0).put("a", "v"));
+      cluster.nodes.get(0).crash();
+      cluster.simulation.network().isolate(cluster.ids.get(0));
+      cluster.nodes.get(0).clock().jumpWall(Duration.ofSeconds(-4));
+      cluster.nodes.get(0).restart();
+
+      assertThat(cluster.await(cluster.store(0).put("b", "v"))).isGreaterThan(before);
+    }
+  }
+
+  @Test
   void news_arrive_at_once_and_what_was_seen_is_superseded_whatever_the_clock_says() {
     try (var cluster = cluster(2)) {
       cluster.nodes.get(0).clock().jumpWall(Duration.ofSeconds(5));
