@@ -253,8 +253,8 @@ class MutantsTest {
             "quorum/core/MoveCore",
             "return allReady || canSettleWithout(topology, progress, nowNanos) ? Step.SETTLE : Step.WAIT;",
             "return Step.SETTLE;",
-            QUORUM,
-            "linearizability of"),
+            CHANGE + "p15_a_node_that_joins_stands_for_no_quorum_before_it_has_received_its_keys",
+            "the change awaits its keys"),
         new Bug(
             "a stale epoch is accepted",
             "quorum/node/Replica",

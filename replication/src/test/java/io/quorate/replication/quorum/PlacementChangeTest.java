@@ -362,7 +362,7 @@ class PlacementChangeTest {
       assertThatThrownBy(() -> cluster.get(3, "key-0", Consistency.QUORUM))
           .hasCauseInstanceOf(RefusedException.class);
       cluster.run(60_000);
-      assertThat(cluster.register.newest().isMoving()).isTrue();
+      assertThat(cluster.register.newest().isMoving()).as("the change awaits its keys").isTrue();
       cluster.nodes.get(0).restart();
       cluster.simulation.runUntil(
           () -> !cluster.register.newest().isMoving(), Duration.ofMinutes(2));
