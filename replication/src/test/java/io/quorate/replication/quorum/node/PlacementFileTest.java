@@ -26,11 +26,23 @@ class PlacementFileTest {
     assertThat(file.read()).isEmpty();
     PlacementState state = PlacementState.first(Placement.everywhere(1, List.of(A, B)));
 
-    file.write(state.moveTo(Placement.everywhere(2, List.of(A))), 2);
+    file.write(state.moveTo(Placement.everywhere(2, List.of(A))), 1);
+    file.write(state, 1);
+
+    assertThat(file.read()).contains(new PlacementFile.Kept(state, 1));
+    assertThat(hex(bytes(storage))).isEqualTo("0a01010001010201610162" + "28e347ca");
+  }
+
+  @Test
+  void a_later_generation_follows_the_state() {
+    Storage storage = Storage.inMemory();
+    PlacementFile file = new PlacementFile(storage, "store");
+    PlacementState state = PlacementState.first(Placement.everywhere(1, List.of(A, B)));
+
     file.write(state, 2);
 
     assertThat(file.read()).contains(new PlacementFile.Kept(state, 2));
-    assertThat(hex(bytes(storage))).isEqualTo("0a01010001010201610162" + "28e347ca");
+    assertThat(hex(bytes(storage))).isEqualTo("0a01010001010201610162" + "02" + "1b01ce1d");
   }
 
   @Test
