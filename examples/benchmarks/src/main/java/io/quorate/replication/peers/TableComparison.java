@@ -60,9 +60,9 @@ import java.util.concurrent.TimeUnit;
 /**
  * Measures how many rows of 64 floats four nodes of one JVM fetch and update per second, over
  * loopback. Compares training with a table, with one and with two copies; Hazelcast's IMap, with
- * one entry processor for each owner and shard, without and with one backup; and bare requests with
- * as many bytes and no processing. The keys of a batch are as skewed as those of recommenders (Zipf
- * 1.0).
+ * one entry processor for each partition and shard, without and with one backup; and bare requests
+ * with as many bytes and no processing. The keys of a batch are as skewed as those of recommenders
+ * (Zipf 1.0).
  */
 public final class TableComparison {
   /** The beginning of each line with a result. */
@@ -266,7 +266,7 @@ public final class TableComparison {
     }
   }
 
-  /** Adagrad on the rows of one owner; the last float of a row is its sum of squares. */
+  /** Adagrad on the rows of one partition; the last float of a row is its sum of squares. */
   private static final class Update implements EntryProcessor<Long, float[], Object> {
     private static final long serialVersionUID = 1;
     private final long[] keys;
@@ -309,6 +309,8 @@ public final class TableComparison {
 
   private static HazelcastInstance member(int backups) {
     Config config = LocalHazelcast.config("tables", 25_801, NODES);
+    // A batch costs one operation for each partition, so the default of 271 is much slower.
+    config.setProperty("hazelcast.partition.count", Integer.toString(NODES));
     config.addMapConfig(
         new MapConfig("rows").setBackupCount(backups).setInMemoryFormat(InMemoryFormat.OBJECT));
     return Hazelcast.newHazelcastInstance(config);
@@ -350,14 +352,15 @@ public final class TableComparison {
     Arrays.stream(keys).forEach(wanted::add);
     Map<Long, float[]> values = map.getAll(wanted);
     PartitionService partitions = member.getPartitionService();
-    Map<String, List<Long>> byOwner = new TreeMap<>();
+    Map<Integer, List<Long>> byPartition = new TreeMap<>();
     for (long key : keys) {
-      String owner = partitions.getPartition(key).getOwner().getUuid().toString();
-      byOwner.computeIfAbsent(owner, none -> new ArrayList<>()).add(key);
+      int partition = partitions.getPartition(key).getPartitionId();
+      byPartition.computeIfAbsent(partition, none -> new ArrayList<>()).add(key);
     }
     List<CompletableFuture<?>> updates = new ArrayList<>();
-    byOwner.forEach(
-        (owner, own) -> {
+    // The backup of each partition receives the whole processor, so it carries no other gradients.
+    byPartition.forEach(
+        (partition, own) -> {
           float[] gradients = new float[WIDTH * own.size()];
           for (int i = 0; i < own.size(); i++) {
             float[] row = values.getOrDefault(own.get(i), new float[WIDTH + 1]);
