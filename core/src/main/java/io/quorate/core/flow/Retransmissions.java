@@ -49,8 +49,9 @@ final class Retransmissions {
     }
     gapNanos = Math.min(silenceNanos, tookNanos - baseNanos);
     answeredNanos = nowNanos;
-    // Between two losses, some answers are quick. A queue delays all of them.
-    if (tookNanos - baseNanos < ByteLimit.QUEUE_NANOS) {
+    // Between two losses, some answers wait less than one retransmission. A growing queue soon
+    // delays all answers for longer.
+    if (tookNanos - baseNanos < Math.max(ByteLimit.QUEUE_NANOS, delayNanos)) {
       quickNanos = nowNanos;
     }
     return nowNanos - quickNanos < 3 * tookNanos ? delayNanos : 0;
