@@ -25,8 +25,9 @@ public interface OwnFrozen extends Frozen {
   }
 
   /**
-   * Called once the snapshot is durable and older ones no longer count, by the executor that writes
-   * snapshots.
+   * The task to run once the snapshot is durable and older ones no longer count. It may wait behind
+   * the snapshots of other groups, so it must not refer to this state, which the memory budget no
+   * longer counts by then.
    */
-  void durable();
+  Runnable cleanup();
 }

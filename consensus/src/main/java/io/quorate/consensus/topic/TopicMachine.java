@@ -419,8 +419,8 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
       }
 
       @Override
-      public void durable() {
-        sealed.durable();
+      public Runnable cleanup() {
+        return sealed::durable;
       }
     };
   }

@@ -296,7 +296,7 @@ public final class Snapshots<C, R> {
       compact();
       deleteOlder();
       if (frozen instanceof OwnFrozen own) {
-        blocking("cannot delete a snapshot", own::durable);
+        blocking("cannot delete a snapshot", own.cleanup()::run);
       }
       journal.drop(state.log().baseIndex());
       // A state on disk has freed its recent changes, and no further command may follow.

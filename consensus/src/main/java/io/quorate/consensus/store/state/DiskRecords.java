@@ -204,6 +204,7 @@ final class DiskRecords implements Records {
     List<String> names = new ArrayList<>(recordFlush.names());
     names.addAll(expiryFlush.names());
     long snapshot = folder.beginSnapshot(names);
+    Runnable cleanup = () -> folder.durable(snapshot);
     return new OwnFrozen() {
       private List<RunFile> written = List.of();
 
@@ -221,8 +222,8 @@ final class DiskRecords implements Records {
       }
 
       @Override
-      public void durable() {
-        folder.durable(snapshot);
+      public Runnable cleanup() {
+        return cleanup;
       }
     };
   }

@@ -130,6 +130,7 @@ final class HeapRecords implements Records {
     }
     RunFolder former = source.get();
     long snapshot = former.beginSnapshot(List.of());
+    Runnable cleanup = () -> former.durable(snapshot);
     return new OwnFrozen() {
       @Override
       public void writeTo(OutputStream out) throws IOException {
@@ -142,8 +143,8 @@ final class HeapRecords implements Records {
       }
 
       @Override
-      public void durable() {
-        former.durable(snapshot);
+      public Runnable cleanup() {
+        return cleanup;
       }
     };
   }
