@@ -86,7 +86,8 @@ public interface QuorumStore<K, V> extends KeyValue<K, V>, Lifecycle {
    * io.quorate.core.storage.StorageException} if the directory is damaged, in use or another
    * node's.
    *
-   * <p>All nodes must open with the same placement and options.
+   * <p>All nodes must open with the same placement and options. In a cluster, prefer {@link
+   * #open(ClusterNode, String, Codec, Codec)}, which maintains the placement.
    *
    * @param keys must give every key at least one byte
    * @throws IllegalArgumentException if the configured quorums need not meet
@@ -107,7 +108,8 @@ public interface QuorumStore<K, V> extends KeyValue<K, V>, Lifecycle {
    * register to have a placement, a minute at most; later starts go by what was kept until the
    * register is read. Fails as the other {@code open}.
    *
-   * <p>The application tells the transport the addresses of nodes before they are added.
+   * <p>The application tells the transport the addresses of nodes before they are added. In a
+   * cluster, prefer {@link #open(ClusterNode, String, Codec, Codec)}, which needs no register.
    *
    * @param keys must give every key at least one byte
    */
