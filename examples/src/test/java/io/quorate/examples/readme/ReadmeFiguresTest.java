@@ -6,6 +6,7 @@ import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
 import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -19,7 +20,7 @@ class ReadmeFiguresTest {
 
   @Test
   void every_figure_equals_its_source() {
-    assertThat(rows()).isNotEmpty();
+    assertThat(rows()).hasSizeBetween(1, 8);
     for (List<String> row : rows()) {
       assertThat(numbers(row.get(RESULT))).as(row.get(0)).isEqualTo(measured(row, line -> line));
     }
@@ -31,8 +32,8 @@ class ReadmeFiguresTest {
       List<BigDecimal> figures = numbers(row.get(RESULT));
       assertThat(figures).as(row.get(0)).isNotEmpty();
       for (BigDecimal figure : figures) {
-        List<BigDecimal> changed =
-            measured(row, line -> line.replace("| " + figure + " |", "| 1" + figure + " |"));
+        String cell = String.format(Locale.ROOT, "%,." + figure.scale() + "f |", figure);
+        List<BigDecimal> changed = measured(row, line -> line.replace("| " + cell, "| 1" + cell));
 
         assertThat(changed)
             .as(row.get(0))
@@ -70,31 +71,21 @@ class ReadmeFiguresTest {
     assertThat(link.matches()).as("'%s' links to a section", row.get(0)).isTrue();
     Section source = Section.of(link.group(2), link.group(3), edit);
     return switch (link.group(1)) {
-      case "separate processes: quorum store, fsynced, YCSB A" ->
+      case "serving: predictions of an ONNX model with 1 million parameters, over HTTP" ->
+          figures(source.row("1,077,258"), "Quorate, requests a second", "Spring MVC");
+      case "training: 1 million parameters on two workers" -> range(source.row("1 million"));
+      case "embedding tables: rows fetched and updated, replication factor 2" ->
+          range(source.with("replication factor").row("2"));
+      case "Raft: fsynced puts of 100 B on the leader of three processes, with TLS" ->
+          range(source.row("puts, 100 B", "256"));
+      case "sharded store: puts of 100 B on three nodes" -> range(source.row("puts, 100 B", "256"));
+      case "quorum store: YCSB A, fsynced" ->
           range(source.with("hazelcast, ops/s").row("YCSB A, 1000 B"));
-      case "separate, new processes: Raft writes of 100 B, fsynced" ->
-          range(source.row("young: puts, 100 B"));
-      case "three processes: `Cluster.store` with TLS, fsynced puts of 100 B, 64 in flight" ->
-          range(source.row("puts, 100 B", "64"));
-      case "the same, 256 in flight" -> range(source.row("puts, 100 B", "256"));
-      case "one JVM: bare Raft group, fsynced puts of 100 B, 64 in flight" ->
-          range(source.row("puts, 100 B", "64"));
-      case "one JVM: quorum store, fsynced, 50 % reads, 256 in flight" ->
-          range(source.row("50 % reads, 100 B", "256"));
-      case "one JVM: sharded puts on three nodes" -> range(source.row("puts, 100 B", "256"));
-      case "tuned topic, three copies, fsynced, messages of 100 B" ->
+      case "topics: messages of 100 B, three replicas, fsynced" ->
           range(source.row("tuned: messages, 100 B", "4096"));
-      case "the same, messages of 1 KiB" -> range(source.row("tuned: messages, 1 KiB", "4096"));
-      case "the same, messages of 16 KiB" -> range(source.row("tuned: messages, 16 KiB", "4096"));
-      case "one warm JVM: Raft writes of 100 B, fsynced, one at a time" ->
-          range(source.row("puts, 100 B", "1"));
-      case "one warm JVM: linearizable reads, 256 in flight" ->
-          range(source.row("linearizable reads, 100 B", "256"));
-      case "closed circuit breaker that times each call, median of eight iterations" ->
+      case "circuit breaker: CPU time of a timed call" ->
           figures(
               source.row("closed breaker, failure rate and slow calls"), "Quorate", "resilience4j");
-      case "longest wait for a quorum store after a replica is killed, one run" ->
-          figures(source.row("a member is killed"), "Quorate, ms", "Hazelcast, ms");
       default -> throw new AssertionError("add the source cells of '" + link.group(1) + "' here");
     };
   }
