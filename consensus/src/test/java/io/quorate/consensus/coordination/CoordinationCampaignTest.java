@@ -12,6 +12,7 @@ import io.quorate.consensus.store.SharedCounter;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.scale.Scale;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
@@ -27,7 +28,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Function;
 import java.util.random.RandomGenerator;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -35,37 +35,44 @@ import org.junit.jupiter.api.Test;
 /** Tests every type of {@link Coordination} under random faults. */
 @Tag("campaign")
 class CoordinationCampaignTest {
-  private static final int SEEDS = Integer.getInteger("coordination.seeds", 20);
-  private static final long FIRST = Long.getLong("coordination.first", 1);
-
-  private static void run(Function<Simulation, Work> work, int leastActions) {
-    int actions = 0;
-    for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
-      actions += CoordinationCampaign.run(seed, work);
-    }
-    assertThat(actions).isGreaterThan(SEEDS * leastActions);
+  private static void run(Scale.CountingTest campaign, int leastActions) {
+    assertThat(Scale.mean(Scale.seeds(3, 20), campaign)).isGreaterThan(leastActions);
   }
 
   @Test
   void a_lock_has_one_holder_at_a_time_and_every_process_gets_it_after_the_storm() {
-    run(Locking::new, 50);
+    run(CoordinationCampaignTest::locking, 50);
+  }
+
+  static int locking(long seed) {
+    return CoordinationCampaign.run(seed, Locking::new);
   }
 
   @Test
   void no_more_permits_are_held_than_there_are_and_every_process_gets_some_after_the_storm() {
-    run(Sharing::new, 50);
+    run(CoordinationCampaignTest::sharing, 50);
+  }
+
+  static int sharing(long seed) {
+    return CoordinationCampaign.run(seed, Sharing::new);
   }
 
   @Test
   void all_components_use_the_list_of_nodes_after_the_storm() {
-    for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
-      NodeListCampaign.run(seed);
-    }
+    Scale.forEachSeed(3, 20, CoordinationCampaignTest::listing);
+  }
+
+  static void listing(long seed) {
+    NodeListCampaign.run(seed);
   }
 
   @Test
   void stores_of_one_group_see_only_their_own_keys() {
-    run(Storing::new, 50);
+    run(CoordinationCampaignTest::storing, 50);
+  }
+
+  static int storing(long seed) {
+    return CoordinationCampaign.run(seed, Storing::new);
   }
 
   private static final class Storing implements Work {
@@ -98,7 +105,11 @@ class CoordinationCampaignTest {
 
   @Test
   void a_counter_has_each_acknowledged_addition_once() {
-    run(Counting::new, 200);
+    run(CoordinationCampaignTest::counting, 200);
+  }
+
+  static int counting(long seed) {
+    return CoordinationCampaign.run(seed, Counting::new);
   }
 
   private static final class Counting implements Work {
@@ -144,7 +155,11 @@ class CoordinationCampaignTest {
 
   @Test
   void no_period_has_more_permits_than_the_limit() {
-    run(Limiting::new, 50);
+    run(CoordinationCampaignTest::limiting, 50);
+  }
+
+  static int limiting(long seed) {
+    return CoordinationCampaign.run(seed, Limiting::new);
   }
 
   private static final class Limiting implements Work {
@@ -176,7 +191,11 @@ class CoordinationCampaignTest {
 
   @Test
   void a_daily_job_runs_once_on_each_day_after_the_storm() {
-    run(Reindexing::new, 50);
+    run(CoordinationCampaignTest::reindexing, 50);
+  }
+
+  static int reindexing(long seed) {
+    return CoordinationCampaign.run(seed, Reindexing::new);
   }
 
   private static final class Reindexing implements Work {

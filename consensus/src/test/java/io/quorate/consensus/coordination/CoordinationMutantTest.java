@@ -6,6 +6,8 @@ import io.quorate.core.mutation.Mutant;
 import io.quorate.core.mutation.MutantLab;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -14,11 +16,11 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Tag("campaign")
 class CoordinationMutantTest {
   private static final String CONSENSUS = "io.quorate.consensus.";
-  private static final String LIST = "all_components_use_the_list_of_nodes_after_the_storm";
-  private static final String LIMIT = "no_period_has_more_permits_than_the_limit";
+  private static final String LIST = "listing";
+  private static final String LIMIT = "limiting";
 
-  /** A bug, the test that finds it, and a regular expression for the complaint. */
-  private record Bug(Mutant mutant, String test, String complaint) {
+  /** A bug, the campaign that finds it, and a regular expression for the complaint. */
+  private record Bug(Mutant mutant, String campaign, String complaint) {
     @Override
     public String toString() {
       return mutant.name();
@@ -37,7 +39,7 @@ class CoordinationMutantTest {
                 "election.DistributedLock",
                 "return kept.fencingToken();",
                 "return store.environment().clock().wallMillis();"),
-            "a_lock_has_one_holder_at_a_time_and_every_process_gets_it_after_the_storm",
+            "locking",
             "token after"),
         new Bug(
             mutant(
@@ -45,7 +47,7 @@ class CoordinationMutantTest {
                 "store.state.WaitQueues",
                 "left.sinceNanos - right.sinceNanos;",
                 "right.sinceNanos - left.sinceNanos;"),
-            "a_lock_has_one_holder_at_a_time_and_every_process_gets_it_after_the_storm",
+            "locking",
             "order of the grants"),
         new Bug(
             mutant(
@@ -53,7 +55,7 @@ class CoordinationMutantTest {
                 "store.SharedSemaphore",
                 "LeaseRenewal.write(access, keptValues, absent, changes)",
                 "LeaseRenewal.write(access, keptValues, List.of(), changes)"),
-            "no_more_permits_are_held_than_there_are_and_every_process_gets_some_after_the_storm",
+            "sharing",
             "parts held"),
         new Bug(
             mutant(
@@ -61,7 +63,7 @@ class CoordinationMutantTest {
                 "store.access.ViewAccess",
                 "range.to() == null ? Range.endOf(prefix)",
                 "range.to() == null ? null"),
-            "stores_of_one_group_see_only_their_own_keys",
+            "storing",
             "keys of other stores"),
         new Bug(
             mutant(
@@ -69,7 +71,7 @@ class CoordinationMutantTest {
                 "store.SharedCounter",
                 "new StoreCommand(List.of(unchanged),",
                 "new StoreCommand(List.of(),"),
-            "a_counter_has_each_acknowledged_addition_once",
+            "counting",
             "is new"),
         new Bug(
             mutant(
@@ -93,7 +95,7 @@ class CoordinationMutantTest {
                 "coordination.DailyJob",
                 ".record(due)",
                 ".record(due.minusDays(1))"),
-            "a_daily_job_runs_once_on_each_day_after_the_storm",
+            "reindexing",
             "Expected size: 1"),
         new Bug(
             mutant(
@@ -118,7 +120,10 @@ class CoordinationMutantTest {
   void the_campaign_finds(Bug bug) {
     MutantLab laboratory = new MutantLab(bug.mutant(), Path.of("src/main/java"), CONSENSUS);
 
-    assertThat(laboratory.failureOf(CoordinationCampaignTest.class, bug.test()))
+    Predicate<String> expected = Pattern.compile(bug.complaint()).asPredicate();
+
+    assertThat(
+            laboratory.firstFailureOf(CoordinationCampaignTest.class, bug.campaign(), 20, expected))
         .get()
         .asString()
         .containsPattern(bug.complaint());

@@ -2,6 +2,7 @@ package io.quorate.consensus.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.scale.Scale;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
@@ -18,7 +19,7 @@ import org.junit.jupiter.api.Test;
 @Tag("campaign")
 class DiskSweepTest {
   /** Every so many calls are tried; with 1, all of them. */
-  private static final int STRIDE = Integer.getInteger("raft.sweep.stride", 4);
+  private static final int STRIDE = Scale.of(12, 1);
 
   private static final Duration LIMIT = Duration.ofSeconds(30);
   private static final int ADDS = 12;

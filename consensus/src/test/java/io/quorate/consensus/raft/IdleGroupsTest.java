@@ -6,6 +6,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.scale.Scale;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -21,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Many groups that have nothing to do, on real threads, sockets and files. */
 @Tag("campaign")
 class IdleGroupsTest {
-  private static final int GROUPS = Integer.getInteger("raft.idle.groups", 100);
+  private static final int GROUPS = Scale.of(30, 100);
   private static final int MAX_THREADS_PER_NODE = 4;
   private static final String LASTING = ".*-(loop.*|watchdog|open|wal-write.*)";
   private static final long PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(2);

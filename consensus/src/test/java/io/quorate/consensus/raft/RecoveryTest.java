@@ -9,6 +9,7 @@ import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.scale.Scale;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.storage.CorruptionException;
@@ -71,7 +72,7 @@ class RecoveryTest {
   @Test
   @Tag("campaign")
   void item_31_commands_are_applied_once_however_often_the_leader_is_killed() {
-    int kills = Integer.getInteger("raft.kills", 60);
+    int kills = Scale.of(24, 1_008);
     for (long seed = 1; seed <= kills / KILLS_OF_A_RUN; seed++) {
       try (CounterCluster cluster = new CounterCluster(Simulation.seeded(seed), 3, OPTIONS)) {
         long acknowledged = 0;

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.mutation.Mutant;
 import io.quorate.core.mutation.MutantLab;
+import io.quorate.core.scale.Scale;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
@@ -11,15 +12,11 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Users' code that fails at random. The campaign must also detect known bugs in the handling of
- * such failures. {@code -Dunruly.seeds=1000} runs more seeds; {@code -Dunruly.mutants.all=true}
- * injects all bugs, not only the first two.
+ * such failures.
  */
 @Tag("campaign")
 class UnrulyCampaignTest {
-  private static final int SEEDS = Integer.getInteger("unruly.seeds", 20);
-  private static final long FIRST = Long.getLong("unruly.first", 1);
-  private static final int MUTANT_SEEDS = Integer.getInteger("unruly.mutants.seeds", 60);
-  private static final boolean ALL = Boolean.getBoolean("unruly.mutants.all");
+  private static final int MUTANT_SEEDS = 60;
   private static final String HERE = "io.quorate.consensus.";
 
   private static final List<Mutant> MUTANTS =
@@ -54,17 +51,14 @@ class UnrulyCampaignTest {
 
   @Test
   void a_group_outlives_what_its_users_hand_in() {
-    int commands = 0;
-    for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
-      commands += UnrulyCampaign.run(seed);
-    }
+    double commands = Scale.mean(Scale.seeds(8, 100), UnrulyCampaign::run);
 
-    assertThat(commands).isGreaterThan(SEEDS * 100);
+    assertThat(commands).isGreaterThan(100);
   }
 
   @Test
   void known_bugs_are_found() {
-    for (Mutant mutant : ALL ? MUTANTS : MUTANTS.subList(0, 2)) {
+    for (Mutant mutant : MUTANTS) {
       MutantLab lab = new MutantLab(mutant, Path.of("src/main/java"), HERE);
 
       assertThat(lab.firstFailureOf(UnrulyCampaign.class, "run", MUTANT_SEEDS))

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.mutation.Mutant;
 import io.quorate.core.mutation.MutantLab;
+import io.quorate.core.scale.Scale;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
@@ -11,18 +12,14 @@ import org.junit.jupiter.api.Test;
 
 @Tag("campaign")
 class TransactionCampaignTest {
-  private static final int SEEDS = Integer.getInteger("transactions.seeds", 20);
-  private static final int MUTANT_SEEDS = Integer.getInteger("transactions.mutants.seeds", 60);
+  private static final int MUTANT_SEEDS = 60;
   private static final String PACKAGE = "io.quorate.consensus.sharded.";
 
   @Test
   void transactions_are_strictly_serializable_whatever_fails() {
-    int answers = 0;
-    for (long seed = 1; seed <= SEEDS; seed++) {
-      answers += TransactionCampaign.run(seed);
-    }
+    double answers = Scale.mean(Scale.seeds(5, 50), TransactionCampaign::run);
 
-    assertThat(answers).isGreaterThan(SEEDS * 50);
+    assertThat(answers).isGreaterThan(50);
   }
 
   static List<Mutant> mutants() {

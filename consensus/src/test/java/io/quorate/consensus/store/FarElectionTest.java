@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.scale.Scale;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
@@ -20,7 +21,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** The election after the crash of a busy leader, with voters in three regions. */
 class FarElectionTest {
   private static final Duration LIMIT = Duration.ofMinutes(1);
-  private static final int SEEDS = Integer.getInteger("elections.seeds", 5);
 
   /** The terms and the time from the crash to the acknowledgement of a later write. */
   private record Failover(long terms, long millis) {}
@@ -34,7 +34,7 @@ class FarElectionTest {
   })
   void one_election_replaces_the_leader(String voters, String leader, long limitMillis) {
     List<NodeId> ids = Stream.of(voters.split(" ")).map(NodeId::of).toList();
-    for (int seed = 1; seed <= SEEDS; seed++) {
+    for (long seed = 1; seed <= Scale.of(5, 20); seed++) {
       Failover failover = crash(seed, ids, NodeId.of(leader));
 
       assertThat(failover.terms()).as("terms with seed %s", seed).isOne();

@@ -12,6 +12,7 @@ import io.quorate.consensus.raft.node.NodeHost;
 import io.quorate.consensus.store.lease.Handover;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.scale.Scale;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
@@ -104,7 +105,7 @@ class RegionsTest {
     long term = status(0).term();
 
     RandomGenerator random = simulation.random("pauses");
-    for (int i = 0; i < Integer.getInteger("regions.writes", 30); i++) {
+    for (int i = 0; i < Scale.of(30, 100); i++) {
       await(store(i % 3).put("key", new byte[100]));
       await(store(random.nextInt(3)).get("key"));
       simulation.run(Duration.ofMillis(random.nextInt(i % 2 == 0 ? 600 : 6_000)));
@@ -157,7 +158,7 @@ class RegionsTest {
   @ParameterizedTest
   @CsvSource({"1, false", "150, false", "300, false", "150, true"})
   void a_snapshot_uses_most_of_the_link_and_delays_writes_little(int roundTrip, boolean onDisk) {
-    int megabits = Integer.getInteger("regions.megabits", 100);
+    int megabits = 100;
     start(RaftOptions.defaults().withLeaderZone("us"), onDisk);
     int values = Math.max(80, megabits * 6 / 10);
     for (int i = 0; i < values; i++) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.mutation.Mutant;
 import io.quorate.core.mutation.MutantLab;
+import io.quorate.core.scale.Scale;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
@@ -12,23 +13,22 @@ import org.junit.jupiter.api.Test;
 /** Whole stores under seeded faults; {@link Soak} runs as many seeds as one likes. */
 @Tag("campaign")
 class StoreCampaignTest {
-  private static final int SEEDS = Integer.getInteger("store.seeds", 30);
-  private static final long FIRST = Long.getLong("store.first", 1);
-  private static final int MUTANT_SEEDS = Integer.getInteger("store.mutants.seeds", 60);
+  private static final int MUTANT_SEEDS = 60;
 
   @Test
   void histories_are_linearizable_and_progress_returns_after_every_storm() {
     long operations = 0;
     long repairs = 0;
-    for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
-      try (StoreCampaign campaign = StoreCampaign.run(seed)) {
+    long[] seeds = Scale.seeds(8, 100).toArray();
+    for (long seed : seeds) {
+      try (StoreCampaign campaign = Scale.get(seed, StoreCampaign::run)) {
         operations += campaign.operations();
         repairs += campaign.repairs();
       }
     }
 
-    assertThat(operations).isGreaterThan(SEEDS * 100L);
-    assertThat(repairs).isGreaterThanOrEqualTo(SEEDS / 30);
+    assertThat(operations).isGreaterThan(seeds.length * 100L);
+    assertThat(repairs).isGreaterThanOrEqualTo(seeds.length / 30);
   }
 
   @Test
@@ -50,12 +50,9 @@ class StoreCampaignTest {
 
   @Test
   void clients_outside_notice_no_loss_when_the_cluster_is_created_again() {
-    int answers = 0;
-    for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
-      answers += RebuiltCampaign.run(seed);
-    }
+    double answers = Scale.mean(Scale.seeds(6, 100), RebuiltCampaign::run);
 
-    assertThat(answers).isGreaterThan(SEEDS * 100);
+    assertThat(answers).isGreaterThan(100);
   }
 
   static List<Mutant> mutants() {

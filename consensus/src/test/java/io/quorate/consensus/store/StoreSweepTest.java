@@ -8,6 +8,7 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.scale.Scale;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
@@ -24,7 +25,7 @@ import org.junit.jupiter.api.Test;
  */
 class StoreSweepTest {
   /** The distance between the calls that are tried; with 1, all of them. */
-  private static final int STRIDE = Integer.getInteger("store.sweep.stride", 11);
+  private static final int STRIDE = Scale.of(23, 1);
 
   private static final List<NodeId> SELF = List.of(NodeId.of("a"));
   private static final Duration LIMIT = Duration.ofSeconds(30);

@@ -4,15 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.topic.TopicCampaign.Style;
+import io.quorate.core.scale.Scale;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Replicated topics under seeded faults; more by {@code -Dtopic.seeds=N -Dtopic.kills=N}. */
+/** Replicated topics under seeded faults. */
 @Tag("campaign")
 class TopicCampaignTest {
-  private static final int SEEDS = Integer.getInteger("topic.seeds", 10);
-  private static final int KILLS = Integer.getInteger("topic.kills", 30);
-  private static final long FIRST = Long.getLong("topic.first", 1);
+  private static final int KILLS = Scale.of(10, 200);
 
   @Test
   void what_was_acknowledged_is_there_once_in_order_after_every_storm() {
@@ -20,8 +19,9 @@ class TopicCampaignTest {
     long fenced = 0;
     long leaderKills = 0;
     long restoredFiles = 0;
-    for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
-      try (TopicCampaign campaign = TopicCampaign.run(seed, Style.STORM)) {
+    long[] seeds = Scale.seeds(5, 30).toArray();
+    for (long seed : seeds) {
+      try (TopicCampaign campaign = Scale.get(seed, TopicCampaignTest::storm)) {
         acknowledged += campaign.acknowledged();
         fenced += campaign.fenced();
         leaderKills += campaign.leaderKills();
@@ -29,15 +29,19 @@ class TopicCampaignTest {
       }
     }
 
-    assertThat(acknowledged).isGreaterThan(SEEDS * 100L);
-    assertThat(fenced).isGreaterThan(SEEDS);
-    assertThat(leaderKills).isGreaterThan(SEEDS);
+    assertThat(acknowledged).isGreaterThan(seeds.length * 100L);
+    assertThat(fenced).isGreaterThan(seeds.length);
+    assertThat(leaderKills).isGreaterThan(seeds.length);
     assertThat(restoredFiles).isPositive();
+  }
+
+  private static TopicCampaign storm(long seed) {
+    return TopicCampaign.run(seed, Style.STORM);
   }
 
   @Test
   void nothing_is_lost_or_out_of_order_while_leaders_are_killed_one_after_the_other() {
-    try (TopicCampaign campaign = TopicCampaign.run(FIRST, Style.ofLeaderKills(KILLS))) {
+    try (TopicCampaign campaign = TopicCampaign.run(1, Style.ofLeaderKills(KILLS))) {
       System.out.printf(
           "leader kills %d  acknowledged %d  virtual seconds %d%n",
           campaign.leaderKills(), campaign.acknowledged(), campaign.virtualSeconds());
@@ -48,12 +52,9 @@ class TopicCampaignTest {
 
   @Test
   void a_client_outside_gets_each_message_and_none_before_its_time() {
-    long acknowledged = 0;
-    for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
-      acknowledged += ClientCampaign.run(seed);
-    }
+    double acknowledged = Scale.mean(Scale.seeds(3, 30), ClientCampaign::run);
 
-    assertThat(acknowledged).isGreaterThan(SEEDS * 100L);
+    assertThat(acknowledged).isGreaterThan(100);
   }
 
   @Test

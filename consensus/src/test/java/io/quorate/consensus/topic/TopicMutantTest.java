@@ -13,15 +13,11 @@ import org.junit.jupiter.api.Test;
 
 /**
  * The test of the campaign: bugs put into one source file, compiled in memory, must be found by
- * {@link TopicCampaign}, and for the promise that they break. The build
- * tries the first of them, {@code -Dtopic.mutants.all=true} all.
+ * {@link TopicCampaign}, and for the promise that they break.
  */
 @Tag("campaign")
 class TopicMutantTest {
-  private static final int SEEDS = Integer.getInteger("topic.mutants.seeds", 60);
-
-  /** With it all bugs are put in, and the table of what found them is printed; takes minutes. */
-  private static final boolean ALL = Boolean.getBoolean("topic.mutants.all");
+  private static final int SEEDS = 60;
 
   private static final String HERE = "io.quorate.consensus.topic.";
   private static final String BUS = "io.quorate.core.pubsub.";
@@ -159,11 +155,7 @@ class TopicMutantTest {
 
   @Test
   void the_campaign_finds_every_bug_by_the_promise_that_it_breaks() {
-    List<Bug> bugs = ALL ? BUGS : BUGS.subList(0, 3);
-    List<Found> found = bugs.parallelStream().map(Found::of).toList();
-    if (ALL) {
-      found.forEach(System.out::println);
-    }
+    List<Found> found = BUGS.parallelStream().map(Found::of).toList();
 
     assertThat(found.stream().filter(Found::survived)).isEmpty();
   }

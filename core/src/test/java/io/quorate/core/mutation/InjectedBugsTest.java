@@ -13,6 +13,7 @@ class InjectedBugsTest {
 
     assertThat(mutants).isNotEmpty();
     assertThat(InjectedBugs.stale(mutants)).isEmpty();
+    assertThat(InjectedBugs.unusedSeeds(mutants)).isEmpty();
   }
 
   @Test

@@ -7,6 +7,7 @@ import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.mutation.Mutant;
 import io.quorate.core.mutation.MutantLab;
+import io.quorate.core.scale.Scale;
 import io.quorate.core.transport.LeakCheck;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -20,14 +21,11 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/**
- * Buses on real sockets are opened, used, and closed or killed again and again; {@code
- * -Dbus.cycles=N} for more.
- */
+/** Buses on real sockets are opened, used, and closed or killed again and again. */
 @ExtendWith(LeakCheck.class)
 @Tag("campaign")
 class BusLeakTest {
-  private static final int CYCLES = Integer.getInteger("bus.cycles", 12);
+  private static final int CYCLES = Scale.of(9, 90);
   private static final int MESSAGES = 200;
   private static final byte[] PAYLOAD = new byte[4_096];
   private static final NodeId HOST = NodeId.of("leak-host");

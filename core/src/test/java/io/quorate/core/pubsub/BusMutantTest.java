@@ -19,7 +19,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** The tests of the tests: bugs that are put in one by one must each be found. */
 @Tag("campaign")
 class BusMutantTest {
-  private static final int SEEDS = Integer.getInteger("mutant.seeds", 40);
+  private static final int SEEDS = 40;
   private static final String PACKAGE = BusMutantTest.class.getPackageName() + ".";
 
   private static Named<Mutant> bug(

@@ -1,5 +1,6 @@
 package io.quorate.core.pubsub;
 
+import io.quorate.core.scale.Scale;
 import io.quorate.core.sim.Campaign;
 import io.quorate.core.sim.Fault.Kind;
 import io.quorate.core.sim.Simulation;
@@ -9,10 +10,7 @@ import java.util.EnumSet;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/**
- * Storms of crashes, partitions, pauses, half-open links, loss, slow disks and wrong clocks.
- * {@code -Dsim.seeds=200} runs more of them.
- */
+/** Storms of crashes, partitions, pauses, half-open links, loss, slow disks and wrong clocks. */
 @Tag("campaign")
 class BusSimulationTest {
   private static final Swarm SWARM =
@@ -39,13 +37,15 @@ class BusSimulationTest {
 
   @Test
   void a_message_whose_fate_was_unknown_is_stored_once() {
-    Campaign.of(BUSY, (sim, plan) -> new BusStorm(sim, plan).run()).seeds(2_000, 10).run();
+    Campaign.of(BUSY, (sim, plan) -> new BusStorm(sim, plan).run())
+        .seeds(2_000, Scale.of(3, 40))
+        .run();
   }
 
   @Test
   void no_storm_breaks_what_the_kinds_of_topics_promise() {
     Campaign.of(SWARM, (sim, plan) -> new BusStorm(sim, plan).run())
-        .seeds(1, 30)
+        .seeds(1, Scale.of(10, 200))
         .regressions(383)
         .mustReach("bus.session-lost", "remote-broker.restarted", "broker.snapshot")
         .run();
@@ -59,7 +59,7 @@ class BusSimulationTest {
               sim.network().options(sim.network().options().withCorruption(0.005));
               new BusStorm(sim, plan).run();
             })
-        .seeds(1_000, 8)
+        .seeds(1_000, Scale.of(3, 40))
         .run();
   }
 

@@ -2,6 +2,7 @@ package io.quorate.examples.conditions;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.scale.Scale;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.stream.LongStream;
@@ -36,7 +37,7 @@ import org.junit.jupiter.api.TestFactory;
  */
 class ConditionsTest {
   private static final ConditionsTable TABLE = new ConditionsTable();
-  private static final int SEEDED_PAIRS = 12;
+  private static final int SEEDED_PAIRS = Scale.of(3, 12);
 
   @AfterAll
   static void printTable() {

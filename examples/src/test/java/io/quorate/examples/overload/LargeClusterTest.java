@@ -29,7 +29,7 @@ class LargeClusterTest {
   private static final int LINK = 625;
 
   private final Simulation sim =
-      Simulation.of(SimulationOptions.seeded(Long.getLong("seed", 1)).withBuggify(false));
+      Simulation.of(SimulationOptions.seeded(Long.getLong("test.seed", 1)).withBuggify(false));
   private final List<SimNode<Cluster>> nodes = new ArrayList<>();
   private final List<Throwable> failures = new ArrayList<>();
   private RaftStatus before;

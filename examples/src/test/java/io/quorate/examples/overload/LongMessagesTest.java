@@ -36,7 +36,7 @@ class LongMessagesTest {
   private static final byte[] VALUE = new byte[1_000_000];
 
   private final Simulation sim =
-      Simulation.of(SimulationOptions.seeded(Long.getLong("seed", 1)).withBuggify(false));
+      Simulation.of(SimulationOptions.seeded(Long.getLong("test.seed", 1)).withBuggify(false));
   private final List<Cluster> nodes = new ArrayList<>();
   private final List<CompletableFuture<?>> losses = new ArrayList<>();
   private long term;

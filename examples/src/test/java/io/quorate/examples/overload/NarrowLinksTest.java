@@ -33,7 +33,7 @@ class NarrowLinksTest {
   private record Service(Cluster cluster, Kind.Calls calls) {}
 
   private final Simulation sim =
-      Simulation.of(SimulationOptions.seeded(Long.getLong("seed", 1)).withBuggify(false));
+      Simulation.of(SimulationOptions.seeded(Long.getLong("test.seed", 1)).withBuggify(false));
   private final List<SimNode<Service>> nodes = new ArrayList<>();
   private String founders;
 

@@ -45,7 +45,7 @@ class OverloadTest {
   private static final int SECONDS = 15;
 
   private final Simulation sim =
-      Simulation.of(SimulationOptions.seeded(Long.getLong("seed", 1)).withBuggify(false));
+      Simulation.of(SimulationOptions.seeded(Long.getLong("test.seed", 1)).withBuggify(false));
   private final List<Cluster> clusters = new ArrayList<>();
   private final List<List<Kind.Calls>> calls = new ArrayList<>();
   private final List<CompletableFuture<?>> losses = new ArrayList<>();

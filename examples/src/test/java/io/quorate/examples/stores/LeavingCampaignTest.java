@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.scale.Scale;
 import io.quorate.replication.eventual.EventualOptions;
 import io.quorate.replication.eventual.EventualStore;
 import io.quorate.replication.quorum.Consistency;
@@ -24,8 +25,6 @@ import org.junit.jupiter.api.Test;
 /** Nodes come and go while every node writes at the weakest level. */
 @Tag("campaign")
 class LeavingCampaignTest {
-  private static final int SEEDS = Integer.getInteger("seeds", 3);
-
   /** Without hints and background repair, only the hand-over saves the writes of a leaving node. */
   private static List<KeyValue<String, String>> stores(Cluster cluster) {
     QuorumOptions quorum =
@@ -40,11 +39,14 @@ class LeavingCampaignTest {
 
   @Test
   void no_acknowledged_write_is_lost_with_a_node_that_was_removed() {
-    for (int seed = 1; seed <= SEEDS; seed++) {
-      try (var fleet = new Fleet<>(seed, "a b c d", LeavingCampaignTest::stores).ready()) {
-        run(fleet, new Random(seed), "seed " + seed);
-      }
-    }
+    Scale.forEachSeed(
+        1,
+        10,
+        seed -> {
+          try (var fleet = new Fleet<>(seed, "a b c d", LeavingCampaignTest::stores).ready()) {
+            run(fleet, new Random(seed), "seed " + seed);
+          }
+        });
   }
 
   private static void run(Fleet<List<KeyValue<String, String>>> fleet, Random random, String seed) {

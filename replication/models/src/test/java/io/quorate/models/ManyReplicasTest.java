@@ -63,7 +63,7 @@ class ManyReplicasTest {
   @Tag("campaign")
   @Timeout(2_400)
   void two_hundred_replicas_in_three_zones() {
-    int count = Integer.getInteger("replicas", 200);
+    int count = 200;
     // The other traffic varies between releases, so the baseline is the same release in a twin.
     Map<String, Long> usual;
     try (Replicas twin = onThreeContinents(count)) {

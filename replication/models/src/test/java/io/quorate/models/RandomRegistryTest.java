@@ -5,6 +5,7 @@ import static io.quorate.models.Replicas.MODEL;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.core.scale.Scale;
 import io.quorate.core.sim.SimNode;
 import java.time.Duration;
 import java.util.List;
@@ -31,9 +32,7 @@ class RandomRegistryTest {
   @Test
   @Tag("campaign")
   void many_seeds() {
-    long first = Long.getLong("registry.first", 3);
-    LongStream.range(first, first + Long.getLong("campaign.seeds", 50))
-        .forEach(seed -> live(seed, QUICK));
+    Scale.seeds(3, 4, 50).forEach(each -> Scale.run(each, seed -> live(seed, QUICK)));
   }
 
   @Test

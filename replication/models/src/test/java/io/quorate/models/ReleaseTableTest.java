@@ -3,6 +3,7 @@ package io.quorate.models;
 import static io.quorate.models.Replicas.MODEL;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.scale.Scale;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.serving.Split;
 import java.time.Duration;
@@ -20,7 +21,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** Simulates whole releases with default options on three members, and counts the rollbacks. */
 @Tag("campaign")
 class ReleaseTableTest {
-  private static final int SEEDS = Integer.getInteger("releases.seeds", 5);
+  private static final int SEEDS = Scale.of(1, 100);
 
   /** A rarely called model does not finish its probation within this time. */
   private static final int LONGEST_SECONDS = 2_400;

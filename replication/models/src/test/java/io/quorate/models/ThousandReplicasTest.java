@@ -7,6 +7,6 @@ import org.junit.jupiter.api.Tag;
 class ThousandReplicasTest extends FleetTest {
   @Override
   int size() {
-    return Integer.getInteger("replicas", 1_000);
+    return 1_000;
   }
 }

@@ -2,21 +2,17 @@ package io.quorate.replication.eventual;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.scale.Scale;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Runs more seeds with {@code -Dcampaign.seeds=10000}. */
+/** Merging stores under seeded faults of the network and of user code. */
 class MergingCampaignTest {
-  private static final int SEEDS = Integer.getInteger("campaign.seeds", 20);
-
   @Tag("slow")
   @Test
   void counts_are_right_whatever_the_code_of_users_does() {
-    int steps = 0;
-    for (int seed = 0; seed < SEEDS; seed++) {
-      steps += MergingCampaign.run(seed);
-    }
+    double steps = Scale.mean(Scale.seeds(0, 6, 100), MergingCampaign::run);
 
-    assertThat(steps).isGreaterThan(100 * SEEDS);
+    assertThat(steps).isGreaterThan(100);
   }
 }

@@ -15,5 +15,6 @@ class InjectedBugsTest {
 
     assertThat(mutants).isNotEmpty();
     assertThat(InjectedBugs.stale(mutants)).isEmpty();
+    assertThat(InjectedBugs.unusedSeeds(mutants)).isEmpty();
   }
 }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.mutation.Mutant;
 import io.quorate.core.mutation.MutantLab;
+import io.quorate.core.scale.Scale;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -383,18 +384,14 @@ class MutantsTest {
             CHANGE + "p18_a_hint_for_a_node_that_has_left_goes_to_those_that_came"));
   }
 
-  static Stream<Bug> selectedBugs() {
-    return Parts.selected(bugs());
-  }
-
   @ParameterizedTest
-  @MethodSource("selectedBugs")
+  @MethodSource("bugs")
   void a_known_bug_is_caught(Bug bug) {
     assertThat(bug.complaint(SEEDS)).get().asString().contains(bug.check());
   }
 
   static Stream<String> detectors() {
-    return Parts.selected(bugs().map(Bug::detector).distinct());
+    return bugs().map(Bug::detector).distinct();
   }
 
   @ParameterizedTest
@@ -402,7 +399,7 @@ class MutantsTest {
   void the_unchanged_sources_pass_what_finds_the_bugs(String detector) {
     Bug none = new Bug("none", "replica/CellTable", "class CellTable", "class CellTable", detector);
 
-    assertThat(none.complaint(20)).isEmpty();
+    assertThat(none.complaint(Scale.of(2, 20))).isEmpty();
   }
 
   static List<Mutant> mutants() {

@@ -2,15 +2,16 @@ package io.quorate.replication.pages;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.scale.Scale;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Use {@code -Dload.profiles=1000000} for the full size. */
+/** Runs the program that loads profiles into a store and exports them. */
 class NightlyLoadTest {
-  private static final int PROFILES = Integer.getInteger("load.profiles", 100_000);
+  private static final int PROFILES = Scale.of(100_000, 1_000_000);
 
   @Test
   void a_plain_loop_stores_all_profiles_and_all_are_exported(@TempDir Path directory)

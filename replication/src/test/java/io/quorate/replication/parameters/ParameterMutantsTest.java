@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.mutation.Mutant;
 import io.quorate.core.mutation.MutantLab;
-import io.quorate.replication.mutants.Parts;
+import io.quorate.core.scale.Scale;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
@@ -94,12 +94,8 @@ class ParameterMutantsTest {
     return new MutantLab(mutant, Path.of("src/main/java"), PACKAGE);
   }
 
-  static Stream<Mutant> selectedBugs() {
-    return Parts.selected(bugs());
-  }
-
   @ParameterizedTest
-  @MethodSource("selectedBugs")
+  @MethodSource("bugs")
   void a_known_bug_is_caught(Mutant bug) {
     MutantLab lab = lab(bug);
 
@@ -113,7 +109,7 @@ class ParameterMutantsTest {
   void the_unchanged_sources_pass_what_finds_the_bugs() {
     Mutant none = bug("none", "rows.Slot", "final class Slot {", "final class Slot {", "");
 
-    assertThat(lab(none).firstFailureOf(ParameterCampaign.class, "run", 30)).isEmpty();
+    assertThat(lab(none).firstFailureOf(ParameterCampaign.class, "run", Scale.of(2, 30))).isEmpty();
   }
 
   static List<Mutant> mutants() {

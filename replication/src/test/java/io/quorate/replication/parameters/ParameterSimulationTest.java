@@ -9,18 +9,21 @@ import io.quorate.core.pubsub.BusOptions;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.NoListenerException;
+import io.quorate.core.scale.Scale;
 import io.quorate.core.sim.SimNode;
 import io.quorate.replication.training.SyncPolicy;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Each gradient counts once despite failures of nodes; in lock step the bits are the same. */
 class ParameterSimulationTest {
-  private static final int FIRST = Integer.getInteger("parameters.first", 100);
-  private static final int SEEDS = Integer.getInteger("parameters.seeds", 10);
+  private static LongStream seeds() {
+    return Scale.seeds(100, 4, 40);
+  }
 
   @Test
   void the_bits_do_not_depend_on_the_number_of_nodes() {
@@ -95,24 +98,24 @@ class ParameterSimulationTest {
   @Tag("slow")
   @Test
   void any_schedule_of_kills_pauses_cuts_and_moves_ends_in_the_same_bits() {
-    int answers = 0;
-    for (int seed = FIRST; seed < FIRST + SEEDS; seed++) {
-      answers += ParameterCampaign.run(seed, new SyncPolicy.FullSync());
-    }
+    double answers =
+        Scale.mean(seeds(), seed -> ParameterCampaign.run(seed, new SyncPolicy.FullSync()));
 
-    assertThat(answers).isGreaterThan(50 * SEEDS);
+    assertThat(answers).isGreaterThan(50);
   }
 
   @Tag("slow")
   @Test
   void without_lock_step_each_gradient_counts_once_whatever_happens() {
-    int answers = 0;
-    for (int seed = FIRST; seed < FIRST + SEEDS; seed++) {
-      SyncPolicy sync = seed % 2 == 0 ? new SyncPolicy.BoundedStaleness(2) : new SyncPolicy.Async();
-      answers += ParameterCampaign.run(seed, sync);
-    }
+    double answers =
+        Scale.mean(
+            seeds(),
+            seed ->
+                ParameterCampaign.run(
+                    seed,
+                    seed % 2 == 0 ? new SyncPolicy.BoundedStaleness(2) : new SyncPolicy.Async()));
 
-    assertThat(answers).isGreaterThan(50 * SEEDS);
+    assertThat(answers).isGreaterThan(50);
   }
 
   @Tag("slow")

@@ -3,6 +3,7 @@ package io.quorate.replication.processes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.process.Jvm;
+import io.quorate.core.scale.Scale;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -14,7 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
@@ -23,13 +24,10 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Goal T2, with real processes, sockets and disks: master and workers are killed at random moments,
- * also while a checkpoint is written, and the job ends in the same bits. More runs with {@code
- * -Dtraining.kill.runs=100}, from another seed than 0 on with {@code -Dtraining.kill.first=}.
+ * also while a checkpoint is written, and the job ends in the same bits.
  */
 @Tag("campaign")
 class KilledTrainingTest {
-  private static final int FIRST = Integer.getInteger("training.kill.first", 0);
-  private static final int RUNS = Integer.getInteger("training.kill.runs", 2);
   private static final int KILLS = 3;
   private static final int WORKERS = 2;
 
@@ -98,13 +96,13 @@ class KilledTrainingTest {
     assertThat(expected).matches("digest [0-9a-f]{64}");
   }
 
-  static IntStream seeds() {
-    return IntStream.range(FIRST, FIRST + RUNS);
+  static LongStream seeds() {
+    return Scale.seeds(0, 1, 10);
   }
 
   @ParameterizedTest
   @MethodSource("seeds")
-  void whoever_is_killed_and_when_the_job_ends_in_the_same_bits(int seed, @TempDir Path directory)
+  void whoever_is_killed_and_when_the_job_ends_in_the_same_bits(long seed, @TempDir Path directory)
       throws Exception {
     SplittableRandom random = new SplittableRandom(seed);
     try (Job job = new Job(directory)) {

@@ -2,6 +2,7 @@ package io.quorate.replication.training;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.scale.Scale;
 import io.quorate.core.sim.SimNode;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -19,8 +20,7 @@ import org.junit.jupiter.api.Timeout;
 /** Runs the same random jobs and faults with the default reduction and on the master. */
 @Tag("campaign")
 class ReductionComparisonTest {
-  private static final int FIRST = Integer.getInteger("training.comparison.first", 0);
-  private static final int SEEDS = Integer.getInteger("training.comparison.seeds", 60);
+  private static final int SEEDS = Scale.of(20, 500);
   private static final long MODEL_BYTES = 4L * ReductionCampaign.PARAMETERS;
   private static final int STEPS = 12;
   private static final double MAX_RATIO_P95 = 1.25;
@@ -174,7 +174,7 @@ class ReductionComparisonTest {
   void the_default_has_the_masters_bits_and_95_percent_of_jobs_take_at_most_a_quarter_longer() {
     List<Double> ratios = new ArrayList<>();
     int[] seeds =
-        IntStream.concat(IntStream.range(FIRST, FIRST + SEEDS), IntStream.of(SLOWEST_SEEDS))
+        IntStream.concat(IntStream.range(0, SEEDS), IntStream.of(SLOWEST_SEEDS))
             .distinct()
             .toArray();
     long gathered = 0;

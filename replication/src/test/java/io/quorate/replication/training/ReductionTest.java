@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.process.Jvm;
+import io.quorate.core.scale.Scale;
 import io.quorate.core.sim.NetworkOptions;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -11,7 +12,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.UnaryOperator;
-import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -19,7 +19,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** The workers add the gradients, and pass the parameters on. */
 class ReductionTest {
-  private static final int SEEDS = Integer.getInteger("training.reduction.seeds", 40);
   private static final long MODEL_BYTES = 4L * ReductionCampaign.PARAMETERS;
   private static final long GIGABIT = 1_000_000_000;
 
@@ -101,7 +100,7 @@ class ReductionTest {
   @Tag("campaign")
   @Test
   void kills_pauses_stragglers_and_partitions_change_no_bit() {
-    LongStream.range(0, SEEDS).forEach(ReductionCampaign::run);
+    Scale.seeds(0, 8, 100).forEach(seed -> Scale.run(seed, ReductionCampaign::run));
   }
 
   @Tag("campaign")

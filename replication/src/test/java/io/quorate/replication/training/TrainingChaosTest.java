@@ -3,6 +3,7 @@ package io.quorate.replication.training;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.scale.Scale;
 import io.quorate.core.sim.NetworkOptions;
 import io.quorate.core.sim.SimNode;
 import java.time.Duration;
@@ -16,12 +17,10 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Goal T8: pauses, partitions, half-open connections, slow readers, NaN, corrupted frames, crashes.
- * Every step ends, or the job fails within its limits and names the culprit. More runs with {@code
- * -Dtraining.chaos.seeds=200}.
+ * Every step ends, or the job fails within its limits and names the culprit.
  */
 @Tag("campaign")
 class TrainingChaosTest {
-  private static final int SEEDS = Integer.getInteger("training.chaos.seeds", 20);
   private static final Duration STEP_TIMEOUT = Duration.ofSeconds(5);
 
   static List<TrainingOptions> jobs() {
@@ -41,16 +40,14 @@ class TrainingChaosTest {
   @ParameterizedTest
   @MethodSource("jobs")
   void every_step_ends_or_names_the_culprit_in_time(TrainingOptions options) {
-    int finished = 0;
-    for (int seed = 1_000; seed < 1_000 + SEEDS; seed++) {
-      finished += runsToTheEnd(options, seed) ? 1 : 0;
-    }
+    double finished =
+        Scale.mean(Scale.seeds(1_000, 5, 50), seed -> runsToTheEnd(options, seed) ? 1 : 0);
 
-    assertThat(finished).isGreaterThan(SEEDS / 2);
+    assertThat(finished).isGreaterThan(0.5);
   }
 
   /** One run; whether the job came to its end rather than failed. */
-  private static boolean runsToTheEnd(TrainingOptions options, int seed) {
+  private static boolean runsToTheEnd(TrainingOptions options, long seed) {
     double[] nanChance = {0};
     RandomGenerator chance = new SplittableRandom(seed);
     GradientFunction<List<float[]>> sometimesNan =
@@ -85,7 +82,7 @@ class TrainingChaosTest {
     }
   }
 
-  private static boolean outcome(SimulatedJob job, int seed) {
+  private static boolean outcome(SimulatedJob job, long seed) {
     try {
       TrainingReport report = job.master.service().report().join();
       assertThat(report.steps()).isEqualTo(SimulatedJob.STEPS);

@@ -3,6 +3,7 @@ package io.quorate.consensus.raft.core;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.core.scale.Scale;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -10,7 +11,6 @@ import org.junit.jupiter.api.Test;
 /** Seeded storms over networks of pure cores; the invariants are checked after every step. */
 @Tag("campaign")
 class CoreNetworkTest {
-  private static final int SEEDS = Integer.getInteger("raft.seeds", 120);
   private static final int EVENTS = 4_000;
 
   @Test
@@ -19,28 +19,29 @@ class CoreNetworkTest {
     long reads = 0;
     int elections = 0;
     int losses = 0;
-    for (long seed = 1; seed <= SEEDS; seed++) {
-      CoreNetwork network = run(seed);
+    long[] seeds = Scale.seeds(30, 500).toArray();
+    for (long seed : seeds) {
+      CoreNetwork network = Scale.get(seed, CoreNetworkTest::run);
       writes += network.writes;
       reads += network.reads;
       elections += network.elections;
       losses += network.losses;
     }
 
-    assertThat(writes).isGreaterThan(SEEDS * 20L);
-    assertThat(reads).isGreaterThan(SEEDS * 5L);
-    assertThat(elections).isGreaterThan(SEEDS);
-    assertThat(losses).isGreaterThan(SEEDS / 5);
+    assertThat(writes).isGreaterThan(seeds.length * 20L);
+    assertThat(reads).isGreaterThan(seeds.length * 5L);
+    assertThat(elections).isGreaterThan(seeds.length);
+    assertThat(losses).isGreaterThan(seeds.length / 5);
   }
 
   @Test
   void old_copies_of_directories_break_nothing_and_moved_ones_go_on() {
-    int copies = 0;
-    for (long seed = 1; seed <= SEEDS; seed++) {
-      copies += run(seed, CoreNetwork.withCopies(new SplittableRandom(seed), true)).copies;
-    }
+    double copies =
+        Scale.mean(
+            Scale.seeds(30, 500),
+            seed -> run(seed, CoreNetwork.withCopies(new SplittableRandom(seed), true)).copies);
 
-    assertThat(copies).isGreaterThan(SEEDS / 4);
+    assertThat(copies).isGreaterThan(0.25);
   }
 
   /** The control: without the new births committed entries are lost, or the cores contradict. */

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.mutation.Mutant;
 import io.quorate.core.mutation.MutantLab;
+import io.quorate.core.scale.Scale;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Tag;
@@ -15,10 +16,12 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("campaign")
 class MutantTest {
-  /** With it, every bug is also given to the storms, and the table of who found it is printed. */
-  private static final boolean STORMS = Boolean.getBoolean("mutant.storms");
+  /**
+   * At full scale, every bug is also given to the storms, and the table of who found it is printed.
+   */
+  private static final boolean STORMS = Scale.isFull();
 
-  private static final int SEEDS = Integer.getInteger("mutant.seeds", 100);
+  private static final int SEEDS = 100;
 
   private static final Class<?>[] ITEM_TESTS = {
     ElectionTest.class, ReplicationTest.class, MembershipAndReadsTest.class, LoadingTest.class

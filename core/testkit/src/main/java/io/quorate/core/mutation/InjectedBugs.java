@@ -40,6 +40,16 @@ public final class InjectedBugs {
   }
 
   /**
+   * The names in the module's {@code mutant-seeds.txt} that belong to none of {@code mutants}.
+   *
+   * @since 0.2.0
+   */
+  public static List<String> unusedSeeds(List<Mutant> mutants) {
+    List<String> names = mutants.stream().map(Mutant::name).toList();
+    return StoredSeed.all().keySet().stream().filter(name -> !names.contains(name)).toList();
+  }
+
+  /**
    * A message if the text of {@code mutant} does not occur exactly once below {@code sources}.
    *
    * @since 0.2.0

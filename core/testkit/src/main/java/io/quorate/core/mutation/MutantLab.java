@@ -19,12 +19,17 @@ import org.junit.jupiter.api.Test;
  * Some packages with a bug in one of their sources, and the tests and campaigns that are to find
  * it. Several may be used at a time, each by one thread.
  *
+ * <p>A search over seeds begins with the seed that the class path resource {@code mutant-seeds.txt}
+ * stores for the bug, in a line {@code SEED NAME}. If another seed finds the bug, the search prints
+ * the line to store.
+ *
  * <p>A test that cannot be run here has found nothing: whatever comes from this class itself, or
  * from classes that do not fit together, is thrown.
  */
 public final class MutantLab {
   private final ClassLoader loader;
   private final List<Mutant> edits;
+  private final StoredSeed stored;
 
   /** Loads the same packages without the bug. */
   private final ClassLoader unchanged;
@@ -45,6 +50,7 @@ public final class MutantLab {
   /** As the other constructor, for a bug that needs one edit in each of several classes. */
   public MutantLab(List<Mutant> edits, Path sources, String... packages) {
     this.edits = List.copyOf(edits);
+    this.stored = StoredSeed.of(edits.isEmpty() ? "" : edits.get(0).name());
     this.loader = new MutantLoader(edits, sources, List.of(packages));
     this.unchanged = new MutantLoader(List.of(), sources, List.of(packages));
   }
@@ -86,7 +92,7 @@ public final class MutantLab {
    * @throws IllegalStateException if that seed also fails without the bug
    */
   public Optional<String> firstFailureOf(Class<?> campaign, String method, int seeds) {
-    for (long seed = 1; seed <= seeds; seed++) {
+    for (long seed : stored.searchOrder(seeds)) {
       Optional<String> failure = failureOf(loader, campaign, method, seed).filter(this::namesCheck);
       if (failure.isPresent()) {
         Optional<String> unrelated = failureOf(unchanged, campaign, method, seed);
@@ -94,6 +100,7 @@ public final class MutantLab {
           throw new IllegalStateException(
               "seed " + seed + " also fails without the bug: " + unrelated.get());
         }
+        stored.foundBy(seed);
         return Optional.of("seed " + seed + ": " + failure.get());
       }
     }
@@ -109,11 +116,12 @@ public final class MutantLab {
   public Optional<String> firstFailureOf(
       Class<?> campaign, String method, int seeds, Predicate<String> expected) {
     Optional<String> other = Optional.empty();
-    for (long seed = 1; seed <= seeds; seed++) {
+    for (long seed : stored.searchOrder(seeds)) {
       Optional<String> failure = failureOf(loader, campaign, method, seed);
       if (failure.isPresent()) {
         other = Optional.of("seed " + seed + ": " + failure.get());
         if (expected.test(failure.get())) {
+          stored.foundBy(seed);
           return other;
         }
       }

@@ -2,7 +2,9 @@ package io.quorate.core.scale;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.LongSummaryStatistics;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.LongFunction;
 import java.util.stream.LongStream;
 import org.opentest4j.TestAbortedException;
 
@@ -23,6 +25,12 @@ public final class Scale {
   public interface SeededTest {
     /** Runs the test, and throws if it fails. */
     void run(long seed) throws Exception;
+  }
+
+  /** A test that takes a seed, and returns a measure of the work that it has checked. */
+  public interface CountingTest {
+    /** Runs the test, and throws if it fails. */
+    long run(long seed) throws Exception;
   }
 
   /**
@@ -78,6 +86,13 @@ public final class Scale {
     seeds(small, full).forEach(seed -> run(seed, test));
   }
 
+  /** Runs {@code test} with each of {@code seeds}, and returns the mean of its results. */
+  public static double mean(LongStream seeds, CountingTest test) {
+    LongSummaryStatistics results = new LongSummaryStatistics();
+    seeds.forEach(each -> run(each, seed -> results.accept(test.run(seed))));
+    return results.getAverage();
+  }
+
   /**
    * Runs {@code test} with one seed.
    *
@@ -89,9 +104,24 @@ public final class Scale {
     } catch (TestAbortedException e) {
       throw e;
     } catch (Exception | AssertionError e) {
-      throw new AssertionError(
-          "seed " + seed + " failed: " + e + "\nRepeat it with: " + commandFor(seed), e);
+      throw failure(seed, e);
     }
+  }
+
+  /** As {@link #run}, for a test with a result. */
+  public static <T> T get(long seed, LongFunction<T> test) {
+    try {
+      return test.apply(seed);
+    } catch (TestAbortedException e) {
+      throw e;
+    } catch (RuntimeException | AssertionError e) {
+      throw failure(seed, e);
+    }
+  }
+
+  private static AssertionError failure(long seed, Throwable cause) {
+    return new AssertionError(
+        "seed " + seed + " failed: " + cause + "\nRepeat it with: " + commandFor(seed), cause);
   }
 
   private static LongStream parse(String seeds) {
