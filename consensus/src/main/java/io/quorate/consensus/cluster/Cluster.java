@@ -397,10 +397,11 @@ public final class Cluster implements ClusterNode, Lifecycle {
 
   /**
    * Founds a Raft group if it is new, and changes its members with the list of nodes. Open the
-   * group without members on {@link #raft}, on every node.
+   * group without members on {@link #raft}, on every node. This node is {@linkplain #ready ready}
+   * once its state machine has answered a linearizable read.
    */
   public void follow(RaftNode<?, ?, ?> group) {
-    follow(Objects.requireNonNull(group, "group"), CompletableFuture::allOf);
+    follow(Objects.requireNonNull(group, "group"), () -> Founding.firstRead(group));
   }
 
   private void follow(RaftNode<?, ?, ?> group, Supplier<CompletableFuture<Void>> answers) {

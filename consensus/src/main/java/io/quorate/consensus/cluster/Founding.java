@@ -202,6 +202,18 @@ final class Founding {
         .thenCompose(started -> insist("group " + group.group(), () -> join(group)));
   }
 
+  /** Reads {@code group} once. A listed node that is not a member yet may try again. */
+  static CompletableFuture<Void> firstRead(RaftNode<?, ?, ?> group) {
+    return group
+        .<Void>read(machine -> null, Read.LINEARIZABLE)
+        .exceptionallyCompose(
+            failure ->
+                CompletableFuture.failedFuture(
+                    Ends.isFinal(failure)
+                        ? failure
+                        : new RefusedException(Failures.reason(failure))));
+  }
+
   /** A group follows the list only once it has begun, so that it blocks no change until then. */
   private CompletableFuture<Void> join(RaftNode<?, ?, ?> group) {
     if (group.failure().isPresent()) {

@@ -27,15 +27,15 @@ import java.util.function.Function;
  * notified later: resources that must be protected from it should check {@link Held#fencingToken},
  * which increases from holder to holder.
  *
- * <p>When an environment closes, components that were opened after the store close first, and still
- * hold their locks. Stop other work that needs a lock before you close the environment.
+ * <p>Prefer {@link #withLock}: closing waits for its work. A lock from {@link #acquire} is released
+ * when the store closes, which is after the components that were opened later.
  *
  * <p>The lock is not reentrant: a process that holds it and requests it again has to wait.
  *
- * <p>Thread-safe. If a caller stops waiting for a future of this class, by {@code get} with a
- * time-out, {@code orTimeout} or {@code cancel}, it does not get the lock. The same holds for
- * dependent stages, once none of them waits. A future cannot see the callers of another future that
- * it completes, as in {@code other.thenCompose(x -> lock.acquire(patience))}, so use {@link
+ * <p>Thread-safe. {@code cancel} and {@code orTimeout} end a request, once no dependent stage
+ * waits. A {@code get} that times out ends nothing, but {@link #acquire} then takes the lock only
+ * when a thread or an action waits for it again. A future cannot see the callers of another future
+ * that it completes, as in {@code other.thenCompose(x -> lock.acquire(patience))}, so use {@link
  * #withLock} there.
  */
 public final class DistributedLock {
@@ -80,8 +80,9 @@ public final class DistributedLock {
 
   /**
    * Takes the lock, runs {@code work} on a callback thread, and releases the lock when the stage of
-   * the work completes. If the caller stops waiting, work that has begun keeps the lock until it
-   * ends, and other work never begins.
+   * the work completes. If the caller cancels, work that has begun keeps the lock until it ends,
+   * and other work never begins. Closing a cluster or the store waits for the work for up to 30
+   * seconds; after that the lock expires instead of being released.
    *
    * @return the outcome of the work. Fails with a {@link RefusedException} if the lock does not
    *     become free within {@code patience}, and with an {@link IndeterminateException} if the lock
@@ -91,7 +92,8 @@ public final class DistributedLock {
   public <T> CompletableFuture<T> withLock(
       Duration patience, Function<? super Held, ? extends CompletionStage<T>> work) {
     Objects.requireNonNull(work, "work");
-    return new ScopedUse<>(store.environment(), name, Held::isHeld).run(acquire(patience), work);
+    return new ScopedUse<Held>(store.environment(), name, held -> held.kept)
+        .run(acquire(patience), work);
   }
 
   /** Takes the lock if it is free; empty if it is not, or if others wait for it. */

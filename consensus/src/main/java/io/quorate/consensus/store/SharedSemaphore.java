@@ -37,8 +37,9 @@ import java.util.function.Function;
  * to live. A holder is notified before others can have its permits, under the conditions of {@link
  * Kept#lost}.
  *
- * <p>Thread-safe. A caller that stops waiting for a future, by {@code get} with a time-out, {@code
- * orTimeout} or {@code cancel}, gets no permits.
+ * <p>Thread-safe. {@code cancel} and {@code orTimeout} end a request. A {@code get} that times out
+ * ends nothing, but {@link #acquire} then takes permits only when a thread or an action waits for
+ * them again. Prefer {@link #withPermits}: closing waits for its work.
  */
 public final class SharedSemaphore {
   private static final int MAX_PERMITS = 1_024;
@@ -93,7 +94,7 @@ public final class SharedSemaphore {
   public <T> CompletableFuture<T> withPermits(
       int count, Duration patience, Function<? super Kept, ? extends CompletionStage<T>> work) {
     Objects.requireNonNull(work, "work");
-    return new ScopedUse<>(access.environment(), "a permit", Kept::isKept)
+    return new ScopedUse<Kept>(access.environment(), "a permit", Function.identity())
         .run(acquire(count, patience), work);
   }
 

@@ -7,9 +7,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /**
- * A future of a resource that must be released. The resource is released automatically if all
- * callers have stopped waiting, on this future or on its dependent stages: after {@code get} with a
- * time-out or an interrupt, {@code orTimeout} or {@code cancel}.
+ * A future of a resource that must be released. The claim is given up once {@code orTimeout} or
+ * {@code cancel} has ended it, or all its dependent stages. A {@code get} that times out gives up
+ * nothing, but a resource that then reaches no thread and no action is released.
  */
 public final class Claim<T> extends ClaimStage<T> {
 
@@ -18,14 +18,30 @@ public final class Claim<T> extends ClaimStage<T> {
 
   private volatile Runnable abandoned = () -> {};
 
+  private volatile Runnable attended = () -> {};
+
   public Claim(Environment environment) {
-    super(environment);
+    this(environment, false);
+  }
+
+  private Claim(Environment environment, boolean hasReceiver) {
+    super(environment, hasReceiver);
+  }
+
+  /** A claim whose resource serves code that the call has named, such as a subscriber. */
+  public static <T> Claim<T> withOwnReceiver(Environment environment) {
+    return new Claim<>(environment, true);
   }
 
   /** Returns a claim for the resource of {@code source}, which may complete on an event loop. */
   public static <T> CompletableFuture<T> of(
       Environment environment, CompletableFuture<T> source, Consumer<? super T> release) {
-    Claim<T> claim = new Claim<>(environment);
+    return of(new Claim<>(environment), source, release);
+  }
+
+  /** As above, with a new {@code claim}. */
+  public static <T> CompletableFuture<T> of(
+      Claim<T> claim, CompletableFuture<T> source, Consumer<? super T> release) {
     source.whenComplete(
         (resource, failure) -> {
           if (failure != null) {
@@ -37,10 +53,26 @@ public final class Claim<T> extends ClaimStage<T> {
     return claim;
   }
 
-  /** Returns whether no caller would receive the resource now. */
+  /** Returns whether the caller has ended this future, or all its dependent stages. */
   public boolean isGivenUp() {
     Claim<?> receiver = outer;
     return isDone() || !custody.isWanted() || receiver != null && receiver.isGivenUp();
+  }
+
+  /** Returns whether a wait has timed out, and no thread or action would receive the resource. */
+  public boolean isUnattended() {
+    Claim<?> receiver = outer;
+    return custody.isUnattended() || receiver != null && receiver.isUnattended();
+  }
+
+  /** Runs {@code task} whenever a thread or an action begins to wait for this future. */
+  public void whenAttended(Runnable task) {
+    attended = task;
+  }
+
+  @Override
+  void onAttended() {
+    attended.run();
   }
 
   /**
@@ -55,6 +87,7 @@ public final class Claim<T> extends ClaimStage<T> {
   public void waitsFor(CompletableFuture<?> source) {
     if (source instanceof Claim<?> inner) {
       inner.outer = this;
+      whenAttended(inner::onAttended);
     }
     whenAbandoned(() -> source.cancel(false));
   }

@@ -16,19 +16,33 @@ import java.util.function.Function;
 class ClaimStage<T> extends Reply<T> {
   final Custody custody;
 
-  ClaimStage(Environment environment) {
+  ClaimStage(Environment environment, boolean hasReceiver) {
     super(environment);
-    this.custody = new Custody(this, null);
+    this.custody = new Custody(this, null, hasReceiver);
   }
 
   private ClaimStage(ClaimStage<?> source) {
     super(source);
-    this.custody = new Custody(this, source.custody);
+    this.custody = new Custody(this, source.custody, false);
   }
 
   @Override
   public <U> CompletableFuture<U> newIncompleteFuture() {
-    return custody.isUndecided() ? new ClaimStage<>(this) : new CompletableFuture<>();
+    CompletableFuture<U> dependent =
+        custody.isUndecided() ? new ClaimStage<>(this) : new CompletableFuture<>();
+    onAttended();
+    return dependent;
+  }
+
+  /** Called when a thread or a dependent stage begins to wait. */
+  void onAttended() {}
+
+  /** Runs {@code task} when this stage completes, without counting as a caller. */
+  final void observe(Runnable task) {
+    Custody.Action action = custody.new Action(true);
+    if (super.whenComplete((value, failure) -> task.run()) instanceof ClaimStage<T> tracked) {
+      tracked.custody.runs(action);
+    }
   }
 
   @Override

@@ -13,14 +13,17 @@ import java.util.concurrent.CancellationException;
  * <p>The JDK skips the action of a stage that is complete, for example after {@code orTimeout}, and
  * drops the value. The tree releases the resource once no path leads to a caller. An action that
  * has begun owns the resource, unless the action returns the resource for the next stage. So a
- * resource is never released under code that uses it. Thread-safe: the root's monitor guards all
- * fields.
+ * resource is never released under code that uses it. A wait that has timed out matters only if the
+ * resource itself ends up in that stage. Thread-safe: the root's monitor guards all fields.
  */
 final class Custody {
   private final ClaimStage<?> stage;
   private final Custody parent;
   private final Custody root;
   private final List<Custody> children = new ArrayList<>();
+
+  /** At the root: true if the resource is in use even if no thread reads the future. */
+  private final boolean hasReceiver;
 
   /** Null if the stage has no action that receives the value. */
   private Action action;
@@ -44,7 +47,8 @@ final class Custody {
   private boolean released;
 
   /** {@code parent} is null for the root. */
-  Custody(ClaimStage<?> stage, Custody parent) {
+  Custody(ClaimStage<?> stage, Custody parent, boolean hasReceiver) {
+    this.hasReceiver = hasReceiver;
     this.stage = stage;
     this.parent = parent;
     this.root = parent == null ? this : parent.root;
@@ -102,14 +106,27 @@ final class Custody {
 
   void beginWait() {
     update(() -> waitingThreads++);
+    stage.onAttended();
   }
 
   void endWait() {
-    update(
-        () -> {
-          waitingThreads--;
-          waitTimedOut = !escaped;
-        });
+    boolean first;
+    synchronized (root) {
+      waitingThreads--;
+      first = !waitTimedOut && !escaped && !root.hasReceiver;
+      waitTimedOut |= first;
+    }
+    if (first && parent != null) {
+      stage.observe(() -> update(() -> {}));
+    }
+    update(() -> {});
+  }
+
+  /** At the root: returns whether the resource would be released if it arrived now. */
+  boolean isUnattended() {
+    synchronized (root) {
+      return waitTimedOut && !hasWaiter() && children.stream().allMatch(Custody::isTimer);
+    }
   }
 
   /** Hands {@code result} to a thread; throws if it is a resource that was released. */
@@ -169,15 +186,27 @@ final class Custody {
     if (skipped || abandoned) {
       return false;
     }
-    escaped |= stage.getNumberOfDependents() > children.size() + waitingThreads;
     boolean isLast = true;
     for (Custody child : children) {
-      if (child.action == null || !child.action.isTimer) {
+      if (!child.isTimer()) {
         isLast = false;
         reached.add(child);
       }
     }
-    return escaped || waitingThreads > 0 || isLast && !waitTimedOut;
+    return hasWaiter() || isLast && !(waitTimedOut && hasResource());
+  }
+
+  private boolean hasWaiter() {
+    escaped |= stage.getNumberOfDependents() > children.size() + waitingThreads;
+    return escaped || waitingThreads > 0;
+  }
+
+  private boolean isTimer() {
+    return action != null && action.isTimer;
+  }
+
+  private boolean hasResource() {
+    return parent == null ? resource != null : isResource(stage.peek());
   }
 
   private boolean ownsResource() {

@@ -43,9 +43,13 @@ public final class CheckedEnvironment implements Environment {
   private CheckedEnvironment(Environment environment) {
     this.environment = environment;
     this.transport = environment.transport();
-    // The default of Environment.shared creates another instance for each call.
+    this.components = keepsComponents(environment) ? null : new OwnedComponents();
+  }
+
+  /** The default of {@link Environment#shared} creates another instance for each call. */
+  private static boolean keepsComponents(Environment environment) {
     OwnedComponents first = OwnedComponents.of(environment);
-    this.components = first == OwnedComponents.of(environment) ? null : new OwnedComponents();
+    return first == OwnedComponents.of(environment);
   }
 
   /**
@@ -61,6 +65,14 @@ public final class CheckedEnvironment implements Environment {
       boolean durable) {
     Transport own = environment.transport();
     if (own instanceof ChecksPeers) {
+      // The transport checks peers against the identity and the rights of its own environment.
+      if (!keepsComponents(environment)) {
+        throw new IllegalArgumentException(
+            "environment uses the transport of another Environment, so it must also forward"
+                + " Environment.shared, Environment.onClose and the other default methods to it;"
+                + " was "
+                + environment.getClass().getName());
+      }
       return durable ? withLineage(environment, founders.keySet()) : environment;
     }
     founders.forEach(

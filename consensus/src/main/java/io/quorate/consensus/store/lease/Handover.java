@@ -46,9 +46,15 @@ public final class Handover {
   /** Completes with {@code done}, or after the time that {@link ClosingTime} allows. */
   public static CompletableFuture<Void> limit(
       Environment environment, CompletableFuture<Void> done) {
+    return limit(environment, done, ClosingTime.of(environment).stepNanos());
+  }
+
+  /** Completes with {@code done}, or after {@code nanos}. */
+  static CompletableFuture<Void> limit(
+      Environment environment, CompletableFuture<Void> done, long nanos) {
     CompletableFuture<Void> ended = done.copy();
     new Scope(environment.eventLoop(StoreService.LOOP), environment.clock(), "handover")
-        .finishAfter(ClosingTime.of(environment).stepNanos(), () -> ended.complete(null));
+        .finishAfter(nanos, () -> ended.complete(null));
     return ended;
   }
 }

@@ -4,6 +4,8 @@ import io.quorate.consensus.store.state.Change;
 import io.quorate.core.Environment;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.ClosingStage;
+import io.quorate.core.callback.OwnedComponents;
+import io.quorate.core.callback.Waits;
 import java.util.Collections;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -13,7 +15,8 @@ import java.util.concurrent.CompletableFuture;
 /**
  * The values that this process keeps in one store. They are deleted when the store or its
  * environment closes, so that other processes get locks at once. Components that were opened after
- * the store close before it, and still hold their locks. Thread-safe.
+ * the store close before it, and still hold their locks. Closing first waits for the work of each
+ * {@link ScopedUse}. Thread-safe.
  */
 public final class KeptValues {
   /** An upper bound for the numbers in a renewal, and for the prefixes of views. */
@@ -22,7 +25,9 @@ public final class KeptValues {
   private final Environment environment;
   private final int maxCommandBytes;
   private final Set<LeaseRenewal> open = Collections.synchronizedSet(new LinkedHashSet<>());
+  private final RunningWork work = new RunningWork();
   private final Registration environmentEnd;
+  private final Registration workEnd;
 
   /** Completes when the values have been deleted; null until the end begins. */
   private volatile CompletableFuture<Void> end;
@@ -32,6 +37,12 @@ public final class KeptValues {
     this.maxCommandBytes = maxCommandBytes;
     this.environment = environment;
     this.environmentEnd = ClosingStage.COMPONENTS.add(environment, this::end);
+    // Hooks, jobs and deliveries end first, since they may still take locks.
+    this.workEnd = ClosingStage.DELIVERIES.add(environment, work::drain);
+  }
+
+  RunningWork work() {
+    return work;
   }
 
   /** Rejects a value that is too large: it is written later, when the call has returned. */
@@ -60,8 +71,22 @@ public final class KeptValues {
     return end != null;
   }
 
-  /** Deletes the values, then closes the store with {@code closeStore}. */
+  /** Waits for running work, deletes the values, then closes the store with {@code closeStore}. */
   public void close(Runnable closeStore) {
+    CompletableFuture<Void> drained = work.drain();
+    if (drained.isDone() || Waits.areAllowed(environment)) {
+      if (!drained.isDone()) {
+        Waits.await(drained, OwnedComponents.WORK_NANOS);
+      }
+      deleteAndClose(closeStore);
+    } else {
+      Handover.limit(environment, drained, OwnedComponents.WORK_NANOS)
+          .whenComplete((done, failure) -> deleteAndClose(closeStore));
+    }
+  }
+
+  private void deleteAndClose(Runnable closeStore) {
+    workEnd.close();
     CompletableFuture<Void> deleted = end();
     Handover.await(environment, deleted);
     deleted.whenComplete(

@@ -224,6 +224,11 @@ public final class LeaseRenewal implements Kept {
     leftAtClose = true;
   }
 
+  /** The work that runs under the values of the same store. */
+  RunningWork work() {
+    return owner.work();
+  }
+
   /** Returns whether the values are to be deleted when the environment closes. */
   boolean isDeletedAtClose() {
     return !leftAtClose;
@@ -231,6 +236,8 @@ public final class LeaseRenewal implements Kept {
 
   @Override
   public void close() {
+    // A closing store now waits for the deletion.
+    leftAtClose = false;
     scope.execute(() -> end(true));
   }
 

@@ -26,6 +26,7 @@ import java.util.function.Supplier;
  * the resource is deleted.
  */
 public final class LockAcquisition<T extends Registration> implements Access.PageReader {
+  private static final long RESUME_NANOS = 1_000_000_000;
   private static final long RETRY_NANOS = 50_000_000;
 
   /** After this time without a leader, a caller competes, and thereby learns the reason. */
@@ -46,6 +47,11 @@ public final class LockAcquisition<T extends Registration> implements Access.Pag
   private final long beganNanos;
   private final long deadlineNanos;
   private final Claim<Optional<T>> claim;
+
+  /** True while this request has left the line, since its result would reach no caller. */
+  private volatile boolean suspended;
+
+  private EventLoop.Timer resumption = () -> {};
   private CompletableFuture<Turn.Answer> asking;
   private long askedNanos;
   private EventLoop.Timer deadline;
@@ -114,6 +120,12 @@ public final class LockAcquisition<T extends Registration> implements Access.Pag
 
   public CompletableFuture<Optional<T>> begin() {
     claim.whenAbandoned(() -> scope.execute(this::giveUp));
+    claim.whenAttended(
+        () -> {
+          if (suspended) {
+            scope.execute(this::resume);
+          }
+        });
     scope.execute(
         () -> {
           long waitNanos = turn.patient() ? deadlineNanos - scope.nowNanos() : CHECK_NANOS;
@@ -202,9 +214,43 @@ public final class LockAcquisition<T extends Registration> implements Access.Pag
     if (trying) {
       return;
     }
+    if (isUnattended()) {
+      access.decline(turn);
+      suspend();
+      return;
+    }
     trying = true;
     freed = false;
     attempt.get().whenComplete((outcome, error) -> scope.execute(() -> tried(outcome, error)));
+  }
+
+  private boolean isUnattended() {
+    return turn.patient() && claim.isUnattended();
+  }
+
+  /** Leaves the resource to others until a thread or an action waits for it again. */
+  private void suspend() {
+    failure = null;
+    leaderlessNanos = 0;
+    freed = true;
+    if (!suspended) {
+      suspended = true;
+      resume();
+    }
+  }
+
+  private void resume() {
+    resumption.cancel();
+    if (ended || !suspended) {
+      return;
+    }
+    if (isUnattended()) {
+      // Combinations such as allOf begin to wait without notice.
+      resumption = scope.schedule(RESUME_NANOS, this::resume);
+    } else {
+      suspended = false;
+      ask();
+    }
   }
 
   private void tried(Attempt<T> outcome, Throwable error) {
@@ -250,6 +296,11 @@ public final class LockAcquisition<T extends Registration> implements Access.Pag
   private void taken(T taken) {
     if (ended) {
       taken.close();
+      return;
+    }
+    if (isUnattended()) {
+      taken.close();
+      suspend();
       return;
     }
     end();

@@ -1,10 +1,10 @@
 package io.quorate.consensus.store.lease;
 
+import io.quorate.consensus.store.Kept;
 import io.quorate.core.Environment;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
-import io.quorate.core.Registration;
 import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.Claim;
 import io.quorate.core.callback.Failures;
@@ -13,23 +13,21 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
-import java.util.function.Predicate;
+import java.util.function.Supplier;
 
 /**
- * Holds a resource for exactly as long as some work runs.
+ * Holds a resource for exactly as long as some work runs. A closing store waits for the work; if
+ * the work takes too long, the resource expires instead of being released.
  *
  * @param name the resource in messages
- * @param isHeld tests whether the resource is still valid
+ * @param lease returns the lease of a resource
  */
-public record ScopedUse<R extends Registration>(
-    Environment environment, String name, Predicate<R> isHeld) {
-  /**
-   * Begins {@code work} with the result of {@code acquiring}, unless the caller no longer waits.
-   */
+public record ScopedUse<R>(Environment environment, String name, Function<R, Kept> lease) {
+  /** Begins {@code work} with the result of {@code acquiring}, unless the caller has cancelled. */
   public <T> CompletableFuture<T> run(
       CompletableFuture<Optional<R>> acquiring,
       Function<? super R, ? extends CompletionStage<T>> work) {
-    Claim<T> result = new Claim<>(environment);
+    Claim<T> result = Claim.withOwnReceiver(environment);
     result.waitsFor(acquiring);
     acquiring.whenCompleteAsync(
         (found, failure) -> {
@@ -37,25 +35,36 @@ public record ScopedUse<R extends Registration>(
             result.settle(null, failure);
           } else if (found.isEmpty()) {
             result.settle(null, new RefusedException(name + " did not become free in time"));
-          } else if (result.isGivenUp() || !isHeld.test(found.get())) {
-            found.get().close();
-            result.settle(null, new RefusedException(name + " was released before the work began"));
           } else {
-            CompletableFuture.completedFuture(found.get())
-                .<T>thenCompose(
-                    held -> Objects.requireNonNull(work.apply(held), "the work returned null"))
-                .whenComplete(
-                    (value, thrown) -> result.settle(value, release(found.get(), thrown)));
+            begin((LeaseRenewal) lease.apply(found.get()), () -> work.apply(found.get()), result);
           }
         },
         CallbackRoutes.of(environment).ofCaller());
     return result;
   }
 
+  private <T> void begin(LeaseRenewal held, Supplier<CompletionStage<T>> work, Claim<T> result) {
+    CompletableFuture<Void> ended = new CompletableFuture<>();
+    held.leaveAtClose();
+    if (result.isGivenUp() || !held.isKept() || !held.work().add(ended)) {
+      held.close();
+      result.settle(null, new RefusedException(name + " was released before the work began"));
+      return;
+    }
+    CompletableFuture.completedFuture(held)
+        .<T>thenCompose(
+            kept -> Objects.requireNonNull(kept.work().call(ended, work), "the work returned null"))
+        .whenComplete(
+            (value, thrown) -> {
+              result.settle(value, release(held, thrown));
+              ended.complete(null);
+            });
+  }
+
   /** Returns the failure for the caller, or null. */
-  private Throwable release(R resource, Throwable thrown) {
-    boolean lost = !isHeld.test(resource);
-    resource.close();
+  private Throwable release(Kept held, Throwable thrown) {
+    boolean lost = !held.isKept();
+    held.close();
     if (thrown != null && OperationException.hadNoEffect(thrown)) {
       // A refusal promises that nothing has happened, but earlier steps of the work may have.
       return new IndeterminateException(

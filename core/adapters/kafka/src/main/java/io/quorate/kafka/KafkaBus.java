@@ -289,7 +289,8 @@ public final class KafkaBus implements MessageBus {
     TopicPattern.of(pattern);
     Objects.requireNonNull(wish, "options");
     Objects.requireNonNull(subscriber, "subscriber");
-    return Claim.of(environment, open(pattern, wish, subscriber), Subscription::close);
+    CompletableFuture<Subscription> opened = open(pattern, wish, subscriber);
+    return Claim.of(Claim.withOwnReceiver(environment), opened, Subscription::close);
   }
 
   /** Subscribes; the future completes on a thread of the bus. */

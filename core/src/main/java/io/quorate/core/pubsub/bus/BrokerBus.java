@@ -337,7 +337,7 @@ public final class BrokerBus implements MessageBus {
     TopicPattern topics = TopicPattern.of(pattern);
     Objects.requireNonNull(wish, "options");
     Objects.requireNonNull(subscriber, "subscriber");
-    Claim<Subscription> future = new Claim<>(environment);
+    Claim<Subscription> future = Claim.withOwnReceiver(environment);
     onLoop(
         () ->
             inSession(

@@ -1,0 +1,156 @@
+package io.quorate.consensus.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.quorate.consensus.election.DistributedLock;
+import io.quorate.core.pubsub.Message;
+import io.quorate.core.pubsub.SubscribeOptions;
+import io.quorate.core.pubsub.TopicKind;
+import io.quorate.core.pubsub.TopicOptions;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Work under a lock while its node closes, and requests whose timed wait ends. */
+class LockedWorkTest {
+  private static final Duration HOUR = Duration.ofHours(1);
+
+  private final Nodes nodes = new Nodes(1, "a", "b", "c");
+
+  @BeforeEach
+  void start() {
+    nodes.run("a", "b", "c");
+  }
+
+  @AfterEach
+  void close() {
+    nodes.close();
+  }
+
+  private DistributedLock lock(String node) {
+    return nodes.on(node).coordination().lock("invoices");
+  }
+
+  private DistributedLock.Held take(String node) {
+    return nodes.await(lock(node).tryAcquire()).orElseThrow();
+  }
+
+  /** Waits on another thread, since the thread of a simulation must not block. */
+  private static void waitBriefly(CompletableFuture<?> future) {
+    CompletableFuture<Throwable> outcome = new CompletableFuture<>();
+    new Thread(
+            () -> {
+              try {
+                future.get(1, TimeUnit.MILLISECONDS);
+                outcome.complete(new AssertionError("the future was complete"));
+              } catch (Exception e) {
+                outcome.complete(e);
+              }
+            })
+        .start();
+    assertThat(outcome.join()).isInstanceOf(TimeoutException.class);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void closing_waits_for_the_work_and_then_releases(boolean permits) {
+    CompletableFuture<String> work = new CompletableFuture<>();
+    CompletableFuture<String> first = run("a", permits, work);
+    nodes.pass(1);
+    CompletableFuture<String> second = run("b", permits, CompletableFuture.completedFuture("b"));
+    nodes.on("a").shutdown();
+    nodes.pass(20);
+    assertThat(second).isNotDone();
+
+    work.complete("a");
+    nodes.pass(1);
+
+    assertThat(first).isCompletedWithValue("a");
+    assertThat(second).isCompletedWithValue("b");
+  }
+
+  private CompletableFuture<String> run(
+      String node, boolean permits, CompletableFuture<String> work) {
+    return permits
+        ? nodes.on(node).coordination().semaphore("gpus", 1).withPermits(1, HOUR, kept -> work)
+        : lock(node).withLock(HOUR, held -> work);
+  }
+
+  @Test
+  void the_lock_of_work_that_outlasts_the_closing_expires() {
+    run("a", false, new CompletableFuture<>());
+    nodes.pass(1);
+    CompletableFuture<String> second = run("b", false, CompletableFuture.completedFuture("b"));
+    nodes.on("a").shutdown();
+    nodes.pass(34);
+    assertThat(nodes.node("a").isRunning()).isFalse();
+    assertThat(second).isNotDone();
+    nodes.pass(10);
+    assertThat(second).isCompletedWithValue("b");
+  }
+
+  @Test
+  void an_action_and_scoped_work_go_on_after_a_timed_wait() {
+    DistributedLock.Held active = take("a");
+    CompletableFuture<Void> action =
+        lock("b").acquire(HOUR).thenAccept(held -> held.orElseThrow().close());
+    CompletableFuture<String> work = run("c", false, CompletableFuture.completedFuture("c"));
+    waitBriefly(action);
+    waitBriefly(work);
+    nodes.pass(2);
+    active.close();
+    nodes.pass(2);
+
+    assertThat(action).isCompleted();
+    assertThat(work).isCompletedWithValue("c");
+  }
+
+  @Test
+  void a_bare_request_leaves_the_lock_to_others_until_a_caller_waits_again() {
+    DistributedLock.Held active = take("a");
+    CompletableFuture<Optional<DistributedLock.Held>> bare = lock("b").acquire(HOUR);
+    waitBriefly(bare);
+    active.close();
+    nodes.pass(2);
+    take("c").close();
+
+    boolean received = nodes.await(bare.thenApply(held -> held.orElseThrow().isHeld()));
+    assertThat(received).isTrue();
+  }
+
+  @Test
+  void a_lock_that_ends_up_in_a_stage_without_a_caller_is_released() {
+    DistributedLock.Held active = take("a");
+    CompletableFuture<DistributedLock.Held> stage =
+        lock("b").acquire(HOUR).thenApplyAsync(Optional::orElseThrow, Runnable::run).copy();
+    waitBriefly(stage);
+    active.close();
+    nodes.pass(2);
+
+    assertThat(take("c").isHeld()).isTrue();
+    assertThatThrownBy(stage::join).hasMessageContaining("released");
+  }
+
+  @Test
+  void a_subscription_goes_on_after_a_timed_wait() {
+    nodes.await(nodes.on("a").topics().create("orders", TopicOptions.of(TopicKind.DURABLE)));
+    List<Object> received = new ArrayList<>();
+    waitBriefly(
+        nodes.on("b").topics().subscribe("orders", SubscribeOptions.defaults(), received::add));
+    nodes.pass(2);
+    nodes.await(nodes.on("a").topics().publish("orders", Message.of("one")));
+    nodes.pass(2);
+
+    assertThat(received).hasSize(1);
+  }
+}
