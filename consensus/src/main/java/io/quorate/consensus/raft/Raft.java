@@ -150,7 +150,8 @@ public final class Raft implements Lifecycle {
 
     /**
      * The voters that the group begins with; the same on each of them. A node that is to be added
-     * later names none. Without effect once the group has a log.
+     * later names none. Without effect once the group has a log. In a {@code Cluster}, name no
+     * members, and pass the group to {@code Cluster.follow} instead.
      */
     public GroupBuilder members(NodeId... voters) {
       return members(List.of(voters));

@@ -7,7 +7,8 @@ import java.time.Duration;
 public sealed interface Read {
   /**
    * Sees everything that was acknowledged before the read began. Costs a round trip to a majority,
-   * shared by all concurrent reads.
+   * shared by all concurrent reads. On a user's state machine, a read after new commands costs a
+   * second one, in which a majority confirms which commands threw.
    */
   Read LINEARIZABLE = new Linearizable(false);
 

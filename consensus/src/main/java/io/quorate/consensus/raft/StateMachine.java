@@ -11,11 +11,15 @@ import java.util.OptionalLong;
  * <p>All methods are called by one thread at a time, away from event loops. A {@link
  * RuntimeException} of {@link #apply} is an answer, for the same state and command bring it about
  * on every node: the caller's future fails with {@link CommandFailedException}, the group goes on,
- * and what had been changed before stays changed. All else may have happened to this node alone: an
- * {@link Error}, a {@link io.quorate.core.storage.StorageException}, a command that its codec
- * cannot read, whatever {@link #restore} and {@link #timePassed} throw. Then this node stops
- * applying commands until it restarts from its last snapshot. It keeps its log and its vote, and
- * lets others lead.
+ * and earlier changes stay. The replicas compare which commands threw. One that differs from the
+ * majority serves no reads until it has restored a snapshot of the majority.
+ *
+ * <p>Other failures may affect this node alone: an {@link Error}, a {@link
+ * io.quorate.core.storage.StorageException}, a command that its codec cannot read, and exceptions
+ * of {@link #restore} and {@link #timePassed}. This node then stops applying commands until it
+ * restarts from its last snapshot. It keeps its log and its vote, and lets others lead.
+ *
+ * <p>{@code StateMachineCheck} in the cluster test kit tests an implementation.
  *
  * @param <C> commands
  * @param <R> results
@@ -30,13 +34,17 @@ public interface StateMachine<C, R> {
   R apply(Applied at, C command);
 
   /**
-   * Captures the state as it is now, without copying it if possible: commands wait meanwhile. What
-   * is returned is written by another thread while later commands are applied. If this throws there
-   * is no snapshot, and the log grows until there is one.
+   * Captures the state as it is now; commands wait meanwhile. Another thread writes the result
+   * while later commands are applied, so it must share nothing that they change: copy mutable
+   * state, or keep it in immutable structures. If this throws, the log grows until a later snapshot
+   * succeeds.
    */
   Frozen freeze();
 
-  /** Replaces the state by what {@link Frozen#writeTo} has written, all of {@code in}. */
+  /**
+   * Replaces the whole state by the bytes that {@link Frozen#writeTo} has written. The state may
+   * not be empty, so clear it first.
+   */
   void restore(InputStream in) throws IOException;
 
   /** Called after {@link #restore} with the position of the last command in the restored state. */

@@ -44,7 +44,15 @@ final class ProbeRules {
         || needsData && !cluster.awaited().isEmpty()) {
       unready.add(Kinds.CLUSTER);
     }
+    node.parts().stream()
+        .filter(part -> needsData && hasDiverged(part))
+        .forEach(part -> unready.add(part.id()));
     return List.copyOf(unready);
+  }
+
+  /** Unlike the loss of a leader, this affects one node, so other nodes can take its traffic. */
+  private static boolean hasDiverged(Part part) {
+    return part.kind().equals("group") && part.status().isNot(Aspect.CAUGHT_UP);
   }
 
   /** Returns whether a component that runs, but does not serve, keeps traffic from its node. */

@@ -74,7 +74,7 @@ record StopRules(String node) {
           group.voters().contains(node) || group.newest().replica().outgoing().contains(node);
       // A learner may have to replace a voter, and cannot become ready again without a majority.
       if ((votes || group.members().contains(node)) && matters(survey, group.replicas())) {
-        whyNoMajority(group)
+        whyNoMajority(survey, group)
             .ifPresent(
                 cause ->
                     byCause.computeIfAbsent(cause, first -> new ArrayList<>()).add(group.name()));
@@ -87,7 +87,7 @@ record StopRules(String node) {
         .toList();
   }
 
-  private Optional<String> whyNoMajority(Group group) {
+  private Optional<String> whyNoMajority(Survey survey, Group group) {
     if (!group.hasQuorumWithout(node)) {
       List<String> others = group.missing().stream().filter(each -> !each.equals(node)).toList();
       return Optional.of(
@@ -98,7 +98,7 @@ record StopRules(String node) {
     // A voter with a full disk still votes, but writes cannot rely on it.
     List<String> absent = new ArrayList<>(List.of(node));
     for (Part part : group.replicas()) {
-      Optional<String> obstacle = part.replica().obstacle();
+      Optional<String> obstacle = part.replica().obstacle().or(() -> replay(survey, group, part));
       if (obstacle.isPresent()) {
         absent.add(part.node());
         if (!group.hasQuorumWithout(absent)) {
@@ -107,6 +107,15 @@ record StopRules(String node) {
       }
     }
     return Optional.empty();
+  }
+
+  /** A replica that is not ready since its start, and lacks committed entries, serves nothing. */
+  private static Optional<String> replay(Survey survey, Group group, Part part) {
+    return survey
+        .node(part.node())
+        .membership()
+        .filter(cluster -> cluster.awaited().contains(part.id()) && group.lagOf(part) > 0)
+        .map(starting -> "the state is still catching up");
   }
 
   private void addKeysAtRisk(Survey survey, List<Part> parts, List<String> reasons) {

@@ -43,6 +43,7 @@ class ServicesTest {
   private static final List<String> FOR_MEMBERS =
       List.of(
           "raft",
+          "raft-outcomes",
           "topics-quorate-topics",
           "quorate\\.(founders|identity|lineage|list\\.\\w+)",
           "checkpoint(s|-handover)\\.ranker",

@@ -180,9 +180,13 @@ public final class GroupOperations implements Operable {
             Status.names(members.outgoing()),
             GroupOwners.of(environment).ownerOf(node).isPresent(),
             driver);
-    return Status.of(members.members(), replica)
-        .with(Aspect.SERVING, status.leader().isPresent() && counts)
-        .withFailure(node.failure().map(Throwable::getMessage).map(this::withoutData));
+    Status described =
+        Status.of(members.members(), replica)
+            .with(Aspect.SERVING, status.leader().isPresent() && counts)
+            .withFailure(node.failure().map(Throwable::getMessage).map(this::withoutData));
+    return inspection.hasDiverged()
+        ? described.with(Aspect.SERVING, false).with(Aspect.CAUGHT_UP, false)
+        : described;
   }
 
   @Override

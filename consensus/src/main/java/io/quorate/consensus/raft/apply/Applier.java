@@ -119,6 +119,15 @@ public final class Applier<C, R> {
     return commands.sessionOwners();
   }
 
+  public AnswerGate answers() {
+    return commands.answers();
+  }
+
+  /** Passes the outcome of a comparison to the {@link AnswerGate}, after all earlier work. */
+  public void review(int generation, long agreedIndex) {
+    measure(() -> commands.answers().review(generation, agreedIndex));
+  }
+
   public long appliedIndex() {
     return appliedIndex;
   }
@@ -183,11 +192,14 @@ public final class Applier<C, R> {
     }
     Runnable answer;
     try {
-      answer = reader.evaluate();
+      answer = commands.answers().isOpen(false) ? reader.evaluate() : null;
     } finally {
       if (gate.endRead()) {
         execute();
       }
+    }
+    if (answer == null) {
+      return false;
     }
     answer.run();
     return true;
@@ -202,7 +214,7 @@ public final class Applier<C, R> {
             Capture capture;
             try {
               ByteWriter table = new ByteWriter();
-              Frozen frozen = commands.freeze(table);
+              Frozen frozen = commands.freeze(appliedIndex, table);
               capture =
                   new Capture(appliedIndex, commands.timeMillis(), table.toByteArray(), frozen);
             } catch (Throwable e) {
@@ -427,6 +439,7 @@ public final class Applier<C, R> {
     }
     queries.values().forEach(all -> all.forEach(query -> query.refuse(why)));
     queries.clear();
+    commands.answers().refuseAll(why.getMessage());
   }
 
   private void serveQueries() {
@@ -457,8 +470,14 @@ public final class Applier<C, R> {
 
     @Override
     public Progress run(long endNanos) {
+      // A replica that has diverged restores a snapshot that may cover entries in its queue.
+      for (; next < entries.size() && firstIndex + next <= appliedIndex; next++) {
+        if (completion(next) != null) {
+          completion(next).failed(new IndeterminateException("a snapshot has replaced the state"));
+        }
+      }
       int from = next;
-      if (firstIndex + from != appliedIndex + 1) {
+      if (from < entries.size() && firstIndex + from != appliedIndex + 1) {
         throw new IllegalStateException("entry " + (firstIndex + from) + " after " + appliedIndex);
       }
       while (next < entries.size()) {

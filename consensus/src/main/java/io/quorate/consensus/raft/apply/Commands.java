@@ -8,6 +8,7 @@ import io.quorate.consensus.raft.core.Entry;
 import io.quorate.consensus.raft.core.LogIds;
 import io.quorate.consensus.replica.EncodedCommands;
 import io.quorate.consensus.replica.OwnMachine;
+import io.quorate.core.IndeterminateException;
 import io.quorate.core.Metrics;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.ByteReader;
@@ -20,6 +21,7 @@ import java.io.InputStream;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -30,10 +32,11 @@ import org.slf4j.LoggerFactory;
  * Calls the state machine of one group, and handles its exceptions.
  *
  * <p>A {@link RuntimeException} is a result: the same state, command and code throw it on every
- * replica and in every replay, so it is stored like a result. All other failures may be limited to
- * one replica: an {@link Error}, a disk that fails, a command that an older application cannot
- * decode. Such a replica must stop, or it would silently diverge from the others. This case is an
- * {@link Accident}.
+ * replica and in every replay, so it is stored like a result. Users' replicas may run different
+ * code, so their {@link AnswerGate} checks this. All other failures may be limited to one replica:
+ * an {@link Error}, a disk that fails, a command that an older application cannot decode. Such a
+ * replica must stop, or it would silently diverge from the others. This case is an {@link
+ * Accident}.
  */
 public final class Commands<C, R> {
   public static final String FAILED_COMMANDS = "raft_failed_commands";
@@ -62,6 +65,9 @@ public final class Commands<C, R> {
   private final StateImport imported;
   private final Metrics metrics;
 
+  /** Stays open for the library's own state machines. */
+  private final AnswerGate answers;
+
   /** Exceptions already logged with a stack trace; one for each origin is enough. */
   private final Set<String> traced = new HashSet<>();
 
@@ -71,7 +77,12 @@ public final class Commands<C, R> {
   private long timeMillis;
 
   public Commands(
-      Group<C, R> group, long sessionTimeoutMillis, Metrics metrics, StateImport imported) {
+      Group<C, R> group,
+      long sessionTimeoutMillis,
+      Metrics metrics,
+      StateImport imported,
+      AnswerGate answers) {
+    this.answers = answers;
     this.group = group.name();
     this.machine = group.machine();
     this.encoded = machine instanceof EncodedCommands<?> same ? same : null;
@@ -85,6 +96,10 @@ public final class Commands<C, R> {
 
   public String group() {
     return group;
+  }
+
+  AnswerGate answers() {
+    return answers;
   }
 
   SessionOwners sessionOwners() {
@@ -174,19 +189,37 @@ public final class Commands<C, R> {
     Object outcome = null;
     if (verdict == Sessions.Verdict.NEW) {
       outcome = carryOut(index, entry);
+      if (!own) {
+        answers.applied(index, outcome instanceof Sessions.Failure);
+      }
       if (entry.session != 0) {
         sessions.remember(entry, outcome);
       }
     } else if (verdict == Sessions.Verdict.KNOWN) {
       outcome = sessions.outcome(entry);
     }
-    if (waiting != null) {
-      try {
-        tell(waiting, verdict, index, entry, outcome);
-      } catch (RuntimeException e) {
-        // The command is applied all the same, and the caller has a deadline.
-        log.error("caller's callback failed group={} index={}", group, index, e);
-      }
+    if (waiting == null) {
+      return;
+    }
+    if (own || answers.isOpen(false)) {
+      answer(waiting, verdict, index, entry, outcome);
+    } else {
+      Object held = outcome;
+      // A caller that tries again gets the outcome from the session table of the next leader.
+      answers.hold(
+          false,
+          () -> answer(waiting, verdict, index, entry, held),
+          reason -> waiting.failed(new IndeterminateException(reason)));
+    }
+  }
+
+  private void answer(
+      Completion<R> waiting, Sessions.Verdict verdict, long index, Entry entry, Object outcome) {
+    try {
+      tell(waiting, verdict, index, entry, outcome);
+    } catch (RuntimeException e) {
+      // The command is applied all the same, and the caller has a deadline.
+      log.error("caller's callback failed group={} index={}", group, index, e);
     }
   }
 
@@ -241,12 +274,12 @@ public final class Commands<C, R> {
   private Sessions.Failure failed(long index, RuntimeException cause) {
     metrics.counter(FAILED_COMMANDS, "group", group).increment();
     boolean first = traced.size() < MAX_TRACES && traced.add(place(cause));
-    log.warn(
-        "command failed and is skipped on every node group={} index={} reason={}",
-        group,
-        index,
-        cause.toString(),
-        first ? cause : null);
+    // Applications reject commands by throwing, so only the first of each origin is a warning.
+    if (first) {
+      log.warn("command threw group={} index={} reason={}", group, index, cause.toString(), cause);
+    } else {
+      log.debug("command threw group={} index={} reason={}", group, index, cause.toString());
+    }
     return new Sessions.Failure(
         new CommandFailedException(
             group + ": the state machine failed at index " + index + ": " + cause, cause));
@@ -257,12 +290,17 @@ public final class Commands<C, R> {
     return e.getClass().getName() + (trace.length == 0 ? "" : trace[0]);
   }
 
-  /** Captures the state, and writes the corresponding sessions to {@code table}. */
-  Frozen freeze(ByteWriter table) {
+  /**
+   * Captures the state at {@code index}, and writes the corresponding sessions to {@code table}.
+   */
+  Frozen freeze(long index, ByteWriter table) {
     if (imported.isInProgress()) {
       throw new RefusedException("a restore is in progress");
     }
-    sessions.write(table, results);
+    sessions.write(
+        table,
+        results,
+        own ? Map.of() : answers.history().rows(index, answers.divergence().isPresent()));
     Frozen frozen = machine.freeze();
     if (frozen == null) {
       throw new IllegalStateException(machine.getClass().getName() + ".freeze returned null");
@@ -273,9 +311,12 @@ public final class Commands<C, R> {
   public void restore(InputStream state, ByteReader table, Applied at) throws IOException {
     imported.discard();
     machine.restore(state);
-    sessions.read(table, results);
+    Map<Long, Long> failureRows = sessions.read(table, results);
     table.expectEnd();
     timeMillis = at.timeMillis();
     machine.restored(at);
+    if (!own) {
+      answers.restored(at.index(), failureRows);
+    }
   }
 }

@@ -21,8 +21,11 @@ public final class Reader<M, T> extends InFlight.Operation implements Applier.Qu
 
   private final Function<? super M, ? extends CompletionStage<T>> asyncQuery;
 
-  /** The reason why the reader still waits, for the error message. Written by the group's loop. */
+  /** The reason why the reader still waits, for the error message. */
   public String delay = "not confirmed";
+
+  /** The gate of the group; null until the group has the reader. */
+  private AnswerGate answers;
 
   /** Creates a reader. Unless {@code result} is a {@link Reply}, its dependents must not block. */
   public Reader(
@@ -56,6 +59,11 @@ public final class Reader<M, T> extends InFlight.Operation implements Applier.Qu
     return mode instanceof Read.Linearizable linearizable && linearizable.lease();
   }
 
+  /** Makes the answer pass through {@code gate}. Call this before the reader is queued. */
+  public void answerThrough(AnswerGate gate) {
+    answers = gate;
+  }
+
   /** Evaluates the query while the state does not change, and answers. */
   @Override
   public void serve() {
@@ -64,9 +72,25 @@ public final class Reader<M, T> extends InFlight.Operation implements Applier.Qu
     } else if (isAsync()) {
       begin();
     } else {
-      evaluate().run();
-      end();
+      answer(evaluate());
     }
+  }
+
+  private void answer(Runnable answer) {
+    boolean confirmed = mode instanceof Read.Linearizable && !usesLease();
+    if (answers.isOpen(confirmed)) {
+      answer.run();
+      end();
+      return;
+    }
+    delay = AnswerGate.UNCONFIRMED;
+    answers.hold(
+        confirmed,
+        () -> {
+          answer.run();
+          end();
+        },
+        reason -> abort(reason, null));
   }
 
   boolean isAsync() {

@@ -145,9 +145,10 @@ public final class Sessions<R> {
   }
 
   /** The table, least recently used sessions first: their order is part of the state. */
-  void write(ByteWriter out, Codec<R> codec) {
+  void write(ByteWriter out, Codec<R> codec, Map<Long, Long> failureRows) {
     // Earlier releases read these rows as their oldest sessions, which no command uses.
     SortedMap<Long, Long> rows = owners.rows(sessions.keySet());
+    rows.putAll(failureRows);
     if (agreedTimeoutMillis > 0) {
       rows.put(TIMEOUT_ROW, agreedTimeoutMillis);
     }
@@ -185,7 +186,8 @@ public final class Sessions<R> {
     }
   }
 
-  void read(ByteReader in, Codec<R> codec) {
+  /** Replaces the table, and returns the rows of the {@link FailureHistory}. */
+  Map<Long, Long> read(ByteReader in, Codec<R> codec) {
     sessions.clear();
     oldestMillis = 0;
     latestId = 0;
@@ -203,12 +205,16 @@ public final class Sessions<R> {
     Session row = sessions.remove(TIMEOUT_ROW);
     agreedTimeoutMillis = row == null ? 0 : row.lowestPending;
     Map<Long, Long> ownerRows = new TreeMap<>();
+    Map<Long, Long> failureRows = new TreeMap<>();
     for (long id : List.copyOf(sessions.keySet())) {
       if (id >= SessionOwners.FIRST_ROW) {
         ownerRows.put(id, sessions.remove(id).lowestPending);
+      } else if (id >= FailureHistory.FIRST_ROW) {
+        failureRows.put(id, sessions.remove(id).lowestPending);
       }
     }
     owners.restore(ownerRows);
+    return failureRows;
   }
 
   /** Looks a session up, which makes it the one used last. */

@@ -69,8 +69,12 @@ public final class Callers<C, R> implements CommandRetries.Routes<R>, ReadQueue.
   /** Serves {@code reader} at once if that is possible, and otherwise later. Any thread. */
   public void read(Reader<?, ?> reader) {
     OperationException why = state.failure();
+    Optional<String> divergence = state.applier().answers().divergence();
+    reader.answerThrough(state.applier().answers());
     if (why != null) {
       reader.abort(why.getMessage(), why);
+    } else if (divergence.isPresent()) {
+      reader.abort(divergence.get(), null);
     } else if (!(mayServeHere(reader) && state.applier().tryServe(reader))) {
       reads.add(reader);
     }

@@ -108,7 +108,8 @@ public final class Contacts {
       return self
           + " waits to be added to group "
           + group
-          + ", or for its founders to begin it; see NodeList.add or RaftNode.addMember";
+          + ", or for its founders to begin it; see NodeList.add or RaftNode.addMember."
+          + " A group of a Cluster begins once each node has passed it to Cluster.follow";
     }
     if (isStranger(members)) {
       return self + " is not a member of group " + group + "; the members are " + members.members();

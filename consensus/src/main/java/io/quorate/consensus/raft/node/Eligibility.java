@@ -93,6 +93,10 @@ final class Eligibility {
     if (applier.failure() != null) {
       return applier.failure().getMessage();
     }
+    Optional<String> divergence = applier.answers().divergence();
+    if (divergence.isPresent()) {
+      return divergence.get();
+    }
     if (nowNanos - appliedSinceNanos > patienceNanos) {
       return "the state machine has been at work on index " + (now + 1) + " for too long";
     }

@@ -115,6 +115,11 @@ public final class GroupInspection {
         });
   }
 
+  /** Returns whether the state differs from that of the majority, and is being replaced. */
+  public boolean hasDiverged() {
+    return state.applier().answers().divergence().isPresent();
+  }
+
   /** Returns whether the state machine belongs to the application. */
   public boolean isOfUser() {
     return !state.group().isOwn();

@@ -2,6 +2,7 @@ package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.Role;
+import io.quorate.consensus.raft.apply.AnswerGate;
 import io.quorate.consensus.raft.apply.Applier;
 import io.quorate.consensus.raft.apply.Commands;
 import io.quorate.consensus.raft.apply.Group;
@@ -39,6 +40,9 @@ final class GroupState<C, R> {
 
     /** Reports that the state machine has failed. Any thread. */
     void applierStopped(RaftStoppedException why);
+
+    /** Compares the outcomes of commands with the other replicas soon. Any thread. */
+    void compareOutcomes();
   }
 
   /** Completes when the group is closed on this node; a failure does not close it. */
@@ -75,7 +79,11 @@ final class GroupState<C, R> {
                 node.options().sessionTimeout().toMillis(),
                 environment.metrics(),
                 new StateImport(
-                    group.machine(), node.storage(), SnapshotFiles.importPrefix(group.name()))),
+                    group.machine(), node.storage(), SnapshotFiles.importPrefix(group.name())),
+                new AnswerGate(
+                    environment.clock()::monotonicNanos,
+                    node.options().operationTimeout().toNanos(),
+                    driver::compareOutcomes)),
             driver::applierStopped);
     this.journal = new JournalKeeper(() -> group.isShrinkable() && node.compaction().isDiskLow());
     this.memory = node.memory().open();

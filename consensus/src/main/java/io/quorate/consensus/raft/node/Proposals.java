@@ -66,7 +66,7 @@ final class Proposals<C, R> {
       return "stopped";
     }
     if (!journal.isBehind() && state.applier().failure() == null) {
-      return "";
+      return state.applier().answers().divergence().orElse("");
     }
     findAbleLeader();
     return state.self()

@@ -73,6 +73,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   private final Eligibility eligibility;
   private final BrokenLinks brokenLinks;
   private final Diagnosis diagnosis;
+  private final OutcomeComparison comparison;
   private final Proposals<C, R> proposals;
   private final Relay<C, R> relay;
   private final Callers<C, R> callers;
@@ -110,6 +111,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     this.eligibility = new Eligibility(state, snapshots, calls);
     this.brokenLinks = new BrokenLinks(state, eligibility, calls);
     this.diagnosis = new Diagnosis(state, contacts, removal, eligibility);
+    this.comparison = new OutcomeComparison(state, new DivergenceRepair(state, snapshots));
     this.proposals =
         new Proposals<>(
             state, new Admission<>(state, () -> fullDisks.shortage(core.log().configuration())));
@@ -191,6 +193,15 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
 
   Diagnosis diagnosis() {
     return diagnosis;
+  }
+
+  OutcomeComparison comparison() {
+    return comparison;
+  }
+
+  @Override
+  public void compareOutcomes() {
+    comparison.hurry();
   }
 
   Quiescence quiescence() {
@@ -388,6 +399,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     }
     board.update(core);
     applier.resume();
+    comparison.schedule();
     if (applier.failure() == null) {
       started.complete(null);
     } else {
@@ -524,6 +536,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
       applier.apply(e.firstIndex(), e.entries(), proposals.committed(e.firstIndex(), e.entries()));
       snapshots.grew(e.bytes());
       schedule.committed(e.bytes());
+      comparison.committed();
     } else if (effect instanceof Effect.AwaitApplied e) {
       reader.awaitApplied(e.bytes());
     } else if (effect instanceof Effect.Load e) {
@@ -539,6 +552,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     } else if (effect instanceof Effect.Became e) {
       became(e);
     } else if (effect instanceof Effect.Reconfigured e) {
+      comparison.reconfigured();
       chains.reset();
       sender.reserveConnections(core.log().configuration());
       logChange(

@@ -92,10 +92,15 @@ final class SnapshotDownload {
   private volatile Throwable notWritten;
 
   SnapshotDownload(GroupState<?, ?> state, List<Part> parts) {
+    this(state, parts, state::leaderWhileRunning);
+  }
+
+  /** Copies from the member that {@code source} names, instead of the leader. */
+  SnapshotDownload(GroupState<?, ?> state, List<Part> parts, Supplier<Optional<NodeId>> source) {
     this.node = state.node();
     this.scope = state.scope();
     this.groupId = state.group().id();
-    this.leader = state::leaderWhileRunning;
+    this.leader = source;
     this.parts = parts;
     this.maxBytes =
         Math.min(

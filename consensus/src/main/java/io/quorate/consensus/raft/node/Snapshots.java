@@ -256,6 +256,30 @@ public final class Snapshots<C, R> {
     journal.drop(effect.mark().index());
   }
 
+  /** The latest snapshot; empty if there is none. */
+  Optional<SnapshotId> latestId() {
+    return Optional.ofNullable(latest).map(SnapshotFiles.Stored::id);
+  }
+
+  /**
+   * Replaces the state by a published snapshot of committed entries, and resumes the applier, which
+   * the caller has paused.
+   */
+  void replaceState(SnapshotFiles.Stored stored, Runnable then) {
+    if (latest == null || stored.mark().index() >= latest.mark().index()) {
+      latest = stored;
+      compact();
+    }
+    blocking(
+        "cannot restore a snapshot",
+        () -> {
+          restoreNow(stored);
+          files.deleteBefore(stored.id());
+          applier.resume();
+          scope.execute(then);
+        });
+  }
+
   private void received(SnapshotFiles.Stored complete) {
     if (latest == null || complete.mark().index() >= latest.mark().index()) {
       latest = complete;

@@ -96,7 +96,20 @@ public final class SnapshotFiles {
   private final String directory;
   private final String group;
 
+  /** The name of the file that is being received. */
+  private final String incoming;
+
   public SnapshotFiles(Storage storage, String group) {
+    this(storage, group, INCOMING);
+  }
+
+  /** The same files, for a repair that may receive a snapshot while the leader sends another. */
+  public static SnapshotFiles forRepair(Storage storage, String group) {
+    return new SnapshotFiles(storage, group, UNFINISHED + "-repair.tmp");
+  }
+
+  private SnapshotFiles(Storage storage, String group, String incoming) {
+    this.incoming = incoming;
     this.storage = storage;
     this.group = group;
     this.directory = directory(group);
@@ -221,7 +234,7 @@ public final class SnapshotFiles {
    * @return false if it was given up before and has not begun anew
    */
   public boolean receive(long offset, byte[] bytes) {
-    String path = directory + "/" + INCOMING;
+    String path = directory + "/" + incoming;
     if (offset == 0) {
       storage.delete(path);
     } else if (!storage.exists(path)) {
@@ -238,7 +251,7 @@ public final class SnapshotFiles {
 
   /** Makes room: what has been received of a snapshot is of no use any more. */
   public void discardIncoming() {
-    storage.delete(directory + "/" + INCOMING);
+    storage.delete(directory + "/" + incoming);
   }
 
   /**
@@ -246,7 +259,7 @@ public final class SnapshotFiles {
    * #publish published}; empty if the file is not as {@code id} states.
    */
   public Optional<Stored> received(SnapshotId id) {
-    String path = directory + "/" + INCOMING;
+    String path = directory + "/" + incoming;
     try (StorageFile file = storage.open(path)) {
       file.force(true);
     }
