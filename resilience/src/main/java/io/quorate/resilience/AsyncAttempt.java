@@ -88,7 +88,7 @@ final class AsyncAttempt<T, R> implements Attempt {
         return new RejectedException.DeadlineExceeded(p.name);
       }
       if (picker != null) {
-        pick = picker.pick(0, tried, startNanos);
+        pick = picker.pick(Picker.NO_KEY, tried, startNanos);
         if (pick == Picker.NONE) {
           return new RejectedException.NoTarget(p.name);
         }

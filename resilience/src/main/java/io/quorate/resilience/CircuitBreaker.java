@@ -16,6 +16,9 @@ import org.slf4j.LoggerFactory;
  * Stops calls to what keeps failing, and lets a few through from time to time to see whether it has
  * recovered. Safe for use by many threads; lock free; calls allocate nothing.
  *
+ * <p>Prefer {@link Guard.Builder#breaker(CircuitBreakerOptions)}, which acquires and settles the
+ * tokens. Create a breaker yourself to share it among guards, or for calls that no guard can wrap.
+ *
  * <p>An admission is a token, {@code [start 42 | probe 4 | epoch 17 | 1]}. Each token should be
  * settled once, by {@link #success}, {@link #failure} or {@link #ignore}:
  *

@@ -15,9 +15,17 @@ public interface Picker<T> {
   long NONE = 0;
 
   /**
+   * The affinity of a call without a key. Such calls are balanced by load.
+   *
+   * @since 0.2.0
+   */
+  long NO_KEY = 0x6e6f6b6500000000L;
+
+  /**
    * Picks a target, and counts it as in flight until {@link #done}.
    *
-   * @param affinity hash of the key that the call is about; a picker without affinity ignores it
+   * @param affinity the call's numeric key or the hash of its key, or {@link #NO_KEY}; a picker
+   *     without affinity ignores it
    * @param tried targets of earlier attempts of the same call: avoided while there is another
    * @param nowNanos the monotonic clock
    * @return a token, or {@link #NONE}
@@ -62,7 +70,28 @@ public interface Picker<T> {
     return true;
   }
 
-  /** This picker with every pick made for {@code affinity}: calls about one key meet one target. */
+  /**
+   * As {@link #withAffinity(long)}, with a 64-bit hash of {@code key} that is the same in all
+   * processes and releases.
+   *
+   * @since 0.2.0
+   */
+  default Picker<T> withAffinity(CharSequence key) {
+    // FNV-1a of the UTF-16 units, then the finalizer of SplitMix64.
+    long hash = 0xcbf29ce484222325L;
+    for (int i = 0; i < key.length(); i++) {
+      hash = (hash ^ key.charAt(i)) * 0x100000001b3L;
+    }
+    hash = (hash ^ (hash >>> 30)) * 0xbf58476d1ce4e5b9L;
+    hash = (hash ^ (hash >>> 27)) * 0x94d049bb133111ebL;
+    return withAffinity(hash ^ (hash >>> 31));
+  }
+
+  /**
+   * Returns this picker for calls about one key, which all reach the same target.
+   *
+   * @param affinity a numeric key, or the hash of a key
+   */
   default Picker<T> withAffinity(long affinity) {
     Picker<T> picker = this;
     return new Picker<>() {

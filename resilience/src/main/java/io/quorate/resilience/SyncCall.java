@@ -211,7 +211,7 @@ final class SyncCall {
       Pipeline p, Picker<T> picker, Tried<T> tried, long nowNanos, long held, int number) {
     long pick = Picker.NONE;
     try {
-      pick = picker.pick(0, tried, nowNanos);
+      pick = picker.pick(Picker.NO_KEY, tried, nowNanos);
     } catch (RuntimeException | Error e) {
       throw new BrokenPart(e);
     } finally {

@@ -1,5 +1,6 @@
 package io.quorate.resilience.balance;
 
+import io.quorate.resilience.Picker;
 import io.quorate.resilience.Tried;
 import java.util.List;
 import java.util.Objects;
@@ -7,6 +8,11 @@ import java.util.function.LongFunction;
 
 /** Keeps the calls about one key at one replica, as long as that is reasonable. */
 final class Affinity<T> extends Policy<T> {
+  /** Ids and 32-bit hash codes are below this bound; only one 64-bit hash in a million is. */
+  private static final long SMALL = 1L << 44;
+
+  private static final long[] PROBES = {0, 1, 2, 3, 4, 5, 6, 7, Integer.MAX_VALUE};
+
   private final LongFunction<? extends List<? extends T>> preference;
   private final double maxLoad;
   private final Policy<T> fallback;
@@ -36,11 +42,41 @@ final class Affinity<T> extends Policy<T> {
   /** Other keys would lose their sessions or caches. */
   @Override
   boolean mayTry(Member<T> member, long affinity) {
+    if (affinity == Picker.NO_KEY) {
+      return true;
+    }
     try {
-      List<? extends T> targets = preference.apply(affinity);
+      List<? extends T> targets = targetsOf(affinity);
       return !targets.isEmpty() && member.target.equals(targets.get(0));
     } catch (RuntimeException | Error e) {
       failures.add(e);
+      return false;
+    }
+  }
+
+  /**
+   * A preference that reads its argument as a position among 2^64 sees all small keys in one place.
+   * Any other preference gets the key unchanged, since it may be the index of a shard.
+   */
+  private List<? extends T> targetsOf(long key) {
+    List<? extends T> targets = preference.apply(key);
+    if (key <= -SMALL || key >= SMALL) {
+      return targets;
+    }
+    // Consecutive keys differ in a table or a modulus, and distant ones differ in ranges.
+    for (long other : PROBES) {
+      if (!isAlso(targets, key < 0 ? ~other : other)) {
+        return targets;
+      }
+    }
+    return preference.apply(PickRandom.mix(key));
+  }
+
+  private boolean isAlso(List<? extends T> targets, long otherKey) {
+    try {
+      return targets.equals(preference.apply(otherKey));
+    } catch (RuntimeException outOfRange) {
+      // The preference knows only the application's own keys, so it is no ring.
       return false;
     }
   }
@@ -69,8 +105,11 @@ final class Affinity<T> extends Policy<T> {
   @Override
   Member<T> choose(
       Group<T> group, Tried<T> tried, int level, long affinity, long random, int tick) {
+    if (affinity == Picker.NO_KEY) {
+      return null;
+    }
     try {
-      return preferred(preference.apply(affinity), group, tried, level, affinity);
+      return preferred(targetsOf(affinity), group, tried, level, affinity);
     } catch (RuntimeException | Error e) {
       // Users' code, null lists among it: the call goes where it would without affinity.
       failures.add(e);

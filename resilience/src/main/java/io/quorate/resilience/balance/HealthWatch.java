@@ -48,6 +48,8 @@ final class HealthWatch<T> {
   // Guarded by the lock.
   private final Hysteresis hysteresis;
   private boolean waiting;
+  /** True if the log says that the target is unhealthy. */
+  private boolean reported;
   /** True if a call of the probe has not returned: there is never a second one beside it. */
   private boolean asking;
   private long round;
@@ -118,6 +120,7 @@ final class HealthWatch<T> {
 
   private void ask(long current) {
     CompletionStage<Boolean> stage = null;
+    Throwable thrown = null;
     try {
       stage =
           Objects.requireNonNull(
@@ -125,11 +128,12 @@ final class HealthWatch<T> {
     } catch (Exception | Error e) {
       // An exception from a probe concerns its target, as does a null stage; probing goes on.
       log.debug("health probe failed target={}", target, e);
+      thrown = e;
     }
     if (!asked(current, stage)) {
       cancel(stage);
     } else if (stage == null) {
-      end(current, false, false);
+      end(current, false, false, thrown);
     } else {
       listen(current, stage);
     }
@@ -152,10 +156,10 @@ final class HealthWatch<T> {
 
   private void listen(long current, CompletionStage<Boolean> stage) {
     try {
-      stage.whenComplete((good, failure) -> end(current, Boolean.TRUE.equals(good), false));
+      stage.whenComplete((good, failure) -> end(current, Boolean.TRUE.equals(good), false, failure));
     } catch (RuntimeException | Error e) {
       log.debug("health probe's stage failed target={}", target, e);
-      end(current, false, false);
+      end(current, false, false, e);
     }
   }
 
@@ -167,7 +171,7 @@ final class HealthWatch<T> {
     } finally {
       lock.unlock();
     }
-    end(current, false, true);
+    end(current, false, true, null);
     interrupt(call, target, timeoutNanos);
     if (late != null) {
       elsewhere(() -> cancel(late), () -> cancel(late));
@@ -195,7 +199,8 @@ final class HealthWatch<T> {
     }
   }
 
-  private void end(long current, boolean passed, boolean timedOut) {
+  /** {@code failure} is null unless the probe has thrown. */
+  private void end(long current, boolean passed, boolean timedOut, Throwable failure) {
     lock.lock();
     try {
       if (stopped || current != round || !waiting) {
@@ -211,6 +216,11 @@ final class HealthWatch<T> {
       long tookNanos =
           timedOut ? timeoutNanos : Math.max(0, parts.clock().getAsLong() - startNanos);
       tell(listener -> listener.onProbe(target, passed, tookNanos));
+      // Not tied to a change, since a new target that fails its probes has never been healthy.
+      if (healthy ? reported : !passed && !reported) {
+        reported = !healthy;
+        notices.add(listener -> logHealth(healthy, timedOut, failure));
+      }
       if (changed) {
         tell(listener -> listener.onHealth(target, healthy));
       }
@@ -218,6 +228,20 @@ final class HealthWatch<T> {
       lock.unlock();
     }
     notices.deliver();
+  }
+
+  private void logHealth(boolean healthy, boolean timedOut, Throwable failure) {
+    if (healthy) {
+      log.info("replica is healthy again target={}", target);
+    } else if (failure != null) {
+      log.warn("replica is unhealthy target={} reason={}", target, failure.toString(), failure);
+    } else {
+      String reason =
+          timedOut
+              ? "the probe did not answer within " + parts.options().timeout()
+              : "the probe did not return true";
+      log.warn("replica is unhealthy target={} reason={}", target, reason);
+    }
   }
 
   private void tell(Consumer<Listener<? super T>> notice) {

@@ -64,12 +64,15 @@ public abstract class Policy<T> {
    * The first replica of the key's preference list that is available. If none is, or the one found
    * has more than {@code maxLoad} times its weight's share of the calls in flight, the next one of
    * the list; past its end, a replacement that stays the same for the key. The list spans zones.
-   * Calls with an empty list are balanced by {@link #peakEwma}.
+   * Calls without a key, or with an empty list, are balanced
+   * by {@link #peakEwma}.
    *
    * <p>A newcomer takes its keys over one by one during its slow start, always the same ones first.
    *
-   * @param preference from key hash to targets, the owner first; must be fast. If
-   *     it fails, calls go where they would without it
+   * @param preference maps the number of {@code withAffinity} to targets, the owner first; for a
+   *     ring, pass {@code ring::ownersOf}. It must be fast. If it fails, calls go where they would
+   *     without it. If it gives all small numbers the same targets, as {@code ring::ownersOfHash}
+   *     does, such numbers are hashed first
    * @param maxLoad bound of the load relative to the mean, above 1; infinity for none
    */
   public static <T> Policy<T> affinity(

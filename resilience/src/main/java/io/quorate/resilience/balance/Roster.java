@@ -16,6 +16,8 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The members of a balancer and what is known of their health: the slow half of it. Every change is
@@ -26,6 +28,8 @@ import java.util.function.LongSupplier;
  * clock would otherwise end an ejection before it has begun.
  */
 final class Roster<T> {
+  private static final Logger log = LoggerFactory.getLogger(LoadBalancer.class);
+
   /** From this number on, changes that follow each other closely are published together. */
   private static final int MANY_MEMBERS = 1_000;
 
@@ -156,7 +160,22 @@ final class Roster<T> {
     fleet = new Fleet<>(entries, localZone, options, decay);
     if (fleet.panicking != before.panicking) {
       boolean panicking = fleet.panicking;
+      int available = fleet.available;
+      int replicas = fleet.members;
+      notices.add(listener -> logPanic(panicking, available, replicas));
       notices.add(listener -> listener.onPanic(panicking));
+    }
+  }
+
+  private static void logPanic(boolean panicking, int available, int replicas) {
+    if (panicking) {
+      log.warn(
+          "panic mode begins, since too many replicas are unhealthy or ejected; they are called"
+              + " anyway available={} replicas={}",
+          available,
+          replicas);
+    } else {
+      log.info("panic mode ends available={} replicas={}", available, replicas);
     }
   }
 
