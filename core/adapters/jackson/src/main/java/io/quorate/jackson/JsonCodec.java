@@ -29,8 +29,9 @@ import tools.jackson.databind.module.SimpleModule;
  * Writes values as JSON in UTF-8, and reads all remaining bytes as one value. Thread-safe.
  *
  * <p>Fields, map entries and the elements of sets are sorted, and absent fields are omitted, so
- * that equal values have equal bytes. The order of a linked map or set is therefore lost. Unknown
- * fields are ignored, and missing fields get their type's default.
+ * that equal values have equal bytes. A field that is declared as a linked set or map, or has a
+ * comparator, is refused if that would change its order. Unknown fields are ignored, and missing
+ * fields get their type's default.
  *
  * <p>Each value is read back when it is written. A value that would change is refused with an
  * {@link IllegalArgumentException} that names the type and the field.
@@ -123,8 +124,22 @@ public final class JsonCodec<T> implements Codec<T> {
       return json;
     } catch (JacksonException e) {
       throw new IllegalArgumentException(
-          "cannot write " + typeName + " as JSON: " + e.getMessage(), e);
+          "cannot write " + typeName + " as JSON: " + reason(value, e), e);
     }
+  }
+
+  /** Jackson advises turning the sorting off, which would give equal keys different bytes. */
+  private String reason(T value, JacksonException failure) {
+    try {
+      writer
+          .without(SerializationFeature.FAIL_ON_ORDER_MAP_BY_INCOMPARABLE_KEY)
+          .writeValueAsBytes(value);
+    } catch (JacksonException otherCause) {
+      return failure.getMessage();
+    }
+    return "a map has incomparable keys"
+        + (failure.getPath().isEmpty() ? "" : " at " + failure.getPathReference())
+        + ". Use strings, numbers or enums as keys, or a list of entries";
   }
 
   private void requireSame(T value, byte[] json) {
@@ -140,14 +155,10 @@ public final class JsonCodec<T> implements Codec<T> {
               + e.getMessage(),
           e);
     }
-    Optional<String> difference = new RoundTrip(beans, mapper).difference(value, copy);
+    Optional<String> difference =
+        new RoundTrip(beans, mapper).difference(value, copy, reader::getValueType);
     if (difference.isPresent()) {
-      throw new IllegalArgumentException(
-          "cannot write as JSON: "
-              + typeName
-              + difference.get()
-              + ". Use a record, @JsonProperty or @JsonTypeInfo, or exclude the field with"
-              + " transient or @JsonIgnore");
+      throw new IllegalArgumentException("cannot write as JSON: " + typeName + difference.get());
     }
   }
 
