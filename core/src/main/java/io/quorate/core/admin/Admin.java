@@ -22,6 +22,7 @@ import io.quorate.core.status.Survey;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Request;
 import io.quorate.core.transport.Transport;
+import io.quorate.core.transport.rpc.ReportsListening;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Collection;
@@ -237,7 +238,7 @@ public final class Admin {
   private CompletableFuture<Page> render(String path) {
     String[] parts = path.split("\\?", 2);
     return switch (parts[0]) {
-      case "/live" -> probe(probes.live(), "live");
+      case "/live" -> probe(probes.live().thenApply(found -> found.or(this::notListening)), "live");
       case "/ready" -> ready(parts.length == 1 ? "" : parts[1]);
       case "/can-stop" -> probe(probes.canStop(), "can stop");
       case "/health" -> probe(probes.health(), "ready");
@@ -261,6 +262,12 @@ public final class Admin {
   private CompletableFuture<Page> probe(
       CompletableFuture<Optional<String>> objection, String fine) {
     return objection.thenApply(found -> text(found.isEmpty() ? 200 : 503, found.orElse(fine)));
+  }
+
+  private Optional<String> notListening() {
+    return transport.current() instanceof ReportsListening listening
+        ? listening.whyNotListening()
+        : Optional.empty();
   }
 
   private CompletableFuture<Page> metrics() {

@@ -22,7 +22,9 @@ import java.nio.channels.ByteChannel;
 public interface Wire {
   /**
    * Begins to accept connections. The wire defines the meaning of an address; the library resolves
-   * no host names for it.
+   * no host names for it. Port 0 needs no support: if the server keeps that address, the library
+   * chooses a port. After {@link Server#accept} has failed, the library closes the server, and
+   * listens at its address again.
    *
    * @throws IOException if {@code address} is in use or cannot be used
    */

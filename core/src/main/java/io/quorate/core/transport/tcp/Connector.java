@@ -4,6 +4,7 @@ import io.netty.channel.Channel;
 import io.quorate.core.transport.Address;
 import java.net.InetSocketAddress;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Consumer;
 
 /** The lowest layer of a transport: makes and accepts the channels of connections. Thread-safe. */
@@ -13,6 +14,11 @@ interface Connector extends Link.Dialer {
 
   /** The address at which other nodes reach this node. */
   Address advertised();
+
+  /** As {@link io.quorate.core.transport.rpc.ReportsListening#whyNotListening}. */
+  default Optional<String> whyNotListening() {
+    return Optional.empty();
+  }
 
   /** Returns whether only processes of this machine can connect. */
   boolean isLocal();

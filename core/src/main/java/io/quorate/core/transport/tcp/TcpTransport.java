@@ -15,6 +15,7 @@ import io.quorate.core.transport.TransportOptions;
 import io.quorate.core.transport.Wire;
 import io.quorate.core.transport.rpc.Carrier;
 import io.quorate.core.transport.rpc.OutgoingRequest;
+import io.quorate.core.transport.rpc.ReportsListening;
 import io.quorate.core.transport.rpc.ServiceEndpoint;
 import io.quorate.core.transport.rpc.Services;
 import java.net.InetAddress;
@@ -38,7 +39,8 @@ import java.util.function.Consumer;
  * The transport over TCP or over a {@link Wire}. Each peer has one {@link Link}, and sends its own
  * messages on a connection that it makes. Thread-safe.
  */
-public final class TcpTransport implements Transport, Carrier, AcceptedConnection.Acceptor {
+public final class TcpTransport
+    implements Transport, Carrier, ReportsListening, AcceptedConnection.Acceptor {
   private static final long CLOSE_SECONDS = 1;
 
   /** Peers for whom requests wait before they are found; beyond it they are refused. */
@@ -200,6 +202,11 @@ public final class TcpTransport implements Transport, Carrier, AcceptedConnectio
   @Override
   public Address advertised() {
     return connector.advertised();
+  }
+
+  @Override
+  public Optional<String> whyNotListening() {
+    return connector.whyNotListening();
   }
 
   @Override

@@ -15,6 +15,7 @@ import java.net.InetSocketAddress;
 import java.nio.channels.ByteChannel;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArraySet;
@@ -22,13 +23,10 @@ import java.util.concurrent.Future;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 
 /** Makes and accepts connections on a user's {@link Wire}. Thread-safe. */
 final class WireConnector implements Connector {
-  private static final long ACCEPT_PAUSE_NANOS = 1_000_000_000;
-
   /** A wire does not name the origins of connections, so all count as one host. */
   private static final InetSocketAddress CALLER = Places.unresolved(new Address("wire", 0));
 
@@ -38,7 +36,7 @@ final class WireConnector implements Connector {
   private final AcceptedConnection.Acceptor acceptor;
   private final Admission admission;
   private final Wire wire;
-  private final Wire.Server server;
+  private final WireListener listener;
   private final Address address;
 
   /** At most two threads for each connection. Never shut down, since idle threads end. */
@@ -59,8 +57,8 @@ final class WireConnector implements Connector {
             shared.limits(), shared.metrics(), shared.warnings(), acceptor::reservedConnections);
     this.wire = shared.options().wire().orElseThrow();
     try {
-      this.server = listen(shared.options());
-      this.address = Objects.requireNonNull(server.address(), "the address of the wire's server");
+      this.listener = listen(shared.options());
+      this.address = listener.address();
     } catch (RuntimeException e) {
       tls.close();
       throw e;
@@ -73,10 +71,10 @@ final class WireConnector implements Connector {
             TimeUnit.SECONDS,
             new SynchronousQueue<>(),
             new DefaultThreadFactory("quorate-" + shared.self() + "-wire", true));
-    threads.execute(this::accept);
+    threads.execute(() -> listener.run(this::accepted));
   }
 
-  private Wire.Server listen(TransportOptions options) {
+  private WireListener listen(TransportOptions options) {
     if (options.security() instanceof Security.LoopbackOnly && !wire.isLocal()) {
       throw new IllegalArgumentException(
           "wire "
@@ -85,32 +83,19 @@ final class WireConnector implements Connector {
     }
     Address given = options.listen();
     Address own = new Address(options.advertise().orElse(given.host()), given.port());
-    try {
-      return Objects.requireNonNull(wire.listen(own), "the wire's server");
-    } catch (IOException e) {
-      throw new IllegalStateException("cannot listen at " + own + ": " + e.getMessage(), e);
-    }
+    return new WireListener(wire, own, shared.clock(), shared.random());
   }
 
-  private void accept() {
-    while (!stopped) {
-      try {
-        WireChannel channel = channel(server.accept(), CALLER);
-        if (admission.admits(channel)) {
-          channel
-              .config()
-              .setWriteBufferWaterMark(
-                  new WriteBufferWaterMark(
-                      shared.limits().lowWaterBytes(), shared.limits().highWaterBytes()));
-          tls.addServer(channel.pipeline());
-          register(channel, loops.next(), new AcceptedConnection(shared, acceptor));
-        }
-      } catch (IOException | RuntimeException | Error e) {
-        if (!stopped) {
-          NettyLoops.log.warn("wire failed to accept a connection at={}", address, e);
-          LockSupport.parkNanos(ACCEPT_PAUSE_NANOS);
-        }
-      }
+  private void accepted(ByteChannel stream) {
+    WireChannel channel = channel(stream, CALLER);
+    if (admission.admits(channel)) {
+      channel
+          .config()
+          .setWriteBufferWaterMark(
+              new WriteBufferWaterMark(
+                  shared.limits().lowWaterBytes(), shared.limits().highWaterBytes()));
+      tls.addServer(channel.pipeline());
+      register(channel, loops.next(), new AcceptedConnection(shared, acceptor));
     }
   }
 
@@ -198,7 +183,12 @@ final class WireConnector implements Connector {
   @Override
   public void stopListening() {
     stopped = true;
-    WireChannel.release(server);
+    listener.stop();
+  }
+
+  @Override
+  public Optional<String> whyNotListening() {
+    return listener.whyNotListening();
   }
 
   @Override

@@ -10,13 +10,16 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ByteChannel;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.junit.jupiter.api.AfterEach;
@@ -131,17 +134,7 @@ public abstract class WireConformance {
   @Test
   public void nodes_find_each_other_and_answer_requests() {
     Environment a = node(0);
-    Environment b = node(1);
-    b.transport()
-        .open(
-            "echo",
-            b.eventLoop("echo"),
-            new Handler() {
-              @Override
-              public void onRequest(Request request) {
-                request.respond(request.payload());
-              }
-            });
+    Environment b = echoing(node(1));
     Endpoint client = a.transport().open("echo", a.eventLoop("echo"), Handler.NONE);
     assertThat(a.transport().meet(b.transport().address()).join()).containsExactly(b.self());
     for (int bytes : new int[] {0, 1, 70_000, 1 << 20}) {
@@ -150,13 +143,86 @@ public abstract class WireConformance {
     }
   }
 
+  /**
+   * Starts two clients without {@code withListen}.
+   *
+   * @since 0.2.0
+   */
+  @Test
+  public void clients_need_no_address() {
+    Environment server = echoing(node(0));
+    assertReaches(client("c1"), server);
+    assertReaches(client("c2"), server);
+  }
+
+  /**
+   * Closes the server of a running node.
+   *
+   * @since 0.2.0
+   */
+  @Test
+  public void a_node_whose_server_has_ended_listens_again() throws Exception {
+    BlockingQueue<Wire.Server> servers = new LinkedBlockingQueue<>();
+    Wire tested = wire();
+    Wire recording =
+        new Wire() {
+          @Override
+          public Server listen(Address address) throws IOException {
+            Server server = tested.listen(address);
+            servers.add(server);
+            return server;
+          }
+
+          @Override
+          public ByteChannel connect(Address address) throws IOException {
+            return tested.connect(address);
+          }
+        };
+    Environment node = echoing(start(options("n0", recording).withListen(address(0))));
+    List<Wire.Server> first = new ArrayList<>();
+    servers.drainTo(first);
+    first.get(first.size() - 1).close();
+
+    assertThat(servers.poll(PATIENCE.toSeconds(), TimeUnit.SECONDS))
+        .as("a new server at the same address")
+        .isNotNull();
+    assertReaches(node(1), node);
+  }
+
+  private static void assertReaches(Environment from, Environment to) {
+    Endpoint client = from.transport().open("echo", from.eventLoop("echo"), Handler.NONE);
+    assertThat(from.transport().meet(to.transport().address()).join()).containsExactly(to.self());
+    assertThat(client.request(to.self(), new byte[] {7}, PATIENCE).join()).containsExactly(7);
+  }
+
+  private static Environment echoing(Environment node) {
+    node.transport()
+        .open(
+            "echo",
+            node.eventLoop("echo"),
+            new Handler() {
+              @Override
+              public void onRequest(Request request) {
+                request.respond(request.payload());
+              }
+            });
+    return node;
+  }
+
   private Environment node(int index) {
-    return own(
-        Environment.real(
-            EnvironmentOptions.of(NodeId.of("n" + index), "wire")
-                .withListen(address(index))
-                .withWire(wire())
-                .insecure()));
+    return start(options("n" + index, wire()).withListen(address(index)));
+  }
+
+  private Environment client(String name) {
+    return start(options(name, wire()));
+  }
+
+  private static EnvironmentOptions options(String name, Wire wire) {
+    return EnvironmentOptions.of(NodeId.of(name), "wire").withWire(wire).insecure();
+  }
+
+  private Environment start(EnvironmentOptions options) {
+    return own(Environment.real(options));
   }
 
   private Ends connected() throws Exception {
