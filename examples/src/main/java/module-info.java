@@ -27,6 +27,8 @@ module io.quorate.examples {
       info.picocli;
   opens io.quorate.examples.embeddings to
       info.picocli;
+  opens io.quorate.examples.gateway to
+      info.picocli;
   opens io.quorate.examples.jobs to
       info.picocli;
   opens io.quorate.examples.member to

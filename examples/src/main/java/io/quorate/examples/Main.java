@@ -3,6 +3,7 @@ package io.quorate.examples;
 import io.quorate.examples.breaker.BreakerProgram;
 import io.quorate.examples.cli.Release;
 import io.quorate.examples.embeddings.EmbeddingsProgram;
+import io.quorate.examples.gateway.GatewayProgram;
 import io.quorate.examples.jobs.JobsProgram;
 import io.quorate.examples.member.MemberProgram;
 import io.quorate.examples.node.NodeProgram;
@@ -27,6 +28,7 @@ import picocli.CommandLine.Command;
     versionProvider = Release.class,
     subcommands = {
       PlatformProgram.class,
+      GatewayProgram.class,
       NodeProgram.class,
       MemberProgram.class,
       TrainingProgram.class,

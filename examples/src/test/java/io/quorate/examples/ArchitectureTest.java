@@ -277,6 +277,7 @@ class ArchitectureTest {
           Map.entry("io.quorate.core.transport.tcp.Places", "names the places of a peer"),
           Map.entry("io.quorate.core.transport.tcp.WireChannel", "calls the user's wire"),
           Map.entry("io.quorate.core.transport.tcp.WireConnector", "threads of the user's wire"),
+          Map.entry("io.quorate.core.transport.tcp.WireListener", "pauses the thread that accepts"),
           Map.entry("io.quorate.core.transport.tcp.TlsFiles", "reads keys and certificates"),
           Map.entry("io.quorate.core.runtime.RightsFile", "reads the file of rights"),
           Map.entry("io.quorate.core.identity.NodeLocation", "reads the host name"),

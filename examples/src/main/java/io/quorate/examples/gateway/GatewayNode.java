@@ -1,0 +1,110 @@
+package io.quorate.examples.gateway;
+
+import com.sun.net.httpserver.HttpServer;
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.cluster.ClusterOptions;
+import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.raft.Read;
+import io.quorate.core.codec.Codec;
+import io.quorate.partitioning.ConsistentHashRing;
+import io.quorate.partitioning.Member;
+import io.quorate.partitioning.Partitioner;
+import io.quorate.partitioning.RingOptions;
+import io.quorate.replication.quorum.QuorumStore;
+import io.quorate.resilience.Guard;
+import io.quorate.resilience.Retry;
+import io.quorate.resilience.balance.LoadBalancer;
+import io.quorate.resilience.balance.Policy;
+import io.quorate.resilience.balance.Replica;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.URI;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+
+/** One process of the gateway, which uses all five primitives to answer a user's request. */
+public final class GatewayNode {
+  /** The answer if no back end answers, or the breaker is open. */
+  private static final String FALLBACK = "bestsellers";
+
+  private final QuorumStore<String, String> profiles;
+  private final RaftNode<String, Long, UsageLedger> usage;
+  private final LoadBalancer<String> backEnds;
+  private final Guard guard;
+
+  private GatewayNode(Cluster cluster, List<String> servers) {
+    // The quorum store has each user's profile on three nodes.
+    profiles = QuorumStore.open(cluster, "profiles", Codec.STRING, Codec.STRING);
+    // The Raft node counts the requests for billing.
+    usage = cluster.raft().group("usage").open(new UsageLedger(), Codec.STRING, Codec.LONG);
+    cluster.follow(usage);
+    // The ring gives each user a back end, and the balancer avoids back ends that fail.
+    Partitioner<String> ring = ConsistentHashRing.of(Member.all(servers), RingOptions.defaults());
+    backEnds =
+        LoadBalancer.<String>builder()
+            .policy(Policy.affinity(ring::ownersOf, 1.25))
+            .build(servers.stream().map(Replica::of).toList());
+    // The guard retries on another back end, and its breaker opens if most calls fail.
+    guard =
+        Guard.named("ranker")
+            .timeout(Duration.ofSeconds(10))
+            .retry(Retry.idempotent(3))
+            .breaker()
+            .build();
+  }
+
+  /** Answers {@code profile USER INTEREST}, {@code rank USER} and {@code usage}. */
+  private String handle(String request) throws Exception {
+    String[] words = request.split(" ", -1);
+    return switch (words[0]) {
+      case "profile" -> profiles.put(words[1], words[2]).thenApply(version -> "stored").join();
+      case "rank" -> rank(words[1]);
+      case "usage" -> usage.read(UsageLedger::total, Read.LINEARIZABLE).join().toString();
+      default -> throw new IllegalArgumentException("unknown request " + words[0]);
+    };
+  }
+
+  private String rank(String user) throws Exception {
+    String interest = profiles.get(user).join().value().orElse("anything");
+    String ranking =
+        guard.call(
+            backEnds.withAffinity(user),
+            server -> LoopbackHttp.post(URI.create(server), interest),
+            failure -> FALLBACK);
+    usage.submit(user).join();
+    return ranking;
+  }
+
+  /**
+   * Prints its HTTP address once it is ready, and runs until its input ends.
+   *
+   * @param args the node's name, the initial members, its directory, then the back ends
+   */
+  public static void main(String[] args) throws IOException {
+    ClusterOptions options = ClusterOptions.of(args[0], args[1]).withDirectory(Path.of(args[2]));
+    try (Cluster cluster = Cluster.open(options)) {
+      GatewayNode node = new GatewayNode(cluster, List.of(args).subList(3, args.length));
+      Thread parent = new Thread(GatewayNode::exitWithParent, "parent-watch");
+      parent.setDaemon(true);
+      parent.start();
+      cluster.ready().join();
+      HttpServer server = LoopbackHttp.serve(node::handle);
+      System.out.println(LoopbackHttp.uriOf(server));
+      try {
+        cluster.ended().join();
+      } finally {
+        server.stop(0);
+      }
+    }
+  }
+
+  private static void exitWithParent() {
+    try {
+      System.in.transferTo(OutputStream.nullOutputStream());
+    } catch (IOException e) {
+      System.err.println("the parent process is unreachable: " + e);
+    }
+    System.exit(0);
+  }
+}

@@ -1,0 +1,2 @@
+/** A gateway that composes the ring, Raft, the quorum store, the breaker and the balancer. */
+package io.quorate.examples.gateway;
