@@ -495,7 +495,7 @@
     <profile>
       <id>campaigns</id>
       <properties>
-        <test.jvm.args/>
+        <test.jvm.args>-XX:+UseSerialGC</test.jvm.args>
         <test.tags>campaign | slow</test.tags>
       </properties>
     </profile>

@@ -17,6 +17,12 @@
       <artifactId>japicmp</artifactId>
       <version>0.27.0</version>
     </dependency>
+    <!-- Runs the tests of the previous release. -->
+    <dependency>
+      <groupId>org.junit.platform</groupId>
+      <artifactId>junit-platform-launcher</artifactId>
+      <version>6.1.3</version>
+    </dependency>
     <!-- The newest of both that run on JDK 17. -->
     <dependency>
       <groupId>com.google.googlejavaformat</groupId>

@@ -1,10 +1,8 @@
 # Upgrades a cluster with unopened stores from the last release without a catalog. Read by run.
 
 check_catalog() {
-  local release old
-  for release in "${releases[@]}"; do
-    [ "$(short "$release")" != 0f55ed9 ] || old=$release
-  done
+  local old
+  old=$("$here/released" "$(grep ^0f55ed9 .ci/released)")
   javac --release 17 -d "$work/catalog" -cp "$old/jars/*:$old/lib/*" "$here"/catalog/io/quorate/compatibility/*.java
   gets_catalog upgrade "$old" "$work" || { tail -40 "$work/catalog-upgrade.log"; fail "an upgrade with unopened stores"; }
   say "nodes: $(grep '^catalog imported' "$work/catalog-upgrade.log")"

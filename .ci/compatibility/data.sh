@@ -1,105 +1,121 @@
 # Opens the data that released nodes have stored. Read by run.
+#
+# stored/COMMIT.tar.zst has the directories that one release wrote. At full scale, each release also writes new ones,
+# so that its nodes are killed at other moments.
 
 check_data() {
-  # A store whose commands have another version cannot read the log.
-  newer_commands=$(changed consensus StoreCommand 's/int VERSION = 1;/int VERSION = 2;/')
-  newer_cuts=$(changed replication CutFiles 's/int VERSION = 1;/int VERSION = 2;/')
-  each data_of "${releases[@]}"
-  each tables_of "${with_tables[@]}"
+  local commit names=()
+  # Retention, schedules and limits depend on the date, so the readers continue at the time of the writers.
+  mkdir "$work/clock"
+  sed 's/System.currentTimeMillis()/& - Long.getLong("age.millis")/' \
+    core/src/main/java/io/quorate/core/runtime/SystemClock.java >"$work/clock/SystemClock.java"
+  grep -q age.millis "$work/clock/SystemClock.java" || fail "SystemClock does not call System.currentTimeMillis()"
+  javac --release 17 -d "$work/clock" -cp "$(path_of "$work")" "$work/clock/SystemClock.java"
 
-  newer_runs=$(changed core SortedRun 's/int VERSION = 1;/int VERSION = 2;/')
-  newer_locks=$(changed consensus ShardLock 's/int VERSION = 1;/int VERSION = 2;/')
-  local release
-  for release in "${with_components[@]}"; do
-    components_of "$release"
+  for commit in "${commits[@]}"; do
+    names+=("${commit:0:7}")
   done
+  each read_archive "${names[@]}"
+  control_data "${names[-1]}"
+  [ "$SCALE" = small ] || each write_and_read "${releases[@]}"
 }
 
-data_of() { # data_of RELEASE
-  local how code expected name data
+unpack() { # unpack NAME FOLDER
+  [ -f "$here/stored/$1.tar.zst" ] || fail "release $1 has no archive; run 'SCALE=full .ci/compatibility/run store'"
+  mkdir "$2"
+  tar --zstd --no-same-owner --warning=no-timestamp -xf "$here/stored/$1.tar.zst" -C "$2"
+}
+
+read_archive() { # read_archive NAME
+  unpack "$1" "$work/stored-$1"
+  read_all "$work/stored-$1"
+}
+
+write_and_read() { # write_and_read RELEASE
+  write_all "$1" "$work/fresh-$(short "$1")"
+  read_all "$work/fresh-$(short "$1")"
+}
+
+store_data() { # store_data RELEASE
+  local name
   name=$(short "$1")
-  data=$work/data-$name
-  for how in stopped killed halfway; do
-    mkdir -p "$data/$how"
-    code=0
+  [ ! -f "$here/stored/$name.tar.zst" ] || return 0
+  write_all "$1" "$work/written-$name"
+  mkdir -p "$here/stored"
+  (cd "$work/written-$name" && shopt -s nullglob && tar --sort=name --owner=0 --group=0 --numeric-owner -c -- */ *.millis *.step) |
+    zstd -q -12 --long=27 -o "$here/stored/$name.tar.zst"
+}
+
+# Writes one directory for each case. CASE.millis has the time at which its writer ended.
+write_all() ( # write_all RELEASE FOLDER
+  local case cases=(data-stopped data-killed data-halfway) code expected group
+  [[ " ${with_tables[*]} " != *" $1 "* ]] || cases+=(tables)
+  [[ " ${with_components[*]} " != *" $1 "* ]] || cases+=(components-stopped components-killed)
+  mkdir "$2" && cd "$2"
+  for case in "${cases[@]}"; do
+    mkdir "$case"
+    code=0 expected=0
+    [[ $case != data-killed && $case != data-halfway ]] || expected=137
     # The shell reports a killed process on its own standard error.
-    { "${java_small[@]}" -cp "$(path_of "$1")" io.quorate.compatibility.Data "$data/$how" "$how" \
-      >"$data/$how.log" 2>&1 || code=$?; } 2>/dev/null
-    [ "$how" = stopped ] && expected=0 || expected=137
-    [ $code = $expected ] || { cat "$data/$how.log"; fail "nodes of $name, to be $how, ended with $code"; }
-  done
-  cp -r "$data/stopped" "$data/control"
-
-  for how in stopped killed halfway; do
-    read_data "$data/$how" "$work" || { tail -40 "$data/$how-read.log"; fail "data of nodes of $name, $how"; }
-    say "data of $name, $how: $(grep '^found' "$data/$how-read.log")"
-  done
-  [ "$1" = "$newest" ] || return 0 # A control tests the check, which is the same for all releases.
-  ! read_data "$data/control" "$newer_commands" 10 ||
-    fail "control: nobody noticed that old commands of $name are unreadable"
-  complained 'store command of version 1, 2 expected' "$data/control-read.log"
-}
-
-read_data() { # read_data DIRECTORY VERSION [PATIENCE]
-  "${java_small[@]}" -Dpatience="${3:-90}" -cp "$(path_of "$2")" io.quorate.compatibility.DataCheck "$1" \
-    >"$1-read.log" 2>&1
-}
-
-# Parameter tables: the rows of the newest checkpoint are there, and training goes on with them.
-tables_of() { # tables_of RELEASE
-  local name rows step
-  name=$(short "$1")
-  rows=$work/tables-$name
-  train "$1" "$rows" 1 0 || { tail -40 "$rows.log"; fail "parameter tables of $name"; }
-  step=$(tail -1 "$rows.log")
-  cp -r "$rows" "$rows-control"
-  train "$work" "$rows" 2 "$step" || { tail -40 "$rows.log"; fail "rows of $name"; }
-  say "data of $name: parameter tables after step $step, trained up to step $(tail -1 "$rows.log")"
-  [ "$1" = "$newest" ] || return 0
-  ! train "$newer_cuts" "$rows-control" 2 "$step" 20 ||
-    fail "control: nobody noticed that old rows of $name are unreadable"
-  complained 'has version 1, expected 2' "$rows-control.log"
-}
-
-train() { # train VERSION DIRECTORY TERM STEP [PATIENCE]
-  "${java_small[@]}" -Dpatience="${5:-60}" -cp "$(path_of "$1")" io.quorate.compatibility.TableData "$2" "$3" "$4" \
-    >"$2.log" 2>&1
-}
-
-# A store and topics on disk, shards with open transactions, scheduled messages, a limit, daily jobs, the list of nodes.
-components_of() { # components_of RELEASE
-  local how group name data
-  name=$(short "$1")
-  data=$work/components-$name
-  for how in stopped killed; do
-    mkdir -p "$data/$how"
-    components "$1" "$data/$how" "$how" || { tail -40 "$data/$how-$how.log"; fail "components of $name, to be $how"; }
+    { write_case "$1" "$case" >"$case.log" 2>&1 || code=$?; } 2>/dev/null
+    [ $code = $expected ] || { tail -40 "$case.log"; fail "$case of $(short "$1") ended with $code"; }
+    date +%s%3N >"$case.millis"
+    [ "$case" != tables ] || tail -1 tables.log >tables.step
     for group in documents events; do
-      compgen -G "$data/$how/a/raft/$group/run-*" >/dev/null || fail "$name has written no files of $group"
+      [[ $case != components-* ]] || compgen -G "$case/a/raft/$group/run-*" >/dev/null ||
+        fail "$(short "$1") has written no files of $group"
     done
   done
+)
 
-  if [ "$1" = "$newest" ]; then
-    control_components "$data" "$newer_runs" 'has version 1 at offset 4'
-    # This control fails only if the killed writer has left the lock of a transaction.
-    control_components "$data" "$newer_locks" 'lock of a transaction of version 1'
-  fi
+write_case() { # write_case RELEASE CASE
+  local java=("${java_small[@]}" -Dpatience=90 -cp "$(path_of "$1")")
+  case $2 in
+    data-*) "${java[@]}" io.quorate.compatibility.Data "$2" "${2#*-}" ;;
+    tables) "${java[@]}" io.quorate.compatibility.TableData "$2" 1 0 ;;
+    # The heap is small enough that the topics move messages to files.
+    components-*) "${java[@]}" -Xmx384m io.quorate.compatibility.ComponentData "$2" "${2#*-}" ;;
+  esac
+}
 
-  for how in stopped killed; do
-    components "$work" "$data/$how" check || { tail -40 "$data/$how-check.log"; fail "components of $name, $how"; }
-    say "data of $name, $how: store and topics on disk, transfers, scheduled messages, limit, daily jobs, list of nodes"
+read_all() { # read_all FOLDER
+  local data
+  for data in "$1"/*/; do
+    data=${data%/}
+    read_case "$work" "$data" 90 || { tail -40 "$data-read.log"; fail "${data#"$work/"} does not open whole"; }
+    say "data: ${data#"$work/"} opens whole $(grep '^found' "$data-read.log")"
+    rm -r "$data"
   done
 }
 
-control_components() { # control_components DIRECTORY VERSION COMPLAINT
-  cp -r "$1/killed" "$1/control"
-  ! components "$2" "$1/control" check 20 || fail "control: the check passed instead of reporting '$3'"
-  complained "$3" "$1/control-check.log"
-  rm -r "$1/control"
+read_case() { # read_case VERSION DIRECTORY PATIENCE
+  local age=$(($(date +%s%3N) - $(<"$2.millis")))
+  local java=("${java_small[@]}" "-Dage.millis=$age" "-Dpatience=$3" -cp "$work/clock:$(path_of "$1")")
+  case ${2##*/} in
+    data-*) "${java[@]}" io.quorate.compatibility.DataCheck "$2" ;;
+    # The rows of the newest checkpoint are there, and training goes on with them.
+    tables) "${java[@]}" io.quorate.compatibility.TableData "$2" 2 "$(<"$2.step")" ;;
+    # A store and topics on disk, open transactions, scheduled messages, a limit, daily jobs, the list of nodes.
+    components-*) "${java[@]}" -Xmx384m io.quorate.compatibility.ComponentData "$2" check ;;
+  esac >"$2-read.log" 2>&1
 }
 
-# The heap is small enough that the topics move messages to files.
-components() { # components VERSION DIRECTORY MODE [PATIENCE]
-  "${java_small[@]}" -Xmx384m -Dpatience="${4:-90}" -cp "$(path_of "$1")" io.quorate.compatibility.ComponentData \
-    "$2" "$3" >"$2-$3.log" 2>&1
+# A control tests the check, which is the same for all releases.
+control_data() { # control_data NAME
+  controlled=$1
+  each reads_no_newer_form \
+    'consensus StoreCommand data-stopped store command of version 1, 2 expected' \
+    'replication CutFiles tables has version 1, expected 2' \
+    'core SortedRun components-killed has version 1 at offset 4' \
+    'consensus ShardLock components-killed lock of a transaction of version 1' # needs a lock that the writer left
+}
+
+reads_no_newer_form() { # reads_no_newer_form 'MODULE CLASS CASE COMPLAINT'
+  local module class case complaint version
+  read -r module class case complaint <<<"$1"
+  version=$(changed "$module" "$class" 's/int VERSION = 1;/int VERSION = 2;/')
+  unpack "$controlled" "$work/control-$class"
+  ! read_case "$version" "$work/control-$class/$case" 15 || fail "control: the check passed instead of reporting '$complaint'"
+  complained "$complaint" "$work/control-$class/$case-read.log"
+  rm -r "$work/control-$class"
 }

@@ -7,7 +7,7 @@ on:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 360 # for "all"; a merge check has its own budget
+    timeout-minutes: 360 # for "all"
     steps:
       - uses: actions/checkout@v7
         with:
@@ -18,10 +18,4 @@ jobs:
           java-version: |
             25
             17
-      # The commit at which each part and job last passed. Later runs test the changes since then.
-      - uses: actions/cache@v4
-        with:
-          path: ~/.cache/quorate/passes
-          key: passes-${{ github.run_id }}
-          restore-keys: passes-
       - run: bash .ci/run ${{ (github.event_name == 'schedule' || github.ref_type == 'tag') && 'all' || '' }}

@@ -17,6 +17,8 @@
 
   <properties>
     <kotlin.version>2.5.0</kotlin.version>
+    <!-- The daemon would outlive the build. -->
+    <kotlin.compiler.daemon>false</kotlin.compiler.daemon>
     <maven.deploy.skip>true</maven.deploy.skip>
   </properties>
 

@@ -1,0 +1,59 @@
+# Runs the tests of the previous release that use only exported API, with the new jars. Read by run.
+
+check_behaviour() {
+  local test broken tags='!campaign & !slow' failed listed libraries=(replication consensus core resilience partitioning)
+  [ "$SCALE" = small ] || tags='any() | none()'
+  previous=$work/previous
+  mkdir -p "$previous/lib"
+  git archive "${commits[-1]}" | tar -x -C "$previous"
+  $MVN -f "$PWD/pom.xml" -pl "$(IFS=,; echo "${libraries[*]}")" dependency:copy-dependencies \
+    -DexcludeGroupIds=io.quorate -DoutputDirectory="$previous/lib"
+  cp "$tools"/junit-platform-launcher-*.jar "$previous/lib"
+  javac --release 17 -proc:none -d "$work/behaviour" -cp "$previous/lib/*" "$here"/behaviour/io/quorate/compatibility/*.java
+
+  each behaviour_of "${libraries[@]}"
+  failed=$(sed -n 's/^FAILED //p' "$work"/behaviour-*.log | sort -u)
+  listed=$(sed '/^#/d; /^$/d' "$here/corrected" | sort -u)
+  broken=$(comm -23 <(echo "$failed") <(echo "$listed"))
+  for test in $broken; do
+    grep -ahxF -m 1 -A 12 "FAILED $test" "$work"/behaviour-*.log
+  done
+  [ -z "$broken" ] || fail "tests of $(short "$newest") fail; mend the break, or list a corrected wrong result in $here/corrected"
+  [ "$failed" = "$listed" ] ||
+    fail "these tests are listed in $here/corrected, but did not fail: $(comm -13 <(echo "$failed") <(echo "$listed"))"
+  control_behaviour
+}
+
+behaviour_of() { # behaviour_of MODULE
+  local folder=$previous/$1 log=$work/behaviour-$1.log sources classes
+  sources=("$folder/src/test/java")
+  [[ $1 = consensus || $1 = partitioning ]] || sources+=("$folder/testkit/src/main/java")
+  [[ $1 != consensus && $1 != replication ]] || sources+=("$previous/core/testkit/src/main/java")
+  mkdir -p "$folder/target/test-classes"
+  [ ! -d "$folder/src/test/resources" ] || cp -r "$folder/src/test/resources/." "$folder/target/test-classes"
+  find "${sources[@]}" -name '*.java' ! -name module-info.java >"$folder/target/sources"
+  javac -J-XX:TieredStopAtLevel=1 --release 17 -encoding UTF-8 -nowarn -proc:none -d "$folder/target/test-classes" \
+    -cp "$newest/jars/*:$previous/lib/*" "@$folder/target/sources"
+  "${java_small[@]}" -cp "$work/behaviour:$newest/jars/*:$previous/lib/*" io.quorate.compatibility.ReleasedTestSelection \
+    "$newest/jars" "$folder/target/test-classes" >"$folder/target/selected" 2>"$folder/target/selection.log" ||
+    { cat "$folder/target/selection.log"; fail "the tests of $1 cannot be selected"; }
+  # These examine or edit the sources and class files of their own release.
+  mapfile -t classes < <(grep -Ev 'ArchitectureTest|Mutant|InjectedBugs|\.mutation\.' "$folder/target/selected")
+  released_tests "$1" "$work" "$tags" "${classes[@]}" >"$log" 2>&1 && grep -q '^RAN [1-9]' "$log" ||
+    { tail -40 "$log"; fail "the tests of $1 did not run to their end"; }
+  say "behaviour: $1: $(tail -1 "$folder/target/selection.log"); $(sed -n 's/^RAN //p' "$log") tests ran"
+}
+
+released_tests() ( # released_tests MODULE VERSION TAGS CLASS...
+  cd "$previous/$1"
+  "${java_small[@]}" -ea -Xmx1g -Dorg.slf4j.simpleLogger.defaultLogLevel=info -Dkeystore.pkcs12.keyPbeIterationCount=1 \
+    -cp "target/test-classes:$work/behaviour:$2/jars/*:$previous/lib/*" io.quorate.compatibility.ReleasedTestRun "${@:3}"
+)
+
+control_behaviour() { # a changed default keeps all signatures and all data
+  local control
+  control=$(changed resilience CircuitBreakerOptions 's/new Span(60, Duration.ZERO)/new Span(600, Duration.ZERO)/')
+  released_tests resilience "$control" '!campaign & !slow' $(grep Breaker "$previous/resilience/target/selected") \
+    >"$work/behaviour.control" 2>&1
+  complained '^FAILED .*Breaker' "$work/behaviour.control"
+}
