@@ -14,9 +14,17 @@ final class CsvCells {
   private CsvCells() {}
 
   static List<String> parse(String row, char separator) {
+    return parse(row, separator, false);
+  }
+
+  /** With {@code skipsBlanks}, blanks after a separator are no part of the cell. */
+  static List<String> parse(String row, char separator, boolean skipsBlanks) {
     List<String> cells = new ArrayList<>();
     int at = 0;
     while (true) {
+      while (skipsBlanks && at > 0 && separator != ' ' && row.startsWith(" ", at)) {
+        at++;
+      }
       int end;
       if (at < row.length() && row.charAt(at) == '"') {
         end = closing(row, at + 1);

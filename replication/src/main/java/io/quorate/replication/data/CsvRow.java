@@ -17,8 +17,8 @@ public final class CsvRow {
   }
 
   /**
-   * The text in {@code column}; may be empty. The name may differ in letter case from that in the
-   * file, if only one column matches.
+   * The text in {@code column}, without blanks after the separator; may be empty. The name may
+   * differ in letter case from that in the file, if only one column matches.
    *
    * @throws IllegalArgumentException if the file has no such column
    */

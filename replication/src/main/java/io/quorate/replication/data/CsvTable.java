@@ -39,7 +39,7 @@ record CsvTable<E>(String separators, Parser<CsvRow, E> parser) implements CsvDi
 
     @Override
     public E parse(String text) throws Exception {
-      List<String> cells = CsvCells.parse(text, dialect.separator());
+      List<String> cells = CsvCells.parse(text, dialect.separator(), true);
       boolean tooMany = cells.stream().skip(width).anyMatch(cell -> !cell.isBlank());
       if (cells.size() < width || tooMany) {
         throw new IllegalArgumentException(

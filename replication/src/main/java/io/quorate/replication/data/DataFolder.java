@@ -37,6 +37,16 @@ public interface DataFolder {
   /** The length of a file. The file is refused if its length has changed since it was counted. */
   long bytes(String file) throws IOException;
 
+  /**
+   * A text that changes whenever {@code file} is replaced, such as its ETag or modification time;
+   * empty if unknown. After a change, the file is refused unless it has the same content.
+   *
+   * @since 0.2.0
+   */
+  default String revision(String file) throws IOException {
+    return "";
+  }
+
   /** Reads a file from byte {@code from} on. The caller closes the stream. */
   InputStream open(String file, long from) throws IOException;
 

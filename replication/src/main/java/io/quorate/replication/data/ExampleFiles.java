@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.UnaryOperator;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedInputStream;
@@ -31,13 +32,19 @@ final class ExampleFiles<E> {
       Collections.synchronizedMap(new Recent<>(MAX_HEADS, head -> {}));
 
   private final UnpackedFiles unpackedFiles;
+  private final ExampleIndex index;
+
+  /** The latest revision of each file that is known to have the counted content. */
+  private final Map<String, String> verified;
 
   ExampleFiles(DataFolder folder, ExampleFormat<E> format) {
-    this(folder, format, 0);
+    this(folder, format, 0, new ExampleIndex(List.of(), 0, Map.of()));
   }
 
-  /** As above, and keeps up to {@code unpackedBytes} of decompressed files for seeks. */
-  ExampleFiles(DataFolder folder, ExampleFormat<E> format, long unpackedBytes) {
+  /** Reads the files of {@code index}, and keeps up to {@code unpackedBytes} of them for seeks. */
+  ExampleFiles(DataFolder folder, ExampleFormat<E> format, long unpackedBytes, ExampleIndex index) {
+    this.index = index;
+    this.verified = new ConcurrentHashMap<>(index.revisions());
     this.unpackedFiles = new UnpackedFiles(unpackedBytes);
     this.folder = folder;
     this.format = format;
@@ -181,22 +188,28 @@ final class ExampleFiles<E> {
    * @throws IOException if more lines are broken, or a file cannot be read; names file and line
    */
   ExampleIndex count(long maxBroken) throws IOException {
+    return count(names(), maxBroken);
+  }
+
+  ExampleIndex count(List<String> files, long maxBroken) throws IOException {
     List<ExampleIndex.File> counted = new ArrayList<>();
     Map<String, Long> checksums = new TreeMap<>();
     BrokenLines broken = new BrokenLines(maxBroken);
-    List<String> files = names();
     if (files.isEmpty()) {
       throw new IOException("no files of examples in " + folder);
     }
     TableColumns columns = new TableColumns();
+    Map<String, String> revisions = new TreeMap<>();
     for (String file : files) {
+      revisions.put(file, revision(file));
       counted.add(
           format instanceof IndexedFormat<E> indexed
               ? summarize(indexed, file, checksums, columns)
               : count(file, new Marks(files.size()), broken, checksums));
       columns.requireOrder(file, head(file).columns());
     }
-    return new ExampleIndex(counted, broken.count(), checksums);
+    return new ExampleIndex(
+        counted, broken.count(), checksums, columns.bufferedColumns(), revisions);
   }
 
   private ExampleIndex.File summarize(
@@ -210,6 +223,7 @@ final class ExampleFiles<E> {
       throw new IOException(file + ": " + reason(e), e);
     }
     columns.requireKinds(file, summary.kinds());
+    columns.addRanges(summary.ranges());
     checksums.put(file, summary.checksum());
     Marks marks = new Marks();
     marks.add(0, FilePosition.BEGIN);
@@ -268,6 +282,14 @@ final class ExampleFiles<E> {
     }
   }
 
+  private String revision(String file) throws IOException {
+    try {
+      return folder.revision(file);
+    } catch (IOException e) {
+      throw new IOException(file + ": " + reason(e), e);
+    }
+  }
+
   /** Adds the file and the line to {@code problem}. */
   private static IOException named(String file, FilePosition at, IOException problem) {
     boolean damaged = problem instanceof EOFException || problem instanceof ZipException;
@@ -311,5 +333,30 @@ final class ExampleFiles<E> {
               + " bytes, now "
               + bytes);
     }
+    requireSameContent(file.name());
+  }
+
+  private void requireSameContent(String file) throws IOException {
+    String revision = revision(file);
+    Optional<Long> counted = index.checksumOf(file);
+    if (counted.isEmpty() || revision.equals(verified.getOrDefault(file, revision))) {
+      return;
+    }
+    if (checksum(file) != counted.get()) {
+      throw new IOException(
+          file + " has changed since it was counted: it has the same length, but other content");
+    }
+    verified.put(file, revision);
+  }
+
+  private long checksum(String file) throws IOException {
+    if (format instanceof IndexedFormat<E> indexed) {
+      return indexed.summarize(folder, file).checksum();
+    }
+    CRC32C checksum = new CRC32C();
+    try (InputStream content = new CheckedInputStream(unpacked(file, 0), checksum)) {
+      content.transferTo(OutputStream.nullOutputStream());
+    }
+    return checksum.getValue();
   }
 }

@@ -8,6 +8,7 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
@@ -55,7 +56,24 @@ public final class ExampleIndex {
   /** The checksum of each file that was counted in this process, by name. Not encoded. */
   private final SortedMap<String, Long> checksums;
 
+  /** As {@link TableColumns#bufferedColumns}; 0 if this process has not counted. Not encoded. */
+  private final int bufferedColumns;
+
+  /** The {@link DataFolder#revision} of each file before this process counted it. Not encoded. */
+  private final Map<String, String> revisions;
+
   ExampleIndex(List<File> files, long broken, Map<String, Long> checksums) {
+    this(files, broken, checksums, 0, Map.of());
+  }
+
+  ExampleIndex(
+      List<File> files,
+      long broken,
+      Map<String, Long> checksums,
+      int bufferedColumns,
+      Map<String, String> revisions) {
+    this.revisions = new TreeMap<>(revisions);
+    this.bufferedColumns = bufferedColumns;
     this.files = files.stream().sorted(Comparator.comparing(File::name)).toList();
     this.broken = broken;
     this.checksums = new TreeMap<>(checksums);
@@ -63,6 +81,22 @@ public final class ExampleIndex {
 
   List<File> files() {
     return files;
+  }
+
+  List<String> names() {
+    return files.stream().map(File::name).toList();
+  }
+
+  Map<String, String> revisions() {
+    return revisions;
+  }
+
+  Optional<Long> checksumOf(String file) {
+    return Optional.ofNullable(checksums.get(file));
+  }
+
+  int bufferedColumns() {
+    return bufferedColumns;
   }
 
   /** The total number of examples. */

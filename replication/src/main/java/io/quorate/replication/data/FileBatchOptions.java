@@ -31,7 +31,7 @@ public record FileBatchOptions(
     boolean wholeFiles,
     long maxBytes,
     int interleave) {
-  private static final int DEFAULT_INTERLEAVE = 128;
+  static final int DEFAULT_INTERLEAVE = 128;
   private static final int MAX_INTERLEAVE = 1 << 16;
   private static final int MOST_EXAMPLES = 1 << 18;
 
@@ -131,7 +131,8 @@ public record FileBatchOptions(
    * Reads the table at {@code interleave} places at once. A table that is sorted or partitioned by
    * its label needs several places for each label. Each place holds an open file and its buffers. A
    * table of up to 4 GiB with many partitions or {@link SortedValues} gets four places for each, up
-   * to four times {@code interleave}.
+   * to four times {@code interleave}. A shuffled Parquet table divides the default of 128 by the
+   * number of its columns; any other value applies as it is.
    *
    * @since 0.2.0
    */

@@ -30,6 +30,7 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
   private static final Logger log = LoggerFactory.getLogger(FileBatches.class);
   private static final String INTERLEAVE = "pinned.interleave";
   private static final String VERSION = "pinned.version";
+  private static final String FILES = "pinned.files";
 
   private record WindowKey(Stretch.Key stretch, long window) {}
 
@@ -63,7 +64,8 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
     this.folder = folder;
     this.format = format;
     this.strands = Interleaving.strands(index, options, log::warn);
-    this.files = new ExampleFiles<>(folder, format, strands > 1 ? options.maxBytes() / 8 : 0);
+    this.files =
+        new ExampleFiles<>(folder, format, strands > 1 ? options.maxBytes() / 8 : 0, index);
     this.index = index;
     this.options = options;
     this.ahead = environment.blockingExecutor("training-data");
@@ -128,7 +130,12 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
     if (index.examples() == 0) {
       throw new IllegalArgumentException("no examples in " + index.files().size() + " files");
     }
-    return new FileBatches<>(environment, folder, format, index, options);
+    return new FileBatches<>(
+        environment,
+        folder,
+        format,
+        index,
+        options.withInterleave(Interleaving.places(index, options)));
   }
 
   /**
@@ -172,9 +179,17 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
         + (folder.version().isPresent() ? " " + VERSION + "=" + folder.version().getAsLong() : "");
   }
 
+  /** The files of a folder without versions, if it has at most 20,000. */
+  @Override
+  public Map<String, String> listing() {
+    return folder.version().isPresent() || index.files().size() > FileListing.MAX_FILES
+        ? Map.of()
+        : Map.of(FILES, FileListing.of(index.names()));
+  }
+
   /**
-   * These batches with the interleave and the table version of a job. The result closes with these
-   * batches.
+   * These batches with the interleave, and the table version or the files, of a job. If one of the
+   * job's files no longer exists, the result keeps the present files. It closes with these batches.
    */
   @Override
   public FileBatches<E> pinnedTo(Map<String, String> settings) throws IOException {
@@ -183,8 +198,13 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
         folder.version().isPresent() && settings.containsKey(VERSION)
             ? OptionalLong.of(Long.parseLong(settings.get(VERSION)))
             : folder.version();
+    Optional<String> listed = Optional.ofNullable(settings.get(FILES));
     for (FileBatches<E> known : List.of(this, pinned.orElse(this))) {
-      if (known.options.interleave() == interleave && known.folder.version().equals(version)) {
+      if (known.options.interleave() == interleave
+          && known.folder.version().equals(version)
+          && (listed.isPresent()
+              ? known.hasFiles(listed.get())
+              : known.index == index || version.isPresent())) {
         return known;
       }
     }
@@ -193,12 +213,22 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
     if (!version.equals(folder.version())) {
       table = folder.atVersion(version.getAsLong());
       counted = new ExampleFiles<>(table, format).count(options.maxBroken());
+    } else if (listed.isPresent() && !hasFiles(listed.get())) {
+      ExampleFiles<E> present = new ExampleFiles<>(folder, format);
+      Optional<List<String>> names = FileListing.select(listed.get(), present.names());
+      if (names.isPresent()) {
+        counted = present.count(names.get(), options.maxBroken());
+      }
     }
     FileBatches<E> other =
-        open(environment, table, format, options.withInterleave(interleave), counted);
+        new FileBatches<>(environment, table, format, counted, options.withInterleave(interleave));
     pinned.ifPresent(FileBatches::close);
     pinned = Optional.of(other);
     return other;
+  }
+
+  private boolean hasFiles(String listed) {
+    return listed.equals(listing().get(FILES));
   }
 
   @Override
@@ -231,10 +261,21 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
       batch.addAll(piece.examples().subList(from - piece.from(), end - piece.from()));
       at += end - from;
       if (from < options.batchSize()) {
+        dropBefore(key, number, stretch);
         readAfter(key, number, stretch);
       }
     }
     return batch;
+  }
+
+  /** Frees the window that the shard has used up, so that no window read ahead is evicted. */
+  private synchronized void dropBefore(Stretch.Key key, long window, Stretch<E> stretch) {
+    windows.remove(
+        window > 0
+            ? new WindowKey(key, window - 1)
+            : new WindowKey(
+                new Stretch.Key(key.epoch() - 1, key.shard()),
+                (stretch.examples() - 1) / options.window()));
   }
 
   /** Reads the next window ahead; at the end of the epoch, the first one of the next epoch. */

@@ -6,6 +6,7 @@ import java.io.InputStream;
 import java.util.Collections;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.TreeMap;
 
 /**
@@ -22,11 +23,25 @@ public interface IndexedFormat<E> extends ExampleFormat<E> {
    * @param kinds for each column that is read, the kind of its values, such as "numbers". Files are
    *     refused if they have different kinds for one column
    * @param sorted the order of the rows, as far as the index shows it
+   * @param ranges for each floating-point column, the overlap of the ranges of its row groups;
+   *     empty if the format has no statistics. A table whose ranges all overlap and that has no
+   *     sorted values counts as shuffled, and is read at fewer places
    */
-  record Summary(long examples, long checksum, Map<String, String> kinds, SortedValues sorted) {
+  record Summary(
+      long examples,
+      long checksum,
+      Map<String, String> kinds,
+      SortedValues sorted,
+      Optional<Map<String, Range>> ranges) {
     public Summary {
       kinds = Collections.unmodifiableMap(new TreeMap<>(kinds));
       Objects.requireNonNull(sorted, "sorted");
+      ranges = ranges.map(TreeMap::new).map(Collections::unmodifiableMap);
+    }
+
+    /** A summary without statistics. */
+    public Summary(long examples, long checksum, Map<String, String> kinds, SortedValues sorted) {
+      this(examples, checksum, kinds, sorted, Optional.empty());
     }
 
     /** A summary of a file whose order is unknown. */
@@ -37,6 +52,18 @@ public interface IndexedFormat<E> extends ExampleFormat<E> {
     /** A summary without columns. */
     public Summary(long examples, long checksum) {
       this(examples, checksum, Map.of());
+    }
+  }
+
+  /**
+   * The values from {@code min} to {@code max}; none if {@code min} is greater.
+   *
+   * @since 0.2.0
+   */
+  record Range(double min, double max) {
+    /** The values that are in both ranges. */
+    public Range overlap(Range other) {
+      return new Range(Math.max(min, other.min), Math.min(max, other.max));
     }
   }
 

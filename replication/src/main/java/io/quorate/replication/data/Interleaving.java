@@ -25,6 +25,18 @@ final class Interleaving {
 
   private Interleaving() {}
 
+  /**
+   * The interleave of a new job. Each place holds a page of every column, so a shuffled table
+   * divides the default among its columns. The job pins the result, so this rule may change.
+   */
+  static int places(ExampleIndex index, FileBatchOptions options) {
+    boolean isShuffled =
+        index.bufferedColumns() > 0 && Math.max(partitions(index), sortedValues(index)) <= 1;
+    return isShuffled && options.interleave() == FileBatchOptions.DEFAULT_INTERLEAVE
+        ? Math.max(1, options.interleave() / index.bufferedColumns())
+        : options.interleave();
+  }
+
   /** Returns the strands of each shard, at least 1. Warns if they may be too few for the table. */
   static int strands(ExampleIndex index, FileBatchOptions options, Consumer<String> warn) {
     if (options.interleave() == 0) {

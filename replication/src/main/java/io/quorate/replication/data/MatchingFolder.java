@@ -34,6 +34,11 @@ final class MatchingFolder implements DataFolder {
   }
 
   @Override
+  public String revision(String file) throws IOException {
+    return folder.revision(file);
+  }
+
+  @Override
   public InputStream open(String file, long from) throws IOException {
     return folder.open(file, from);
   }

@@ -134,6 +134,11 @@ record PathFolder(Path root) implements DataFolder {
   }
 
   @Override
+  public String revision(String file) throws IOException {
+    return Files.getLastModifiedTime(path(file)).toString();
+  }
+
+  @Override
   public InputStream open(String file, long from) throws IOException {
     SeekableByteChannel channel = Files.newByteChannel(path(file));
     try {

@@ -15,6 +15,27 @@ final class TableColumns {
   private final Map<String, First<String>> kinds = new TreeMap<>();
   private Optional<First<List<String>>> header = Optional.empty();
 
+  /** For each column, the highest minimum and the lowest maximum of its row groups. */
+  private final Map<String, IndexedFormat.Range> overlaps = new TreeMap<>();
+
+  private boolean hasStatistics;
+
+  void addRanges(Optional<Map<String, IndexedFormat.Range>> ranges) {
+    hasStatistics |= ranges.isPresent();
+    ranges
+        .orElse(Map.of())
+        .forEach((name, own) -> overlaps.merge(name, own, IndexedFormat.Range::overlap));
+  }
+
+  /**
+   * The number of columns for which each reader holds a page. It is 0 if the format has no
+   * statistics, or if they show that the table is sorted by a continuous column.
+   */
+  int bufferedColumns() {
+    boolean isSorted = overlaps.values().stream().anyMatch(range -> range.min() > range.max());
+    return hasStatistics && !isSorted ? kinds.size() : 0;
+  }
+
   /** Refuses a file in which a column has another kind of values than in earlier files. */
   void requireKinds(String file, Map<String, String> columns) throws IOException {
     for (Map.Entry<String, String> own : columns.entrySet()) {

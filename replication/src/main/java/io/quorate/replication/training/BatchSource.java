@@ -2,6 +2,7 @@ package io.quorate.replication.training;
 
 import java.io.IOException;
 import java.util.Map;
+import java.util.Objects;
 
 /**
  * The training data, by index: which examples belong to a shard in a step depends on nothing else,
@@ -46,10 +47,33 @@ public interface BatchSource<B> {
    *
    * @param settings the job's values by their full names. A setting is missing if the job began
    *     without it; in comparisons, it then counts as {@code 0}
-   * @throws IOException if that data is not available, which ends the worker
+   * @throws IOException if that data cannot be read. The call is repeated, and the worker ends
+   *     after {@link TrainingOptions.Limits#maxFailures} attempts
    * @since 0.2.0
    */
   default BatchSource<B> pinnedTo(Map<String, String> settings) throws IOException {
     return this;
+  }
+
+  /**
+   * Pinned settings that are too long for the {@link #description}, such as a list of files. A
+   * {@link TrainingJob} records them with its run, and adds them to the argument of {@link
+   * #pinnedTo}. A source that wraps another should forward the call.
+   *
+   * @return at most 131,072 characters in all keys and values
+   * @since 0.2.0
+   */
+  default Map<String, String> listing() {
+    return Map.of();
+  }
+
+  /**
+   * These batches after {@code preprocessing}. Pass the result itself to the builder of a worker,
+   * and that builder to a {@link TrainingJob}.
+   *
+   * @since 0.2.0
+   */
+  default <C> BatchSource<C> preprocessed(Preprocessing<B, C> preprocessing) {
+    return PreprocessedBatches.of(this, Objects.requireNonNull(preprocessing, "preprocessing"));
   }
 }

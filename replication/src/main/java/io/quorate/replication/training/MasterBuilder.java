@@ -1,8 +1,6 @@
 package io.quorate.replication.training;
 
 import io.quorate.core.Environment;
-import io.quorate.core.Lifecycle;
-import io.quorate.core.NodeId;
 import io.quorate.core.argument.Bounds;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.replication.checkpoint.CheckpointStore;
@@ -13,11 +11,13 @@ import io.quorate.replication.training.node.JobJournal;
 import io.quorate.replication.training.node.JobRun;
 import io.quorate.replication.training.node.MasterDriver;
 import io.quorate.replication.training.node.MasterPlan;
+import io.quorate.replication.training.node.RunArguments;
+import io.quorate.replication.training.node.RunData;
 import java.time.Duration;
+import java.time.LocalDate;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.LongFunction;
-import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
 
 /**
@@ -36,6 +36,7 @@ import java.util.function.ToDoubleFunction;
  */
 public final class MasterBuilder {
   private static final Duration MIN_LEASE = Duration.ofMillis(100);
+  private static final int MAX_REPETITION = 99;
 
   private final Environment environment;
   private final TrainingOptions options;
@@ -45,6 +46,8 @@ public final class MasterBuilder {
   private float[] initial = {};
   private long term;
   private long run;
+  private long lastRun;
+  private int epochs;
   private Optional<Duration> lease = Optional.empty();
   private long steps = Long.MAX_VALUE;
   private int modelEvery;
@@ -95,6 +98,20 @@ public final class MasterBuilder {
   public MasterBuilder steps(long steps) {
     Bounds.requireAtLeast("steps", steps, 1);
     this.steps = steps;
+    this.epochs = 0;
+    return this;
+  }
+
+  /**
+   * Ends a run of a {@link TrainingJob} after this many passes over the data that the run has
+   * recorded. Replaces {@link #steps}. Local steps are rounded up to a whole round.
+   *
+   * @throws IllegalArgumentException if {@code epochs} is less than 1
+   * @since 0.2.0
+   */
+  public MasterBuilder epochs(int epochs) {
+    Bounds.requireAtLeast("epochs", epochs, 1);
+    this.epochs = epochs;
     return this;
   }
 
@@ -102,6 +119,7 @@ public final class MasterBuilder {
    * Numbers the run of a job that runs repeatedly, for example by its date. A higher number than
    * before begins at step 0 from {@link #initial}, and chooses its data again. A job with tables
    * continues from its last step instead. The same number resumes the run, and a lower one fails.
+   * In a {@link TrainingJob}, a new run begins once a majority of the job's nodes have opened it.
    *
    * @throws IllegalArgumentException if {@code number} is less than 1
    * @since 0.2.0
@@ -109,6 +127,24 @@ public final class MasterBuilder {
   public MasterBuilder run(long number) {
     Bounds.requireAtLeast("run", number, 1);
     this.run = number;
+    this.lastRun = number;
+    return this;
+  }
+
+  /**
+   * Numbers the run by its day, as {@code yyyyMMdd} followed by two digits for the repetition. A
+   * higher repetition trains that day again, on the newest data. In a {@link TrainingJob}, a node
+   * that names a lower repetition takes part in the recorded one. Otherwise as {@link #run(long)}.
+   *
+   * @param repetition 0 for the first run of a day; at most 99
+   * @since 0.2.0
+   */
+  public MasterBuilder run(LocalDate day, int repetition) {
+    Bounds.requireRange("year", Objects.requireNonNull(day, "day").getYear(), 1, 9999);
+    Bounds.requireRange("repetition", repetition, 0, MAX_REPETITION);
+    long first = (day.getYear() * 10_000L + day.getMonthValue() * 100L + day.getDayOfMonth()) * 100;
+    this.run = first + repetition;
+    this.lastRun = first + MAX_REPETITION;
     return this;
   }
 
@@ -211,10 +247,14 @@ public final class MasterBuilder {
    *     slots
    */
   public TrainingMaster open() {
+    if (epochs > 0) {
+      throw new IllegalStateException(
+          "epochs needs a TrainingJob, which knows the data: call steps(...)");
+    }
     return open(JobJournal.NONE);
   }
 
-  JobState.Plan plan() {
+  private JobState.Plan plan() {
     return new JobState.Plan(
         run,
         steps,
@@ -227,6 +267,7 @@ public final class MasterBuilder {
 
   /** Opens the masters and workers of a {@link TrainingJob}. */
   JobFactory jobFactory(WorkerBuilder<?> workers, LongFunction<CheckpointStore> stores) {
+    RunArguments arguments = new RunArguments(options, plan(), lastRun, epochs);
     return new JobFactory() {
       @Override
       public ClusterNode.Election election(ClusterNode cluster, String name) {
@@ -240,13 +281,19 @@ public final class MasterBuilder {
 
       @Override
       public MasterDriver master(
-          long token, long lastStep, CheckpointStore store, JobJournal journal) {
-        return term(token).steps(lastStep).checkpoints(store).open(journal).driver();
+          long token, JobState.Plan recorded, CheckpointStore store, JobJournal journal) {
+        run = recorded.run();
+        return term(token).steps(recorded.steps()).checkpoints(store).open(journal).driver();
       }
 
       @Override
-      public Lifecycle worker(long number, Supplier<Optional<NodeId>> master) {
-        return workers.master(master).open(number);
+      public RunArguments arguments() {
+        return arguments;
+      }
+
+      @Override
+      public RunData<?> data() {
+        return workers.data();
       }
     };
   }

@@ -22,11 +22,11 @@ import java.util.function.Supplier;
  * the master, another node continues from the newest checkpoint. Any two or more nodes may open the
  * job, with the same arguments. Thread-safe.
  *
- * <p>The participants, the newest checkpoint and the outcome are one agreed record, so all nodes
- * get the same answer, even after a restart. A finished job runs again with a higher {@linkplain
- * MasterBuilder#run run number}; without run numbers, it continues if it is given more steps. A
- * failed job resumes from its checkpoint when a majority of its nodes open it again within 30
- * seconds. Otherwise those nodes get the recorded failure.
+ * <p>A run is an agreed record: its data, steps and settings, its newest checkpoint and its
+ * outcome. A node that restarts takes them from the record. Other arguments are only a request,
+ * which needs a majority of the job's nodes: a higher {@linkplain MasterBuilder#run run number}
+ * waits for that majority, and a retry, other steps, other settings or replaced data wait for 30
+ * seconds. After that time the record applies.
  *
  * <pre>{@code
  * Environment node = cluster.environment();
@@ -44,10 +44,15 @@ public final class TrainingJob implements Lifecycle {
   private final Lifecycle part;
   private final Results results;
 
+  private interface RunBatches {
+    <B> CompletableFuture<BatchSource<B>> of(BatchSource<B> own);
+  }
+
   private record Results(
       Supplier<Optional<TrainingMaster>> master,
       Supplier<CompletableFuture<TrainingModel>> model,
-      Supplier<CompletableFuture<Optional<TrainingReport>>> report) {}
+      Supplier<CompletableFuture<Optional<TrainingReport>>> report,
+      RunBatches batches) {}
 
   private TrainingJob(Environment environment, Lifecycle part, Results results) {
     this.environment = environment;
@@ -93,9 +98,11 @@ public final class TrainingJob implements Lifecycle {
         required("master", master)
             .jobFactory(required("worker", worker), required("checkpoints", checkpoints));
     String name = required("options", options).job();
-    JobDriver driver = JobDriver.start(required("cluster", cluster), name, master.plan(), factory);
+    JobDriver driver = JobDriver.start(required("cluster", cluster), name, factory);
     return new TrainingJob(
-        cluster.environment(), driver, new Results(driver::master, driver::model, driver::report));
+        cluster.environment(),
+        driver,
+        new Results(driver::master, driver::model, driver::report, driver::batches));
   }
 
   /** The master, while this node runs it. */
@@ -124,7 +131,23 @@ public final class TrainingJob implements Lifecycle {
     return Reply.of(environment, results.report.get());
   }
 
-  /** Completes once this node runs the master or a worker, or finds the job finished. */
+  /**
+   * The batches of this run: {@code own} with the run's table version or files, and with its fitted
+   * preprocessing. Use them for example to calibrate a model. Available before the first step, and
+   * after a restart.
+   *
+   * @param own batches of the same table, such as those of the worker
+   * @return fails if the node cannot enter the run, or can no longer read the run's data
+   * @since 0.2.0
+   */
+  public <B> CompletableFuture<BatchSource<B>> batches(BatchSource<B> own) {
+    return Reply.of(environment, results.batches.of(required("own", own)));
+  }
+
+  /**
+   * Completes once this node runs the master or a worker, finds the job finished, or waits for the
+   * other nodes to open its new run.
+   */
   @Override
   public CompletableFuture<Void> ready() {
     return Reply.of(environment, part.ready());

@@ -5,6 +5,7 @@ import io.quorate.core.Lifecycle;
 import io.quorate.core.RefusedException;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
+import io.quorate.replication.training.core.Lineage;
 import io.quorate.replication.training.node.MasterDriver;
 import io.quorate.replication.training.node.MasterPlan;
 import java.util.Optional;
@@ -32,8 +33,8 @@ public final class TrainingMaster implements Lifecycle {
         }
 
         @Override
-        public TrainingModel model(String name, long step, float[] parameters) {
-          return new TrainingModel(name, step, parameters);
+        public TrainingModel model(String name, long step, float[] parameters, Lineage lineage) {
+          return new TrainingModel(name, step, parameters, lineage.entries());
         }
       };
 
@@ -95,8 +96,7 @@ public final class TrainingMaster implements Lifecycle {
     return plan.open();
   }
 
-  static TrainingMaster start(
-      Environment environment, MasterPlan plan, TrainingListener listener) {
+  static TrainingMaster start(Environment environment, MasterPlan plan, TrainingListener listener) {
     return MasterDriver.start(environment, plan, listener, VIEWS);
   }
 

@@ -3,9 +3,11 @@ package io.quorate.replication.training;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.training.node.StateShards;
+import java.util.Collections;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -16,9 +18,11 @@ public final class TrainingModel {
   private final String name;
   private final long step;
   private final float[] parameters;
+  private final Map<String, String> lineage;
 
   /** {@code parameters} are not copied; the caller must not change them afterwards. */
-  TrainingModel(String name, long step, float[] parameters) {
+  TrainingModel(String name, long step, float[] parameters, Map<String, String> lineage) {
+    this.lineage = lineage;
     this.name = name;
     this.step = step;
     this.parameters = parameters;
@@ -75,7 +79,10 @@ public final class TrainingModel {
                   + checkpoint.metadata()));
     }
     return StateShards.vector(checkpoints, checkpoint, StateShards.PARAMETERS)
-        .thenApply(values -> new TrainingModel(name.get(), checkpoint.step(), values));
+        .thenCombine(
+            StateShards.lineageOf(checkpoints, checkpoint),
+            (values, lineage) ->
+                new TrainingModel(name.get(), checkpoint.step(), values, lineage.entries()));
   }
 
   /** {@link TrainingOptions#model} of its job. */
@@ -94,12 +101,26 @@ public final class TrainingModel {
   }
 
   /**
-   * The parameters by name, with the model's name and step as metadata.
+   * The entries that {@link #weights} stores beside the tensors: {@code model} and {@code step},
+   * and for a {@link TrainingJob} its {@linkplain Weights#lineage lineage} and {@linkplain
+   * Weights#preprocessing preprocessing}.
+   *
+   * @since 0.2.0
+   */
+  public Map<String, String> metadata() {
+    Map<String, String> metadata = new TreeMap<>(lineage);
+    metadata.put("model", name);
+    metadata.put("step", Long.toString(step));
+    return Collections.unmodifiableMap(metadata);
+  }
+
+  /**
+   * The parameters by name, with the {@link #metadata}.
    *
    * @throws IllegalArgumentException if {@code layout} has another size than the model
    */
   public Weights weights(ParameterLayout layout) {
-    return new Weights(layout, parameters, Map.of("model", name, "step", Long.toString(step)));
+    return new Weights(layout, parameters, metadata());
   }
 
   @Override

@@ -26,6 +26,8 @@ import java.util.function.UnaryOperator;
  * @see <a href="https://github.com/huggingface/safetensors">safetensors</a>
  */
 public final class Weights {
+  private static final String PREPROCESSING = "preprocessing.";
+
   private final ParameterLayout layout;
   private final float[] values;
   private final SortedMap<String, String> metadata;
@@ -144,6 +146,34 @@ public final class Weights {
   /** The texts that the file stores beside the tensors. */
   public Map<String, String> metadata() {
     return metadata;
+  }
+
+  /**
+   * The origin of a model from a {@link TrainingJob}: the entries {@code job}, {@code run}, {@code
+   * data}, and for a table with versions {@code data.version}. Empty for other weights.
+   *
+   * @since 0.2.0
+   */
+  public Map<String, String> lineage() {
+    SortedMap<String, String> origin = new TreeMap<>(metadata);
+    origin.keySet().retainAll(List.of("job", "run", "data", "data.version"));
+    return Collections.unmodifiableSortedMap(origin);
+  }
+
+  /**
+   * The values that {@link Preprocessing#fit} has returned for the model's run; empty without one.
+   *
+   * @since 0.2.0
+   */
+  public Map<String, String> preprocessing() {
+    SortedMap<String, String> fitted = new TreeMap<>();
+    metadata.forEach(
+        (key, value) -> {
+          if (key.startsWith(PREPROCESSING)) {
+            fitted.put(key.substring(PREPROCESSING.length()), value);
+          }
+        });
+    return Collections.unmodifiableSortedMap(fitted);
   }
 
   /** The same tensors with other metadata. The names of tied tensors stay. */

@@ -2,7 +2,9 @@ package io.quorate.replication.training;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.replication.training.node.RunData;
 import io.quorate.replication.training.node.WorkerDriver;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Supplier;
@@ -12,6 +14,26 @@ import java.util.function.Supplier;
  * required. For use by one thread.
  */
 public final class WorkerBuilder<B> {
+  private static final RunData.Fitting FITTING =
+      new RunData.Fitting() {
+        @Override
+        public boolean isPreprocessed(BatchSource<?> batches) {
+          return batches instanceof PreprocessedBatches;
+        }
+
+        @Override
+        public Optional<Map<String, String>> fit(BatchSource<?> batches, int shards) {
+          return batches instanceof PreprocessedBatches<?, ?> raw
+              ? Optional.of(raw.fit(shards))
+              : Optional.empty();
+        }
+
+        @Override
+        public <C> BatchSource<C> apply(BatchSource<C> batches, Map<String, String> fitted) {
+          return batches instanceof PreprocessedBatches<?, C> raw ? raw.with(fitted) : batches;
+        }
+      };
+
   private final Environment environment;
   private final TrainingOptions options;
   private final WorkerDriver.Lanes<B> lanes;
@@ -84,12 +106,16 @@ public final class WorkerBuilder<B> {
    * @throws IllegalArgumentException if parameters or parallelism are out of their range
    */
   public TrainingWorker open() {
-    return open(0);
+    return open(lanes.batches(), 0);
   }
 
-  TrainingWorker open(long run) {
-    WorkerDriver.Lanes<B> numbered =
-        new WorkerDriver.Lanes<>(lanes.batches(), lanes.factory(), run);
+  RunData<B> data() {
+    return new RunData<>(
+        lanes.batches(), (batches, run, leader) -> master(leader).open(batches, run), FITTING);
+  }
+
+  private TrainingWorker open(BatchSource<B> batches, long run) {
+    WorkerDriver.Lanes<B> numbered = new WorkerDriver.Lanes<>(batches, lanes.factory(), run);
     Supplier<Optional<NodeId>> whoLeads =
         master.orElseThrow(
             () ->

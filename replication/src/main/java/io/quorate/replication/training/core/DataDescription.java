@@ -5,7 +5,9 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
+import java.util.regex.Pattern;
 
 /**
  * The description of a worker's data as text. It follows the description of the job when the worker
@@ -58,6 +60,15 @@ public final class DataDescription {
   /** Adds the number of the run for which a worker has opened {@code data}, unless it is 0. */
   public static String withRun(String data, long run) {
     return run == 0 ? data : (data + " " + RUN + run).strip();
+  }
+
+  public static String withoutRun(String data) {
+    return data.replaceFirst("(^| )" + Pattern.quote(RUN) + "\\d+$", "");
+  }
+
+  /** The version of the table that {@code data} describes. */
+  public static Optional<String> version(String data) {
+    return Optional.ofNullable(pinned(data).get(PINNED + "version"));
   }
 
   static boolean isOfRun(String data, long run) {

@@ -14,7 +14,7 @@ import java.util.stream.Stream;
  * change is idempotent, and returns an equal state if it does not apply.
  *
  * <p>An <em>attempt</em> lasts from a start to an outcome, which never changes afterwards. A new
- * run, the retry of a failed run and the extension of a finished one each begin an attempt.
+ * run, the retry of a failed run and a change of its arguments each begin an attempt.
  *
  * @param attempt counts the starts; 0 for a job that has never run
  * @param note the digest of a finished attempt, the cause of a failed one, or the latest problem of
@@ -117,7 +117,28 @@ public record JobState(
     return Stream.concat(Stream.of(this), previous.stream()).filter(wanted).findFirst();
   }
 
-  /** {@code node} has opened the job for {@code wanted}. */
+  /** Returns whether {@code requesting} are enough nodes to begin the next attempt. */
+  boolean isMajority(List<NodeId> requesting) {
+    // One node alone would be a master whose workers have all ended.
+    boolean hadOthers = !nodes.participants.equals(requesting) || !nodes.retired.isEmpty();
+    return requesting.size() > Math.max(hadOthers ? 1 : 0, nodes.participants.size() / 2);
+  }
+
+  /** Begins the attempt that a majority has requested, unless another one has begun. */
+  public JobState begin(RunRecord.Decision decided) {
+    if (decided.attempt() != attempt + 1) {
+      return this;
+    } else if (attempt > 0 && decided.plan().run() == plan.run) {
+      return start(decided.plan(), decided.starters(), checkpoint);
+    }
+    JobState next = this;
+    for (NodeId node : decided.starters()) {
+      next = next.join(node, decided.plan());
+    }
+    return next;
+  }
+
+  /** {@code node} takes part in {@code wanted}. A new run needs a {@link RunRecord.Decision}. */
   public JobState join(NodeId node, Plan wanted) {
     if (attempt == 0 || wanted.run > plan.run) {
       // Tables keep their rows, so their next run continues from the last checkpoint.
@@ -128,13 +149,9 @@ public record JobState(
       return with(nodes.replacedBy(plus(nodes.participants, node)));
     } else if (phase == Phase.FAILED) {
       Nodes waiting = new Nodes(nodes.participants, nodes.retired, plus(nodes.retrying, node));
-      // One node alone would be a master whose workers have all ended.
-      boolean hadOthers = !nodes.participants.equals(List.of(node)) || !nodes.retired.isEmpty();
-      return waiting.retrying.size() > Math.max(hadOthers ? 1 : 0, nodes.participants.size() / 2)
+      return isMajority(waiting.retrying)
           ? start(wanted, waiting.retrying, checkpoint)
           : with(waiting);
-    } else if (plan.run == 0 && wanted.steps != plan.steps && wanted.steps > step()) {
-      return start(wanted, List.of(node), checkpoint);
     } else if (master.tables && wanted.equals(plan) && step() >= plan.steps) {
       // Lookups need a leader of the tables. Its master has no step left to take.
       return start(plan, plus(nodes.participants, node), checkpoint);

@@ -9,6 +9,7 @@ import io.quorate.replication.training.TrainingListener;
 import io.quorate.replication.training.TrainingMaster;
 import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.TrainingOptions;
+import io.quorate.replication.training.core.Lineage;
 import io.quorate.replication.training.core.MasterCore;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -16,6 +17,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.LongFunction;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -40,6 +42,7 @@ final class Announcer {
   private final Scope loop;
   private final MasterDriver.Views views;
   private final Listeners<Consumer<TrainingListener>> listeners;
+  private LongFunction<Lineage> lineage = step -> Lineage.NONE;
 
   Announcer(
       Environment environment,
@@ -91,7 +94,9 @@ final class Announcer {
       }
     }
     AtomicReference<TrainingModel> slot =
-        new AtomicReference<>(views.model(options.model(), model.steps(), model.parameters()));
+        new AtomicReference<>(
+            views.model(
+                options.model(), model.steps(), model.parameters(), lineage.apply(model.steps())));
     models.add(slot);
     listeners.tell(
         listener -> Optional.ofNullable(slot.getAndSet(null)).ifPresent(listener::onModel));
@@ -174,5 +179,10 @@ final class Announcer {
     } else {
       throw new AssertionError("unhandled effect " + effect);
     }
+  }
+
+  /** Sets the source of each model's lineage, by its step. */
+  void describeModelsBy(LongFunction<Lineage> source) {
+    lineage = source;
   }
 }

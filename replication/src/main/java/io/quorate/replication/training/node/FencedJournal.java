@@ -9,7 +9,10 @@ import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.cluster.JobStores;
 import io.quorate.replication.training.core.JobState;
+import io.quorate.replication.training.core.Lineage;
+import io.quorate.replication.training.core.RunInputs;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.UnaryOperator;
@@ -140,6 +143,25 @@ final class FencedJournal implements JobJournal {
         .flatMap(JobState::checkpoint)
         .filter(saved -> saved.id().equals(checkpoint.id()))
         .isPresent();
+  }
+
+  @Override
+  public Optional<String> data() {
+    return ledger.run().inputsOf(ledger.state()).map(RunInputs::data);
+  }
+
+  @Override
+  public Lineage lineage(String data, Lineage resumed) {
+    JobState state = ledger.state();
+    Optional<RunInputs> inputs = ledger.run().inputsOf(state);
+    Optional<Map<String, String>> fitted = inputs.flatMap(RunInputs::preprocessing);
+    // A node of an earlier release would publish the same model with other bytes.
+    if (fitted.isEmpty() && !ledger.run().nodes().containsAll(state.nodes().participants())) {
+      return Lineage.NONE;
+    }
+    return inputs.isEmpty()
+        ? resumed
+        : Lineage.of(tenure.job, tenure.plan.run(), data, fitted.orElse(Map.of()));
   }
 
   /** Records an outcome, or with {@code ACTIVE} a problem. */

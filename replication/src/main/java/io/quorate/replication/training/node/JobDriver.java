@@ -10,26 +10,29 @@ import io.quorate.core.admin.Report;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Futures;
-import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.catalog.Phase;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
-import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.cluster.Background;
-import io.quorate.replication.cluster.JobStores;
+import io.quorate.replication.cluster.NodeLists;
+import io.quorate.replication.training.BatchSource;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.TrainingMaster;
 import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.TrainingReport;
 import io.quorate.replication.training.core.JobState;
+import io.quorate.replication.training.core.RunInputs;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * One node's part in a job on a cluster. It joins the job's record, runs {@link JobRoles} while its
@@ -37,26 +40,44 @@ import java.util.concurrent.CopyOnWriteArrayList;
  * job's loop.
  */
 public final class JobDriver implements Lifecycle {
-  /** The time for which a node that opens a failed job waits for the others to open it too. */
-  private static final long RETRY_NANOS = 30_000_000_000L;
-
-  private static final Repetition FETCHING =
-      Repetition.pausing(200_000_000L, 5_000_000_000L).within(600_000_000_000L);
+  private static final Logger log =
+      LoggerFactory.getLogger("io.quorate.replication.training.TrainingJob");
 
   private final ClusterNode cluster;
   private final NodeId self;
   private final String job;
-  private final JobState.Plan plan;
+  private final RunArguments arguments;
   private final JobFactory factory;
   private final Scope scope;
   private final JobLedger ledger;
+  private final DataReader reader;
+  private final RunEntry entry;
+  private final RunResults results;
   private final List<Registration> registrations = new CopyOnWriteArrayList<>();
   private final CompletableFuture<Void> ready = new CompletableFuture<>();
 
   /** The finished attempt; empty if this node was closed first. */
   private final CompletableFuture<Optional<JobState>> outcome = new CompletableFuture<>();
 
+  /** Completes once {@link #inputs} is set. */
+  private final CompletableFuture<Void> entered = new CompletableFuture<>();
+
+  private Supplier<CompletableFuture<RunInputs>> inputs;
+
+  /** The batches, pinned to the attempt that was compared last. */
+  private RunData<?> data;
+
   private volatile Optional<JobRoles> roles = Optional.empty();
+
+  /** The attempt for which roles run or are about to; 0 for none. */
+  private long rolesAttempt;
+
+  private CompletableFuture<Void> rolesStopped = CompletableFuture.completedFuture(null);
+  private boolean isOpen;
+  private boolean isJoining;
+
+  /** The plan and the data with which this node has joined. A retry keeps both. */
+  private List<Object> joined = List.of();
 
   /** The attempt whose outcome this node awaits; 0 until it has joined. */
   private long attempt;
@@ -67,21 +88,28 @@ public final class JobDriver implements Lifecycle {
   private List<NodeId> listed = List.of();
   private volatile boolean ending;
 
-  private JobDriver(ClusterNode cluster, String job, JobState.Plan plan, JobFactory factory) {
+  private JobDriver(ClusterNode cluster, String job, JobFactory factory) {
     Environment environment = cluster.environment();
     this.cluster = cluster;
     this.self = environment.self();
     this.job = job;
-    this.plan = plan;
+    this.arguments = factory.arguments();
+    this.data = factory.data();
     this.factory = factory;
     this.scope = new Scope(environment.eventLoop(JobLedger.LOOP), environment.clock(), "the job");
     this.ledger = new JobLedger(cluster, job);
+    this.reader =
+        new DataReader(
+            scope,
+            environment.blockingExecutor("training-run-" + job),
+            arguments.options().limits().maxFailures());
+    this.entry = new RunEntry(cluster, reader, ledger, factory, new Entering());
+    this.results = new RunResults(environment, reader, ledger, factory);
   }
 
   /** Joins {@code job}. Returns at once. */
-  public static JobDriver start(
-      ClusterNode cluster, String job, JobState.Plan plan, JobFactory factory) {
-    JobDriver driver = new JobDriver(cluster, job, plan, factory);
+  public static JobDriver start(ClusterNode cluster, String job, JobFactory factory) {
+    JobDriver driver = new JobDriver(cluster, job, factory);
     Part part = driver.new Part();
     driver.registrations.add(cluster.adopt(JobLedger.KIND, job, part));
     driver.ledger.follow(part);
@@ -106,10 +134,7 @@ public final class JobDriver implements Lifecycle {
       if (wasListed) {
         Background.watch(scope, "update the nodes of job " + job, pruned);
       } else {
-        scope.then(
-            pruned.thenCompose(
-                done -> ledger.update(state -> ending ? state : state.join(self, plan))),
-            this::joined);
+        scope.then(pruned.thenCompose(done -> entry.open()), this::opened);
       }
     }
   }
@@ -120,6 +145,7 @@ public final class JobDriver implements Lifecycle {
   private CompletableFuture<JobState> removeUnlisted(JobState known) {
     List<NodeId> gone = new ArrayList<>(known.nodes().participants());
     gone.addAll(known.nodes().retrying());
+    gone.addAll(ledger.run().nodes());
     if (listed.containsAll(gone)) {
       return CompletableFuture.completedFuture(known);
     }
@@ -127,23 +153,126 @@ public final class JobDriver implements Lifecycle {
         .listedNodes()
         .thenCompose(
             nodes -> {
-              nodes.forEach(node -> gone.remove(node.id()));
-              return ledger.update(state -> state.remove(gone));
+              gone.removeAll(NodeLists.idsOf(nodes));
+              return ledger
+                  .decide((run, state) -> run.remove(gone))
+                  .thenCompose(pruned -> ledger.update(state -> state.remove(gone)));
             });
   }
 
-  private void joined(JobState state, Throwable failure) {
-    if (failure != null) {
+  private void opened(Object done, Throwable failure) {
+    if (failure == null) {
+      isOpen = true;
+      observe(ledger.state());
+    } else {
       end(Optional.empty(), failure);
+    }
+  }
+
+  private void observe(JobState state) {
+    if (!isOpen || ending || isJoining || (awaitsRetry && state.attempt() == attempt - 1)) {
       return;
     }
-    JobState own = state.find(its -> its.plan().run() == plan.run()).orElse(state);
-    awaitsRetry = state.plan().run() == plan.run() && state.phase() == Phase.FAILED;
-    attempt = own.attempt() + (awaitsRetry ? 1 : 0);
-    if (awaitsRetry) {
-      scope.later(RETRY_NANOS, this::stopAwaitingRetry);
+    awaitsRetry = false;
+    Optional<JobState> found =
+        state.find(its -> its.attempt() == attempt && arguments.accepts(its) && isAsJoined(its));
+    if (found.isPresent()) {
+      follow(found.get());
+    } else if (state.plan().run() > arguments.lastRun()) {
+      state
+          .find(its -> attempt == 0 && arguments.accepts(its))
+          .ifPresentOrElse(
+              this::follow, () -> overtaken("superseded by run " + state.plan().run()));
+    } else if (attempt > 0 && !arguments.accepts(state)) {
+      overtaken("dropped");
+    } else {
+      // A majority has changed the run, or this node has not entered it yet.
+      if (attempt > 0) {
+        entry.reset();
+      }
+      attempt = 0;
+      if (state.attempt() != rolesAttempt || state.phase() != Phase.ACTIVE) {
+        stopRoles(false);
+      }
+      entry.compare(state);
     }
-    observe(ledger.state());
+  }
+
+  /** A majority may have begun the awaited attempt with other arguments than this node's. */
+  private boolean isAsJoined(JobState state) {
+    return state.phase() != Phase.ACTIVE
+        || rolesAttempt == attempt
+        || joined.equals(List.of(state.plan(), dataOf(state)));
+  }
+
+  private void overtaken(String fate) {
+    end(
+        Optional.empty(),
+        new TrainingException("run " + arguments.plan().run() + " of job " + job + " was " + fate));
+  }
+
+  /** Acts on the state of this node's own attempt. */
+  private void follow(JobState own) {
+    String settings = arguments.plan().settings();
+    if (own.phase() == Phase.ACTIVE) {
+      takePart(own, true);
+    } else if (own.phase() == Phase.FAILED) {
+      end(Optional.of(own), ledger.failureOf(own));
+    } else if (own.plan().settings().equals(settings)) {
+      Optional<RunInputs> recorded = ledger.run().inputsOf(own);
+      inputs =
+          () ->
+              recorded
+                  .map(CompletableFuture::completedFuture)
+                  .orElseGet(() -> results.inputs(own, data));
+      entered.complete(null);
+      end(Optional.of(own), null);
+    } else {
+      end(
+          Optional.of(own),
+          new TrainingException(
+              String.format(
+                  Locale.ROOT,
+                  "job %s has finished with %s, but was opened with %s: begin a new run with"
+                      + " MasterBuilder.run",
+                  job,
+                  own.plan().settings(),
+                  settings)));
+    }
+  }
+
+  private void join(JobState compared) {
+    JobState.Plan plan = arguments.with(compared.plan().run(), compared.plan().steps());
+    Optional<String> comparedData = dataOf(compared);
+    isJoining = true;
+    scope.then(
+        ledger.update(
+            now ->
+                ending || now.attempt() == 0 || !now.plan().equals(compared.plan())
+                    ? now
+                    : now.join(self, plan)),
+        (state, failure) -> {
+          isJoining = false;
+          if (failure != null) {
+            end(Optional.empty(), failure);
+            return;
+          }
+          if (state.plan().equals(compared.plan())) {
+            awaitsRetry = state.phase() == Phase.FAILED;
+            attempt = state.attempt() + (awaitsRetry ? 1 : 0);
+            joined = List.of(compared.plan(), comparedData);
+          } else {
+            entry.reset();
+          }
+          if (awaitsRetry) {
+            scope.later(RunEntry.REQUEST_NANOS, this::stopAwaitingRetry);
+          }
+          observe(ledger.state());
+        });
+  }
+
+  private Optional<String> dataOf(JobState state) {
+    return ledger.run().inputsOf(state).map(RunInputs::data);
   }
 
   private void stopAwaitingRetry() {
@@ -152,76 +281,98 @@ public final class JobDriver implements Lifecycle {
           ledger.update(state -> state.withdraw(self)),
           (state, failure) -> {
             if (awaitsRetry) {
-              end(Optional.empty(), failure == null ? failureOf(state) : failure);
+              end(Optional.empty(), failure == null ? ledger.failureOf(state) : failure);
             }
           });
     }
   }
 
-  private void observe(JobState state) {
-    if (attempt == 0 || ending || (awaitsRetry && state.attempt() == attempt - 1)) {
+  private void takePart(JobState state, boolean mayLead) {
+    if (rolesAttempt == state.attempt()) {
       return;
     }
-    awaitsRetry = false;
-    Optional<JobState> found =
-        state.find(its -> its.attempt() == attempt && its.plan().run() == plan.run());
-    if (found.isEmpty()) {
-      String fate = state.attempt() == 0 ? "dropped" : "superseded by run " + state.plan().run();
-      end(found, new TrainingException("run " + plan.run() + " of job " + job + " was " + fate));
-    } else if (found.get().phase() == Phase.ACTIVE) {
-      takePart(found.get());
-    } else if (found.get().phase() == Phase.FAILED) {
-      end(found, failureOf(found.get()));
-    } else if (found.get().plan().settings().equals(plan.settings())) {
-      end(found, null);
-    } else {
-      end(
-          found,
-          new TrainingException(
-              String.format(
-                  Locale.ROOT,
-                  "job %s has finished with %s, but was opened with %s: begin a new run with"
-                      + " MasterBuilder.run",
-                  job,
-                  found.get().plan().settings(),
-                  plan.settings())));
+    stopRoles(false);
+    rolesAttempt = state.attempt();
+    RunData<?> pinned = data;
+    CompletableFuture<RunData<?>> prepared = CompletableFuture.completedFuture(pinned);
+    Supplier<CompletableFuture<RunInputs>> found = () -> results.inputs(state, pinned);
+    if (pinned.isPreprocessed()) {
+      CompletableFuture<RunInputs> fitted = found.get();
+      found = () -> fitted;
+      prepared = fitted.thenCompose(all -> reader.read(() -> pinned.pinnedTo(all)));
     }
+    if (mayLead) {
+      inputs = found;
+      entered.complete(null);
+    }
+    scope.then(
+        prepared.thenCombine(rolesStopped, (batches, stopped) -> batches),
+        (batches, failure) -> {
+          if (ending || rolesAttempt != state.attempt()) {
+            return;
+          }
+          if (failure == null) {
+            start(new JobRoles.Attempt(job, state.attempt(), state.plan(), batches), mayLead);
+          } else {
+            broken(
+                new TrainingException(
+                    "the preprocessing has failed: " + Failures.text(failure), failure),
+                mayLead);
+          }
+        });
   }
 
-  private TrainingException failureOf(JobState state) {
-    return new TrainingException("job " + job + " has failed: " + state.note());
-  }
-
-  private void takePart(JobState state) {
-    if (roles.isPresent()) {
-      return;
-    }
-    // A numbered run keeps its steps, even if a restarted node derives more from a grown table.
-    long steps = plan.run() > 0 ? state.plan().steps() : plan.steps();
-    JobRoles.Attempt own =
-        new JobRoles.Attempt(job, attempt, new JobState.Plan(plan.run(), steps, plan.settings()));
+  private void start(JobRoles.Attempt own, boolean mayLead) {
+    JobRoles started;
     try {
-      roles = Optional.of(new JobRoles(cluster, ledger, factory, own));
+      started = new JobRoles(cluster, ledger, factory, own, mayLead);
     } catch (IllegalStateException | OperationException e) {
-      leave(e);
+      broken(e, mayLead);
       return;
     }
-    Futures.pipe(roles.get().started(), ready);
-    scope.then(roles.get().broken(), (error, never) -> leave(error));
+    roles = Optional.of(started);
+    Futures.pipe(started.started(), ready);
+    scope.then(
+        started.broken(),
+        (error, never) -> {
+          if (rolesAttempt == own.number()) {
+            broken(error, mayLead);
+          }
+        });
+  }
+
+  private void broken(Throwable error, boolean isOwnRun) {
+    if (isOwnRun) {
+      leave(attempt, error);
+    } else {
+      log.info("node does not assist the earlier run reason={}", Failures.reason(error));
+      stopRoles(false);
+    }
+  }
+
+  private void stopRoles(boolean saving) {
+    if (rolesAttempt > 0) {
+      rolesAttempt = 0;
+      CompletableFuture<Void> earlier = rolesStopped;
+      rolesStopped =
+          roles.map(own -> CompletableFuture.allOf(earlier, own.stop(saving))).orElse(earlier);
+      // The last roles may hold the only copy of an unsaved model.
+      roles = roles.filter(any -> ending);
+    }
   }
 
   /**
    * A rejected worker will not come back, whereas a node with a broken disk is repaired or
    * replaced.
    */
-  private void leave(Throwable error) {
+  private void leave(long left, Throwable error) {
     if (!ending) {
       int needed =
           error instanceof TrainingException || error instanceof IllegalArgumentException ? 2 : 1;
       end(
           Optional.empty(),
           error,
-          ledger.update(attempt, state -> state.lose(self, Failures.reason(error), needed)));
+          ledger.update(left, state -> state.lose(self, Failures.reason(error), needed)));
     }
   }
 
@@ -247,12 +398,10 @@ public final class JobDriver implements Lifecycle {
       return;
     }
     ending = true;
-    CompletableFuture<Void> stopped =
-        roles
-            .map(own -> own.stop(state.isEmpty() && failure == null))
-            .orElseGet(CompletableFuture::allOf);
+    stopRoles(state.isEmpty() && failure == null);
+    CompletableFuture<?> writes = CompletableFuture.allOf(lastWrite, entry.close());
     scope.then(
-        stopped.thenCompose(done -> JobRoles.within(scope, JobRoles.RECORD_NANOS, lastWrite)),
+        rolesStopped.thenCompose(done -> JobRoles.within(scope, JobRoles.RECORD_NANOS, writes)),
         (done, never) -> settle(state, failure));
   }
 
@@ -263,6 +412,7 @@ public final class JobDriver implements Lifecycle {
         ready,
         null,
         failure == null && state.isEmpty() ? new RefusedException("the job is closed") : failure);
+    entered.completeExceptionally(failure == null ? closedEarly() : failure);
     Futures.settle(outcome, state, failure);
   }
 
@@ -314,52 +464,43 @@ public final class JobDriver implements Lifecycle {
 
   /** Reads the last checkpoint of the finished job. */
   public CompletableFuture<TrainingModel> model() {
-    return outcome.thenCompose(
-        finished -> {
-          JobState state =
-              finished.orElseThrow(
-                  () ->
-                      new RefusedException(
-                          "job " + job + " was closed on this node before it finished"));
-          JobState.Saved last =
-              state
-                  .checkpoint()
-                  .orElseThrow(
-                      () ->
-                          new TrainingException(
-                              "job " + job + " was finished before its first step"));
-          Registration closing = ClosingStage.JOBS.add(cluster.environment(), this::stopFetching);
-          return scope
-              .blocking(cluster.environment().callbackExecutor(), () -> storeOf(state.master()))
-              .thenCompose(
-                  store ->
-                      scope.repeat(
-                          () ->
-                              store
-                                  .fetch(last.id())
-                                  .thenCompose(info -> TrainingModel.read(store, info)),
-                          FETCHING))
-              .whenComplete((model, failure) -> closing.close());
-        });
+    return outcome.thenCompose(finished -> results.model(finished.orElseThrow(this::closedEarly)));
   }
 
-  private CompletableFuture<Void> stopFetching() {
-    scope.close();
-    return CompletableFuture.completedFuture(null);
+  private RefusedException closedEarly() {
+    return new RefusedException("job " + job + " was closed on this node before it finished");
   }
 
-  private CheckpointStore storeOf(JobState.Master master) {
-    if (!master.tables()) {
-      return factory.checkpoints(master.term());
+  /** Opens {@code own} with the inputs of this node's run. */
+  public <B> CompletableFuture<BatchSource<B>> batches(BatchSource<B> own) {
+    return entered
+        .thenCompose(first -> scope.call(() -> inputs.get()))
+        .thenCompose(found -> results.batches(own, found));
+  }
+
+  /** Carries out the results of comparing this node's arguments with the record. */
+  private final class Entering implements RunEntry.Outcomes {
+    @Override
+    public void enter(JobState state, RunData<?> pinned) {
+      data = pinned;
+      join(state);
     }
-    // The application's function would make this node the leader of the tables.
-    return JobStores.of(cluster.environment())
-        .named(master.store())
-        .map(entry -> (CheckpointStore) entry.store())
-        .orElseThrow(
-            () ->
-                new TrainingException(
-                    "the checkpoint store of job " + job + " is not open on this node"));
+
+    @Override
+    public void assist(JobState state, RunData<?> pinned) {
+      data = pinned;
+      takePart(state, false);
+    }
+
+    @Override
+    public void waiting() {
+      ready.complete(null);
+    }
+
+    @Override
+    public void refuse(JobState state, Throwable error) {
+      leave(state.attempt(), error);
+    }
   }
 
   /**
@@ -399,7 +540,10 @@ public final class JobDriver implements Lifecycle {
 
     @Override
     public Report report() {
-      return roles.map(JobRoles::describe).orElseGet(JobLedger.Observer.NONE::report);
+      return roles
+          .map(JobRoles::describe)
+          .orElseGet(JobLedger.Observer.NONE::report)
+          .with("awaitedRun", entry.awaitedRun());
     }
   }
 }

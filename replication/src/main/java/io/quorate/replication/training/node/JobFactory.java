@@ -1,11 +1,8 @@
 package io.quorate.replication.training.node;
 
-import io.quorate.core.Lifecycle;
-import io.quorate.core.NodeId;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.replication.checkpoint.CheckpointStore;
-import java.util.Optional;
-import java.util.function.Supplier;
+import io.quorate.replication.training.core.JobState;
 
 /** Opens the parts of one job as the application has configured them. The calls may block. */
 public interface JobFactory {
@@ -15,7 +12,9 @@ public interface JobFactory {
   /** The store for the master of {@code term}. */
   CheckpointStore checkpoints(long term);
 
-  MasterDriver master(long term, long steps, CheckpointStore store, JobJournal journal);
+  MasterDriver master(long term, JobState.Plan plan, CheckpointStore store, JobJournal journal);
 
-  Lifecycle worker(long run, Supplier<Optional<NodeId>> master);
+  RunArguments arguments();
+
+  RunData<?> data();
 }

@@ -2,6 +2,7 @@ package io.quorate.replication.training.node;
 
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
+import io.quorate.replication.training.core.Lineage;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
@@ -18,6 +19,16 @@ public interface JobJournal {
   /** Completes once {@code checkpoint} is recorded; fails if this master was deposed. */
   default CompletableFuture<Void> saved(CheckpointInfo checkpoint) {
     return CompletableFuture.completedFuture(null);
+  }
+
+  /** The description of the data that the run has recorded. */
+  default Optional<String> data() {
+    return Optional.empty();
+  }
+
+  /** The lineage of a model trained on {@code data} after a checkpoint with {@code resumed}. */
+  default Lineage lineage(String data, Lineage resumed) {
+    return Lineage.NONE;
   }
 
   /** Returns whether the job had finished with {@code checkpoint}, and was given more steps. */

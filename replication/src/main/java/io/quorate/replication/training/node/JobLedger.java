@@ -16,14 +16,21 @@ import io.quorate.core.status.Finding;
 import io.quorate.core.status.StatusCodec;
 import io.quorate.replication.cluster.Background;
 import io.quorate.replication.cluster.JobStores;
+import io.quorate.replication.training.TrainingException;
+import io.quorate.replication.training.core.DataDescription;
 import io.quorate.replication.training.core.JobState;
 import io.quorate.replication.training.core.JobStateCodec;
+import io.quorate.replication.training.core.RunInputs;
+import io.quorate.replication.training.core.RunRecord;
+import io.quorate.replication.training.core.RunRecordCodec;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.BiFunction;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
 /**
@@ -57,9 +64,13 @@ final class JobLedger {
   private final String job;
   private final Scope scope;
   private final AgreedValue<JobRecord> record;
+  private final AgreedValue<byte[]> runRecord;
   private final List<Registration> registrations = new CopyOnWriteArrayList<>();
   private volatile Observer observer = Observer.NONE;
   private volatile JobState state = JobState.NONE;
+
+  /** Read after {@link #state} has last changed its attempt or its participants. */
+  private volatile RunRecord run = RunRecord.NONE;
 
   /** The end of the last update. Updates do not overlap, so {@link #state} never goes back. */
   private CompletableFuture<?> last = CompletableFuture.completedFuture(null);
@@ -71,6 +82,7 @@ final class JobLedger {
     this.job = job;
     this.scope = new Scope(environment.eventLoop(LOOP), environment.clock(), "job " + job);
     this.record = cluster.job(new ComponentId(KIND, job));
+    this.runRecord = cluster.agreed("training-run." + job);
   }
 
   /** Follows the record in place of the ledger of an earlier {@code open}. */
@@ -82,6 +94,12 @@ final class JobLedger {
         Admin.of(environment)
             .register(KIND, job, () -> CompletableFuture.completedFuture(report())));
     registrations.add(record.watch(changed -> scope.execute(this::refresh)));
+    // The node that has completed a majority may fail before it has begun the attempt.
+    registrations.add(
+        runRecord.watch(
+            changed ->
+                Background.watch(
+                    scope, "read the run of job " + job, decide((same, any) -> same))));
     registrations.add(
         ClosingStage.STORES.add(
             environment,
@@ -106,6 +124,33 @@ final class JobLedger {
     return state;
   }
 
+  RunRecord run() {
+    return run;
+  }
+
+  /** Passes the newest state to the observer again. */
+  void announce() {
+    observer.observe(state);
+  }
+
+  /** The failure of {@code failed}, with a remedy if a retry would read the same table version. */
+  TrainingException failureOf(JobState failed) {
+    return new TrainingException(
+        "job " + job + " has failed: " + failed.note() + keptVersion(failed));
+  }
+
+  private String keptVersion(JobState failed) {
+    return run.inputsOf(failed)
+        .flatMap(inputs -> DataDescription.version(inputs.data()))
+        .map(
+            version ->
+                "; a retry reads version "
+                    + version
+                    + " of the table again, so after a repair of the table begin a new run or a"
+                    + " repetition with MasterBuilder.run")
+        .orElse("");
+  }
+
   private void refresh() {
     if (!refreshWaits) {
       refreshWaits = true;
@@ -127,10 +172,60 @@ final class JobLedger {
    * Applies {@code change} atomically, and returns the result. Retries until a majority answers.
    */
   CompletableFuture<JobState> update(UnaryOperator<JobState> change) {
+    return inTurn(() -> write(change).thenCompose(this::withRun));
+  }
+
+  /** Changes the run's record atomically, and begins the attempt that it has decided, if any. */
+  CompletableFuture<JobState> decide(BiFunction<RunRecord, JobState, RunRecord> change) {
+    return inTurn(() -> writeRun(change).thenCompose(this::readRun));
+  }
+
+  private record Records(JobState state, RunRecord run) {}
+
+  private CompletableFuture<Records> withRun(JobState next) {
+    return next.attempt() == state.attempt()
+            && next.nodes().participants().equals(state.nodes().participants())
+        ? CompletableFuture.completedFuture(new Records(next, run))
+        : readRun(next);
+  }
+
+  private CompletableFuture<Records> readRun(JobState next) {
+    return runRecord.read().thenApply(found -> new Records(next, runOf(found)));
+  }
+
+  private static RunRecord runOf(Optional<AgreedValue.Version<byte[]>> found) {
+    return found.map(its -> RunRecordCodec.decode(its.value())).orElse(RunRecord.NONE);
+  }
+
+  /** Reads the run before the state, so that no decision is made for an outdated attempt. */
+  private CompletableFuture<JobState> writeRun(BiFunction<RunRecord, JobState, RunRecord> change) {
+    return runRecord
+        .read()
+        .thenCompose(
+            found -> {
+              RunRecord before = runOf(found);
+              long version = found.map(AgreedValue.Version::version).orElse(0L);
+              return write(now -> before.pending().map(now::begin).orElse(now))
+                  .thenCompose(
+                      now -> {
+                        RunRecord after =
+                            before.pending().isPresent()
+                                ? before.begun()
+                                : change.apply(before, now);
+                        return after.equals(before)
+                            ? CompletableFuture.completedFuture(now)
+                            : runRecord
+                                .compareAndSet(version, RunRecordCodec.encode(after))
+                                .thenCompose(won -> writeRun(change));
+                      });
+            });
+  }
+
+  private CompletableFuture<JobState> inTurn(Supplier<CompletableFuture<Records>> access) {
     return scope.call(
         () -> {
           CompletableFuture<JobState> result =
-              last.thenCompose(earlier -> scope.repeat(() -> write(change), INSISTING))
+              last.thenCompose(earlier -> scope.repeat(access, INSISTING))
                   .thenApplyAsync(this::learn, scope::finish);
           last = result.handle((done, seenByTheCaller) -> null);
           return result;
@@ -157,7 +252,9 @@ final class JobLedger {
             });
   }
 
-  private JobState learn(JobState next) {
+  private JobState learn(Records read) {
+    JobState next = read.state;
+    run = read.run;
     boolean moved =
         !next.nodes().equals(state.nodes())
             || !next.excused().equals(state.excused())
@@ -199,6 +296,7 @@ final class JobLedger {
             .with("run", now.plan().run())
             .with("step", now.step())
             .with("steps", Optional.of(now.plan().steps()).filter(steps -> steps < Long.MAX_VALUE))
+            .with("data", run.inputsOf(now).map(RunInputs::data).filter(data -> !data.isEmpty()))
             .with("participants", now.nodes().participants())
             .with("checkpoint", now.checkpoint().map(saved -> saved.id().toString()))
             .with("holders", now.checkpoint().map(JobState.Saved::holders))
@@ -211,7 +309,7 @@ final class JobLedger {
             ? new Finding(
                 "training job " + job + " has failed",
                 now.note(),
-                "correct the cause, and open the job again on its nodes")
+                "correct the cause, and open the job again on its nodes" + keptVersion(now))
             : new Finding(
                 "training job " + job + " has a problem",
                 now.note(),

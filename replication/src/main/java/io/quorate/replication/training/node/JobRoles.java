@@ -2,6 +2,7 @@ package io.quorate.replication.training.node;
 
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
+import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.Registration;
 import io.quorate.core.admin.Report;
@@ -42,7 +43,7 @@ final class JobRoles {
   static final long RECORD_NANOS = 2_000_000_000L;
 
   /** The attempt in which this node takes part. */
-  record Attempt(String job, long number, JobState.Plan plan) {}
+  record Attempt(String job, long number, JobState.Plan plan, RunData<?> data) {}
 
   /** A running master; {@code recorded} completes once its end has been handled. */
   private record Leading(
@@ -53,7 +54,10 @@ final class JobRoles {
   private final JobLedger ledger;
   private final JobFactory factory;
   private final Attempt attempt;
-  private final ClusterNode.Election election;
+
+  /** Empty on a node that only assists as a worker. */
+  private final Optional<ClusterNode.Election> election;
+
   private final Registration listening;
   private final CompletableFuture<Void> started = new CompletableFuture<>();
   private final CompletableFuture<Throwable> broken = new CompletableFuture<>();
@@ -70,14 +74,27 @@ final class JobRoles {
   /** The end of the last change of the role. */
   private CompletableFuture<?> changed = CompletableFuture.completedFuture(null);
 
-  JobRoles(ClusterNode cluster, JobLedger ledger, JobFactory factory, Attempt attempt) {
+  JobRoles(
+      ClusterNode cluster, JobLedger ledger, JobFactory factory, Attempt attempt, boolean mayLead) {
     this.environment = cluster.environment();
     this.scope = new Scope(environment.eventLoop(JobLedger.LOOP), environment.clock(), "the job");
     this.ledger = ledger;
     this.factory = factory;
     this.attempt = attempt;
-    this.election = factory.election(cluster, "training." + attempt.job);
-    this.listening = election.listen(next -> scope.execute(() -> become(next)));
+    this.election =
+        mayLead
+            ? Optional.of(factory.election(cluster, "training." + attempt.job))
+            : Optional.empty();
+    this.listening =
+        election.map(own -> own.listen(next -> scope.execute(() -> become(next)))).orElse(() -> {});
+    if (!mayLead) {
+      scope.execute(() -> become(OptionalLong.empty()));
+    }
+  }
+
+  /** Thread-safe. */
+  private Optional<NodeId> leader() {
+    return election.isPresent() ? election.get().leader() : ledger.state().master().node();
   }
 
   /** Completes once the first role runs. */
@@ -103,7 +120,7 @@ final class JobRoles {
   /** Thread-safe. */
   Report describe() {
     return Report.of("role", leading.isPresent() ? "master" : "worker")
-        .with("leader", election.leader())
+        .with("leader", leader())
         .with("step", master().map(MasterDriver::stepsDone).filter(steps -> steps > 0));
   }
 
@@ -138,7 +155,7 @@ final class JobRoles {
         term.isPresent()
             ? scope.blocking(users, () -> openMaster(term.getAsLong())).thenAccept(this::lead)
             : scope
-                .blocking(users, () -> factory.worker(attempt.plan.run(), election::leader))
+                .blocking(users, () -> attempt.data.worker(attempt.plan.run(), this::leader))
                 .thenAccept(this::work);
     return running.thenRun(() -> started.complete(null));
   }
@@ -153,9 +170,7 @@ final class JobRoles {
             new FencedJournal.Tenure(attempt.job, attempt.number, term, attempt.plan),
             store);
     return new Leading(
-        factory.master(term, attempt.plan.steps(), store, journal),
-        journal,
-        new CompletableFuture<>());
+        factory.master(term, attempt.plan, store, journal), journal, new CompletableFuture<>());
   }
 
   private void lead(Leading master) {
@@ -201,7 +216,7 @@ final class JobRoles {
     Background.watch(
         scope,
         "resign",
-        scope.repeat(election::resign, Repetition.pausing(PAUSE_NANOS, PAUSE_NANOS)));
+        scope.repeat(election.orElseThrow()::resign, Repetition.pausing(PAUSE_NANOS, PAUSE_NANOS)));
   }
 
   private void work(Lifecycle own) {
@@ -236,7 +251,12 @@ final class JobRoles {
                     .map(this::suspend)
                     .orElseGet(CompletableFuture::allOf))
         .thenCompose(saved -> stopRole())
-        .thenCompose(stopped -> within(scope, RECORD_NANOS, election.shutdown()));
+        .thenCompose(
+            stopped ->
+                within(
+                    scope,
+                    RECORD_NANOS,
+                    election.map(Lifecycle::shutdown).orElseGet(CompletableFuture::allOf)));
   }
 
   private CompletableFuture<Void> suspend(Leading master) {

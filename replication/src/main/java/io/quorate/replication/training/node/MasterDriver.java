@@ -20,6 +20,7 @@ import io.quorate.replication.training.TrainingMaster;
 import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.TrainingReport;
+import io.quorate.replication.training.core.Lineage;
 import io.quorate.replication.training.core.MasterCore;
 import io.quorate.replication.training.core.MasterSettings;
 import io.quorate.replication.training.core.PeerMessage;
@@ -55,7 +56,7 @@ public final class MasterDriver {
     TrainingMaster master(MasterDriver driver);
 
     /** {@code parameters} are not copied, and no longer change. */
-    TrainingModel model(String name, long step, float[] parameters);
+    TrainingModel model(String name, long step, float[] parameters, Lineage lineage);
   }
 
   private final Environment environment;
@@ -117,6 +118,7 @@ public final class MasterDriver {
         new Scope(events, environment.clock(), "master of job " + options.job(), this::abandon);
     this.announcer = new Announcer(environment, loop, options, listener, views);
     this.saver = new StateSaver(plan, loop, announcer::tell, this::saved);
+    announcer.describeModelsBy(saver::lineage);
     this.suspension = new Suspension(saver, () -> stepIfLeading(new MasterCore.Finish(nowNanos())));
     this.runOfWorkers = plan.journal().equals(JobJournal.NONE) ? 0 : plan.run().number();
     this.view = views.master(this);

@@ -17,7 +17,6 @@ import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.ShardComputer;
 import io.quorate.replication.training.core.Slice;
 import io.quorate.replication.training.core.TrainingMessage;
-import java.io.IOException;
 import java.nio.ByteOrder;
 import java.time.Duration;
 import java.util.Optional;
@@ -235,19 +234,20 @@ final class MasterLink {
               }
               return answer instanceof PeerMessage.Data job ? job.description() : "";
             })
-        .thenCompose(job -> scope.blocking(dataThread, () -> prepare(job)));
+        .thenCompose(this::prepare);
   }
 
-  private String prepare(String jobData) {
-    try {
-      return data.prepare(jobData);
-    } catch (IOException | RuntimeException e) {
-      throw new RejectedWorkerException(
-          "the data of the job, with "
-              + DataDescription.pinned(jobData)
-              + ", cannot be opened: "
-              + Failures.text(e));
-    }
+  private CompletableFuture<String> prepare(String jobData) {
+    return new DataReader(scope, dataThread, options.limits().maxFailures())
+        .read(() -> data.prepare(jobData))
+        .exceptionally(
+            failure -> {
+              throw new RejectedWorkerException(
+                  "the data of the job, with "
+                      + DataDescription.pinned(jobData)
+                      + ", cannot be opened: "
+                      + Failures.text(Failures.cause(failure)));
+            });
   }
 
   private CompletableFuture<TrainingMessage> joinWithData(NodeId master, String description) {

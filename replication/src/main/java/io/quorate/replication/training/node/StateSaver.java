@@ -8,6 +8,7 @@ import io.quorate.replication.checkpoint.SaveProgress;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.DataDescription;
+import io.quorate.replication.training.core.Lineage;
 import io.quorate.replication.training.core.MasterCore;
 import io.quorate.replication.training.core.MasterSettings;
 import io.quorate.replication.training.core.TrainingState;
@@ -58,6 +59,11 @@ final class StateSaver {
    */
   private boolean keepsData;
 
+  /** The lineage of the checkpoint from which this run has resumed, and its step or -1. */
+  private Lineage resumed = Lineage.NONE;
+
+  private long resumedStep = -1;
+
   private boolean closed;
 
   /** A state that could not be saved in {@code attempts} attempts. */
@@ -104,7 +110,10 @@ final class StateSaver {
                     : StateShards.read(store, newest.get(), metadata, adapt, fresh)
                         .thenCombine(
                             StateShards.dataOf(store, newest.get()),
-                            (state, itsData) -> resume(newest.get(), state, itsData)));
+                            (state, itsData) -> resume(newest.get(), state, itsData))
+                        .thenCombine(
+                            StateShards.lineageOf(store, newest.get()),
+                            (state, lineage) -> resume(newest.get(), state, lineage)));
   }
 
   private TrainingState resume(CheckpointInfo checkpoint, TrainingState state, String itsData) {
@@ -113,9 +122,22 @@ final class StateSaver {
     return state;
   }
 
+  private TrainingState resume(CheckpointInfo checkpoint, TrainingState state, Lineage lineage) {
+    if (!run.isOtherRun(checkpoint)) {
+      resumed = lineage;
+      resumedStep = checkpoint.step();
+    }
+    return state;
+  }
+
+  /** The lineage of the model after {@code step}. A model that is saved again keeps its own. */
+  Lineage lineage(long step) {
+    return step == resumedStep ? resumed : journal.lineage(data, resumed);
+  }
+
   /** The description of the data whose pinned settings the job keeps; empty if it may choose. */
   Optional<String> keptData() {
-    return keepsData ? Optional.of(data) : Optional.empty();
+    return keepsData ? Optional.of(data) : journal.data();
   }
 
   /** A worker with the data {@code itsData} takes part. */
@@ -216,7 +238,7 @@ final class StateSaver {
           .save(
               save.step(),
               run.mark(StateShards.metadataOf(save.state(), metadata)),
-              StateShards.shards(save.state(), data),
+              StateShards.withLineage(StateShards.shards(save.state(), data), lineage(save.step())),
               SaveProgress.NONE)
           .thenCompose(info -> journal.saved(info).thenApply(recorded -> info))
           .whenCompleteAsync((saved, problem) -> saved(save, saved, problem, outcome), loop);

@@ -10,6 +10,7 @@ import io.quorate.replication.training.Optimizer;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.JobDescription;
+import io.quorate.replication.training.core.Lineage;
 import io.quorate.replication.training.core.StateAdapter;
 import io.quorate.replication.training.core.TrainingState;
 import io.quorate.replication.training.core.Tuning;
@@ -33,13 +34,15 @@ import java.util.concurrent.CompletableFuture;
  * residual-N}, each a vector of big-endian floats, and without lock step {@code clocks}, a
  * big-endian int64 for each shard. The metadata names the job. From release 0.2 on, {@code data}
  * describes the training data in UTF-8, if the workers did so; release 0.1 ignores it. A job whose
- * optimizer has changed also has the shard {@code tuning}: see {@link Tuning}.
+ * optimizer has changed also has the shard {@code tuning}: see {@link Tuning}. A job on a cluster
+ * adds the shard {@code lineage}: see {@link Lineage}.
  */
 public final class StateShards {
   private static final String JOB = "job";
   private static final String OPTIMIZER = "optimizer";
   private static final String CLOCKS = "clocks";
   private static final String DATA = "data";
+  private static final String LINEAGE = "lineage";
   private static final String TUNING = "tuning";
   private static final String SLOT = "slot-";
   private static final String RESIDUAL = "residual-";
@@ -138,6 +141,26 @@ public final class StateShards {
         .sum();
   }
 
+  static Map<String, ShardSource> withLineage(Map<String, ShardSource> shards, Lineage lineage) {
+    Map<String, ShardSource> all = new TreeMap<>(shards);
+    if (!lineage.equals(Lineage.NONE)) {
+      all.put(LINEAGE, ShardSource.of(lineage.encode()));
+    }
+    return all;
+  }
+
+  /** The lineage of {@code checkpoint}, which is empty if it has none. */
+  public static CompletableFuture<Lineage> lineageOf(
+      CheckpointStore store, CheckpointInfo checkpoint) {
+    if (checkpoint.shards().stream().noneMatch(shard -> shard.name().equals(LINEAGE))) {
+      return CompletableFuture.completedFuture(Lineage.NONE);
+    }
+    ByteArrayOutputStream content = new ByteArrayOutputStream();
+    return store
+        .read(checkpoint, LINEAGE, content)
+        .thenApply(read -> Lineage.decode(content.toByteArray()));
+  }
+
   /** The description of the data that {@code checkpoint} was trained with; empty if unknown. */
   static CompletableFuture<String> dataOf(CheckpointStore store, CheckpointInfo checkpoint) {
     if (checkpoint.shards().stream().noneMatch(shard -> shard.name().equals(DATA))) {
@@ -176,7 +199,7 @@ public final class StateShards {
     Set<String> names = new TreeSet<>(same ? shards(like, "").keySet() : Set.of());
     checkpoint.shards().stream()
         .map(ShardInfo::name)
-        .filter(name -> same ? name.equals(TUNING) : !name.equals(DATA))
+        .filter(name -> same ? name.equals(TUNING) : !name.equals(DATA) && !name.equals(LINEAGE))
         .forEach(names::add);
     for (String name : names) {
       if (name.equals(CLOCKS) || name.equals(TUNING)) {

@@ -18,12 +18,12 @@ final class WorkerData<B> implements BatchSource<B> {
   WorkerData(BatchSource<B> given, long run) {
     this.run = run;
     this.given = given;
-    this.description = describe(given);
+    this.description = DataDescription.withRun(describe(given), run);
     this.prepared = given;
     this.current = given;
   }
 
-  private String describe(BatchSource<?> batches) {
+  static String describe(BatchSource<?> batches) {
     String text = Objects.requireNonNull(batches.description(), "description of the batches");
     if (text.length() > MAX_DESCRIPTION_CHARS) {
       throw new IllegalArgumentException(
@@ -32,7 +32,7 @@ final class WorkerData<B> implements BatchSource<B> {
               + " characters, had "
               + text.length());
     }
-    return DataDescription.withRun(text, run);
+    return text;
   }
 
   /**
@@ -42,7 +42,7 @@ final class WorkerData<B> implements BatchSource<B> {
     prepared =
         Objects.requireNonNull(
             given.pinnedTo(DataDescription.pinned(jobData)), "pinnedTo returned null");
-    return describe(prepared);
+    return DataDescription.withRun(describe(prepared), run);
   }
 
   /** Switches to the prepared data. Call this only once a master has accepted its description. */

@@ -260,6 +260,9 @@ final class WorkerLane<B> {
               } else if (failure == null) {
                 link.remember(work.step(), work.shard(), residual, computed.residual());
                 done.complete(Optional.of(computed));
+              } else if (!isCurrent(work)) {
+                // Cancelled work may throw anything.
+                done.complete(Optional.empty());
               } else {
                 tellOfFailure(work, failure).thenRun(() -> done.complete(Optional.empty()));
               }

@@ -1,0 +1,60 @@
+package io.quorate.replication.training.core;
+
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import java.util.Collections;
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * The origin of a model and its preprocessing, as entries for the metadata of its weights, which
+ * {@code Weights} reads by their keys. A checkpoint stores them as {@code int8 version, 1 | varint
+ * entries | each text key, text value}.
+ */
+public record Lineage(Map<String, String> entries) {
+  public static final Lineage NONE = new Lineage(new TreeMap<>());
+  private static final int VERSION = 1;
+  private static final String PREPROCESSING = "preprocessing.";
+
+  public Lineage {
+    entries = Collections.unmodifiableMap(new TreeMap<>(entries));
+  }
+
+  /** The lineage of a run, whose number is 0 if the application does not number its runs. */
+  public static Lineage of(String job, long run, String data, Map<String, String> preprocessing) {
+    Map<String, String> entries = new TreeMap<>();
+    entries.put("job", job);
+    entries.put("run", Long.toString(run));
+    if (!DataDescription.withoutRun(data).isEmpty()) {
+      entries.put("data", DataDescription.withoutRun(data));
+    }
+    DataDescription.version(data).ifPresent(version -> entries.put("data.version", version));
+    preprocessing.forEach((key, value) -> entries.put(PREPROCESSING + key, value));
+    return new Lineage(entries);
+  }
+
+  public Map<String, String> preprocessing() {
+    Map<String, String> values = new TreeMap<>();
+    entries.forEach(
+        (key, value) -> {
+          if (key.startsWith(PREPROCESSING)) {
+            values.put(key.substring(PREPROCESSING.length()), value);
+          }
+        });
+    return Collections.unmodifiableMap(values);
+  }
+
+  public byte[] encode() {
+    ByteWriter out = new ByteWriter().int8(VERSION);
+    RunRecordCodec.writeMap(out, entries);
+    return out.toByteArray();
+  }
+
+  public static Lineage decode(byte[] bytes) {
+    ByteReader in = new ByteReader(bytes);
+    in.expectVersion(VERSION, "lineage of a model");
+    Lineage lineage = new Lineage(RunRecordCodec.readMap(in));
+    in.expectEnd();
+    return lineage;
+  }
+}

@@ -1,0 +1,48 @@
+package io.quorate.replication.training.node;
+
+import io.quorate.core.catalog.Phase;
+import io.quorate.replication.training.SyncPolicy;
+import io.quorate.replication.training.TrainingOptions;
+import io.quorate.replication.training.core.JobState;
+import io.quorate.replication.training.core.RunInputs;
+import java.util.Optional;
+
+/**
+ * The arguments with which one node has opened a job.
+ *
+ * @param lastRun the highest run that the node accepts in place of its own: a repetition of it
+ * @param epochs replaces the steps of {@code plan}, unless it is 0
+ */
+public record RunArguments(TrainingOptions options, JobState.Plan plan, long lastRun, int epochs) {
+  boolean accepts(JobState state) {
+    return state.attempt() > 0 && state.plan().run() >= plan.run() && state.plan().run() <= lastRun;
+  }
+
+  /** The steps that these arguments mean for the data of {@code inputs}. */
+  long steps(RunInputs inputs) {
+    if (epochs == 0) {
+      return plan.steps();
+    }
+    long local = options.sync() instanceof SyncPolicy.LocalSgd sgd ? sgd.localSteps() : 1;
+    return Math.max(1, (Math.multiplyExact(inputs.stepsPerEpoch(), epochs) + local - 1) / local);
+  }
+
+  /** The plan of a new run after {@code state}. A job with tables keeps counting its steps. */
+  JobState.Plan newRun(JobState state, RunInputs own) {
+    long before = epochs > 0 && state.master().tables() ? state.step() : 0;
+    return with(plan.run(), before + steps(own));
+  }
+
+  /** Returns whether the node requests other steps than recorded. A numbered run keeps its own. */
+  boolean changesSteps(JobState state, Optional<RunInputs> recorded) {
+    long wanted =
+        recorded.map(this::steps).orElse(epochs > 0 ? state.plan().steps() : plan.steps());
+    return plan.run() == 0
+        && wanted != state.plan().steps()
+        && (state.phase() != Phase.SUCCEEDED || wanted > state.step());
+  }
+
+  JobState.Plan with(long run, long steps) {
+    return new JobState.Plan(run, steps, plan.settings());
+  }
+}
