@@ -15,6 +15,8 @@ import io.delta.kernel.types.DataType;
 import io.delta.kernel.types.MapType;
 import io.delta.kernel.types.StructField;
 import io.delta.kernel.types.StructType;
+import io.delta.kernel.types.TimestampNTZType;
+import io.delta.kernel.types.TimestampType;
 import io.delta.kernel.utils.CloseableIterator;
 import io.quorate.replication.data.DataFolder;
 import java.io.IOException;
@@ -25,8 +27,10 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.TreeSet;
 
 /**
  * The files and columns of one version of a table, as Delta Kernel reads them from the log.
@@ -42,21 +46,25 @@ final class DeltaSnapshot {
   private final Engine engine;
   private final long version;
   private final Map<String, String> columnNames = new LinkedHashMap<>();
+  private final List<String> partitionColumns;
+  private final Set<String> timestamps = new TreeSet<>();
+  private final Set<String> mappedStructs = new TreeSet<>();
   private final SortedMap<String, DataFile> files = new TreeMap<>();
 
   private DeltaSnapshot(Engine engine, Snapshot snapshot) throws IOException {
     this.engine = engine;
     this.version = snapshot.getVersion();
+    this.partitionColumns = snapshot.getPartitionColumnNames();
     String mapping = snapshot.getTableProperties().getOrDefault("delta.columnMapping.mode", "none");
     boolean mapped = !mapping.equalsIgnoreCase("none");
     for (StructField column : snapshot.getSchema().fields()) {
-      if (mapping.equalsIgnoreCase("id") || (mapped && hasMappedFields(column.getDataType()))) {
-        throw new IOException(
-            "column "
-                + column.getName()
-                + " uses Delta's column mapping by id or within a struct: use the Spark adapter,"
-                + " quorate-spark");
+      if (mapping.equalsIgnoreCase("id")) {
+        throw unsupportedMapping(column.getName());
       }
+      if (mapped && hasMappedFields(column.getDataType())) {
+        mappedStructs.add(column.getName());
+      }
+      addTimestamps(column.getName(), column.getDataType());
       columnNames.put(mapped ? physicalName(column) : column.getName(), column.getName());
     }
     try (CloseableIterator<FilteredColumnarBatch> batches =
@@ -80,6 +88,26 @@ final class DeltaSnapshot {
       // The kernel reports damaged logs and unsupported features with unchecked exceptions.
       String reason = String.valueOf(e.getMessage()).replace(FolderAccess.ROOT, folder.toString());
       throw new IOException("the Delta table " + folder + " cannot be read: " + reason, e);
+    }
+  }
+
+  private static IOException unsupportedMapping(String column) {
+    return new IOException(
+        "column "
+            + column
+            + " uses Delta's column mapping by id or within a struct: use the Spark adapter,"
+            + " quorate-spark");
+  }
+
+  private void addTimestamps(String name, DataType type) {
+    if (type instanceof TimestampType || type instanceof TimestampNTZType) {
+      timestamps.add(name);
+    } else if (type instanceof ArrayType list) {
+      addTimestamps(name, list.getElementType());
+    } else if (type instanceof StructType struct) {
+      struct
+          .fields()
+          .forEach(field -> addTimestamps(name + "." + field.getName(), field.getDataType()));
     }
   }
 
@@ -124,6 +152,25 @@ final class DeltaSnapshot {
 
   List<String> files() {
     return List.copyOf(files.keySet());
+  }
+
+  boolean isSelected(String file, PartitionPattern pattern) {
+    Map<String, Optional<String>> stored = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
+    stored.putAll(files.get(file).partitionValues);
+    Map<String, Optional<String>> values = new LinkedHashMap<>();
+    partitionColumns.forEach(
+        column -> values.put(column, stored.getOrDefault(column, Optional.empty())));
+    return pattern.selects(file, values, timestamps);
+  }
+
+  Set<String> timestampColumns() {
+    return Collections.unmodifiableSet(timestamps);
+  }
+
+  void requireReadable(String column) throws IOException {
+    if (mappedStructs.stream().anyMatch(struct -> (column + ".").startsWith(struct + "."))) {
+      throw unsupportedMapping(column);
+    }
   }
 
   Map<String, String> columnNames() {

@@ -5,15 +5,13 @@ import io.quorate.parquet.ParquetTable;
 import io.quorate.replication.data.DataFolder;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.file.FileSystems;
-import java.nio.file.Path;
-import java.nio.file.PathMatcher;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.function.Predicate;
+import java.util.Set;
+import java.util.stream.Stream;
 
 /**
  * One version of a Delta Lake table, to be read with {@link io.quorate.parquet.ParquetFormat}.
@@ -25,9 +23,9 @@ import java.util.function.Predicate;
 public final class DeltaTable implements ParquetTable {
   private final DataFolder folder;
   private final DeltaSnapshot snapshot;
-  private final Predicate<String> selected;
+  private final List<PartitionPattern> selected;
 
-  private DeltaTable(DataFolder folder, DeltaSnapshot snapshot, Predicate<String> selected) {
+  private DeltaTable(DataFolder folder, DeltaSnapshot snapshot, List<PartitionPattern> selected) {
     this.folder = folder;
     this.snapshot = snapshot;
     this.selected = selected;
@@ -41,7 +39,7 @@ public final class DeltaTable implements ParquetTable {
    */
   public static DeltaTable of(DataFolder folder) throws IOException {
     Objects.requireNonNull(folder, "folder");
-    return new DeltaTable(folder, DeltaSnapshot.read(folder, OptionalLong.empty()), file -> true);
+    return new DeltaTable(folder, DeltaSnapshot.read(folder, OptionalLong.empty()), List.of());
   }
 
   @Override
@@ -57,15 +55,32 @@ public final class DeltaTable implements ParquetTable {
     return new DeltaTable(folder, DeltaSnapshot.read(folder, OptionalLong.of(version)), selected);
   }
 
+  /**
+   * The files whose partition values in the log, written as {@code column=value/.../name}, match
+   * {@code pattern}. The directories in which the files really lie do not matter.
+   */
   @Override
   public DeltaTable matching(String pattern) {
-    PathMatcher matcher = FileSystems.getDefault().getPathMatcher("glob:" + pattern);
-    return new DeltaTable(folder, snapshot, selected.and(file -> matcher.matches(Path.of(file))));
+    Stream<PartitionPattern> added =
+        Stream.of(new PartitionPattern(Objects.requireNonNull(pattern, "pattern")));
+    return new DeltaTable(folder, snapshot, Stream.concat(selected.stream(), added).toList());
   }
 
   @Override
   public List<String> files() {
-    return snapshot.files().stream().filter(selected).toList();
+    return snapshot.files().stream()
+        .filter(file -> selected.stream().allMatch(pattern -> snapshot.isSelected(file, pattern)))
+        .toList();
+  }
+
+  @Override
+  public Set<String> timestampColumns() {
+    return snapshot.timestampColumns();
+  }
+
+  @Override
+  public void requireReadable(String column) throws IOException {
+    snapshot.requireReadable(column);
   }
 
   @Override

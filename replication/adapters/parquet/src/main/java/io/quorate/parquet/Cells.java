@@ -1,6 +1,7 @@
 package io.quorate.parquet;
 
 import java.util.Arrays;
+import java.util.BitSet;
 
 /** The values of one {@link Leaf} in one row, as they are stored. Floats are widened to doubles. */
 final class Cells {
@@ -15,7 +16,28 @@ final class Cells {
   /** The definition level of the first entry, which shows the enclosing fields that are null. */
   int firstLevel;
 
+  /** True if the value, a list or a nested list is null. */
   boolean hasNull;
+
+  /** The positions of the null elements among all elements of a list; null if there are none. */
+  private BitSet gaps;
+
+  private int gapCount;
+
+  void addGap() {
+    gaps = gaps == null ? new BitSet() : gaps;
+    gaps.set(count + gapCount++);
+    bytes += Long.BYTES;
+  }
+
+  /** The number of elements, including nulls. */
+  int length() {
+    return count + gapCount;
+  }
+
+  boolean isGap(int position) {
+    return gaps != null && gaps.get(position);
+  }
 
   void add(long value) {
     if (count == bits.length) {

@@ -3,13 +3,16 @@ package io.quorate.parquet;
 import java.io.IOException;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.apache.parquet.schema.GroupType;
 import org.apache.parquet.schema.LogicalTypeAnnotation;
@@ -38,12 +41,22 @@ final class Columns {
   private final Map<String, Field> fields = new HashMap<>();
   private final Map<String, Optional<String>> partitions = new HashMap<>();
 
-  Columns(MessageType schema, FolderFile file, List<String> chosen) throws IOException {
+  private final Map<List<String>, ChronoUnit> durations;
+  private final Set<String> timestamps;
+
+  Columns(MessageType schema, Map<String, String> metadata, FolderFile file, List<String> chosen)
+      throws IOException {
+    this.durations = ArrowDurations.of(schema, metadata);
+    this.timestamps =
+        file.folder() instanceof ParquetTable table ? table.timestampColumns() : Set.of();
     this.schema = schema;
     this.chosen = chosen;
     Map<String, String> names = new LinkedHashMap<>();
     Map<String, Optional<String>> constants = new LinkedHashMap<>();
     if (file.folder() instanceof ParquetTable table) {
+      for (String column : chosen) {
+        table.requireReadable(column);
+      }
       names.putAll(table.columnNames());
       constants.putAll(table.partitionValues(file.name()));
       names.values().removeAll(constants.keySet());
@@ -124,11 +137,13 @@ final class Columns {
         below.addAll(visit(child, inner, path, level, emptyLevels));
       }
     } else if (wanted) {
-      below.add(
+      Leaf leaf =
           new Leaf(
-              leaves.size(),
-              schema.getColumnDescription(path.toArray(String[]::new)),
-              emptyLevels));
+                  leaves.size(),
+                  schema.getColumnDescription(path.toArray(String[]::new)),
+                  emptyLevels)
+              .withDuration(Optional.ofNullable(durations.get(path)));
+      below.add(timestamps.contains(name) ? leaf.asTimestamps() : leaf);
       leaves.addAll(below);
     }
     // An outer field replaces its wrappers. A top-level name with a dot wins over a struct's field.
@@ -170,14 +185,14 @@ final class Columns {
   }
 
   /** The kind of each field, for a comparison of files. A field of nulls matches every kind. */
-  Map<String, String> kinds() {
+  Map<String, String> kinds(Predicate<Leaf> isAllNull) {
     Map<String, String> kinds = new TreeMap<>();
     fields.forEach(
         (name, field) -> {
           Leaf leaf = field.leaves.get(field.leaves.size() - 1);
           if (field.leaves.size() > 1 && !field.vector) {
             kinds.put(name, "structs");
-          } else if (leaf.kind() != Leaf.Kind.NULL) {
+          } else if (leaf.kind() != Leaf.Kind.NULL && !isAllNull.test(leaf)) {
             kinds.put(name, (leaf.isList() ? "lists of " : "") + leaf.kind().family);
           }
         });

@@ -3,6 +3,8 @@ package io.quorate.parquet;
 import io.quorate.core.codec.ByteWriter;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -13,11 +15,14 @@ import java.util.TreeMap;
 import java.util.zip.CRC32C;
 import org.apache.parquet.ParquetReadOptions;
 import org.apache.parquet.conf.PlainParquetConfiguration;
+import org.apache.parquet.format.Util;
 import org.apache.parquet.hadoop.ParquetFileReader;
 import org.apache.parquet.hadoop.metadata.BlockMetaData;
 import org.apache.parquet.hadoop.metadata.ColumnChunkMetaData;
 import org.apache.parquet.hadoop.metadata.ColumnPath;
 import org.apache.parquet.hadoop.metadata.CompressionCodecName;
+import org.apache.parquet.io.SeekableInputStream;
+import org.apache.parquet.schema.MessageType;
 
 /**
  * The part of a file's footer that describes the chosen columns.
@@ -32,6 +37,9 @@ record Footer(
     DeletedRows deleted,
     SharedPages pages,
     long checksum) {
+  /** {@code PAR1} as a little-endian number. */
+  private static final int MAGIC = 0x31524150;
+
   private static final String LFS_POINTER = "version https://git-lfs";
 
   /** For the codecs that Parquet does not bring along, a class of their library. */
@@ -59,7 +67,12 @@ record Footer(
     ParquetReadOptions options =
         ParquetReadOptions.builder(new PlainParquetConfiguration()).build();
     try (ParquetFileReader reader = ParquetFileReader.open(file, options)) {
-      Columns columns = new Columns(reader.getFileMetaData().getSchema(), file, chosen);
+      Columns columns =
+          new Columns(
+              reader.getFileMetaData().getSchema(),
+              reader.getFileMetaData().getKeyValueMetaData(),
+              file,
+              chosen);
       List<RowGroup> groups = new ArrayList<>();
       for (BlockMetaData group : reader.getRowGroups()) {
         groups.add(new RowGroup(group.getRowCount(), chunks(group, columns)));
@@ -73,11 +86,48 @@ record Footer(
           new SharedPages(),
           checksum(reader.getRowGroups()));
     } catch (RuntimeException e) {
+      if (isWithoutColumns(file)) {
+        Columns none = new Columns(new MessageType("empty", List.of()), Map.of(), file, List.of());
+        return new Footer(
+            file, file.getLength(), none, List.of(), DeletedRows.of(file), new SharedPages(), 0);
+      }
       // Parquet reports damaged files and other formats with unchecked exceptions.
       String problem =
           isPointer(file) ? "it is a pointer of Git LFS; run git lfs pull" : e.getMessage();
       throw new IOException("not a readable Parquet file: " + problem, e);
     }
+  }
+
+  /** Returns whether the file is that of an empty data frame, on which Parquet's reader fails. */
+  private static boolean isWithoutColumns(FolderFile file) throws IOException {
+    long end = file.getLength() - 2 * Integer.BYTES;
+    if (end < 0) {
+      return false;
+    }
+    try (SeekableInputStream in = file.newStream()) {
+      in.seek(end);
+      ByteBuffer tail =
+          ByteBuffer.wrap(in.readNBytes(2 * Integer.BYTES)).order(ByteOrder.LITTLE_ENDIAN);
+      if (tail.limit() < 2 * Integer.BYTES
+          || tail.getInt(Integer.BYTES) != MAGIC
+          || tail.getInt(0) < 0
+          || tail.getInt(0) > end) {
+        return false;
+      }
+      in.seek(end - tail.getInt(0));
+      return Util.readFileMetaData(in).getSchemaSize() == 1;
+    }
+  }
+
+  /** Returns whether the statistics show no value. pandas gives such a column the type double. */
+  boolean isAllNull(Leaf leaf) {
+    return !leaf.isList()
+        && groups.stream()
+            .map(group -> group.chunks().get(leaf.index()))
+            .allMatch(
+                chunk ->
+                    chunk.getStatistics() != null
+                        && chunk.getStatistics().getNumNulls() == chunk.getValueCount());
   }
 
   private static boolean isPointer(FolderFile file) throws IOException {

@@ -31,8 +31,14 @@ import org.apache.parquet.schema.PrimitiveType.PrimitiveTypeName;
  *
  * @param index the position among the leaves that are read
  * @param emptyLevels a bit for each definition level that stands for an empty list
+ * @param duration the unit of a column of durations
  */
-record Leaf(int index, ColumnDescriptor column, long emptyLevels, Kind kind) {
+record Leaf(
+    int index,
+    ColumnDescriptor column,
+    long emptyLevels,
+    Kind kind,
+    Optional<ChronoUnit> duration) {
   private static final long JULIAN_DAY_OF_1970 = 2_440_588;
   private static final long SECONDS_OF_A_DAY = 86_400;
 
@@ -59,7 +65,27 @@ record Leaf(int index, ColumnDescriptor column, long emptyLevels, Kind kind) {
   }
 
   Leaf(int index, ColumnDescriptor column, long emptyLevels) {
-    this(index, column, emptyLevels, kindOf(column));
+    this(index, column, emptyLevels, kindOf(column), Optional.empty());
+  }
+
+  Leaf withDuration(Optional<ChronoUnit> unit) {
+    return new Leaf(index, column, emptyLevels, kind, unit.filter(any -> kind == Kind.INTEGER));
+  }
+
+  /** This leaf in a table that has widened its dates to timestamps. */
+  Leaf asTimestamps() {
+    return kind == Kind.DATE
+        ? new Leaf(index, column, emptyLevels, Kind.TIMESTAMP, duration)
+        : this;
+  }
+
+  private boolean storesDates() {
+    return meaning() instanceof DateLogicalTypeAnnotation;
+  }
+
+  /** Returns whether a null with this definition level is one element of the innermost list. */
+  boolean isElement(int level) {
+    return isList() && emptyLevels >> level == 0;
   }
 
   private static Kind kindOf(ColumnDescriptor column) {
@@ -147,7 +173,7 @@ record Leaf(int index, ColumnDescriptor column, long emptyLevels, Kind kind) {
   }
 
   long integer(Cells cells, int i) {
-    if (stored() == PrimitiveTypeName.INT96) {
+    if (stored() == PrimitiveTypeName.INT96 || (kind == Kind.TIMESTAMP && storesDates())) {
       Instant instant = instant(cells, i);
       return instant.getEpochSecond() * 1_000_000 + instant.getNano() / 1_000;
     }
@@ -160,7 +186,7 @@ record Leaf(int index, ColumnDescriptor column, long emptyLevels, Kind kind) {
   }
 
   Instant instant(Cells cells, int i) {
-    if (kind == Kind.DATE) {
+    if (storesDates()) {
       return Instant.ofEpochSecond(cells.bits(i) * SECONDS_OF_A_DAY);
     } else if (stored() == PrimitiveTypeName.INT96) {
       ByteBuffer value = ByteBuffer.wrap(cells.binary(i)).order(ByteOrder.LITTLE_ENDIAN);

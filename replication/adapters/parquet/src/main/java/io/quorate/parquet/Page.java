@@ -136,7 +136,11 @@ final class Page {
       into.firstLevel = level;
     }
     if (level < leaf.column().getMaxDefinitionLevel()) {
-      into.hasNull |= (leaf.emptyLevels() >> level & 1) == 0;
+      if (leaf.isElement(level)) {
+        into.addGap();
+      } else {
+        into.hasNull |= (leaf.emptyLevels() >> level & 1) == 0;
+      }
     } else {
       switch (leaf.stored()) {
         case BOOLEAN -> into.add(values.readBoolean() ? 1 : 0);

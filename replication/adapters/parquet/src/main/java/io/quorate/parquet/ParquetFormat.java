@@ -54,8 +54,14 @@ public final class ParquetFormat<E> implements IndexedFormat<E> {
     footers.remove(new FolderFile(folder, file));
     Footer footer = Footer.read(new FolderFile(folder, file), columns);
     // Spark writes files without rows, whose types cannot matter.
-    Map<String, String> kinds = footer.rows() == 0 ? Map.of() : footer.columns().kinds();
-    return new Summary(footer.rows(), footer.checksum(), kinds, SortedColumns.of(footer));
+    Map<String, String> kinds =
+        footer.rows() == 0 ? Map.of() : footer.columns().kinds(footer::isAllNull);
+    return new Summary(
+        footer.rows(),
+        footer.checksum(),
+        kinds,
+        SortedColumns.of(footer),
+        Optional.of(SortedColumns.overlaps(footer)));
   }
 
   @Override
@@ -67,8 +73,7 @@ public final class ParquetFormat<E> implements IndexedFormat<E> {
         units.filter(last -> last.isOf(folder)).orElseGet(() -> new TimeUnits(folder, columns));
     units = Optional.of(known);
     Footer footer = footerOf(new FolderFile(folder, file));
-    return new RowReader<>(
-        footer, (column, unit) -> known.require(file, column, unit), parser, first);
+    return new RowReader<>(footer, known.checkOf(file), parser, first);
   }
 
   private Footer footerOf(FolderFile file) throws IOException {

@@ -4,13 +4,21 @@ import io.quorate.parquet.Leaf.Kind;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.time.DateTimeException;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.LocalDate;
-import java.time.ZoneOffset;
+import java.time.OffsetDateTime;
+import java.time.format.DateTimeFormatter;
+import java.time.format.DateTimeFormatterBuilder;
+import java.time.format.ResolverStyle;
+import java.time.temporal.ChronoField;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.Set;
 import java.util.function.Function;
@@ -23,6 +31,20 @@ import java.util.regex.Pattern;
  */
 public final class ParquetRow {
   private static final Pattern DATE = Pattern.compile("\\d{4}-\\d\\d-\\d\\d");
+
+  /** A date, optionally with a time and an offset, as Delta Lake, Spark and pyarrow write them. */
+  private static final DateTimeFormatter PARTITION_TIME =
+      new DateTimeFormatterBuilder()
+          .append(DateTimeFormatter.ISO_LOCAL_DATE)
+          .optionalStart()
+          .appendLiteral('T')
+          .append(DateTimeFormatter.ISO_LOCAL_TIME)
+          .appendPattern("[XXX][X]")
+          .optionalEnd()
+          .parseDefaulting(ChronoField.HOUR_OF_DAY, 0)
+          .parseDefaulting(ChronoField.OFFSET_SECONDS, 0)
+          .toFormatter(Locale.ROOT)
+          .withResolverStyle(ResolverStyle.STRICT);
 
   /** A Java type, and the kinds of values that convert to it. */
   @SuppressWarnings("ImmutableEnumChecker") // The sets are never changed.
@@ -58,14 +80,16 @@ public final class ParquetRow {
     this.units = units;
   }
 
-  /** Returns whether {@code column} has no value in this row. */
+  /** Returns whether {@code column} has no value in this row. A list with null elements has one. */
   public boolean isNull(String column) {
     if (columns.isPartition(column)) {
       return columns.partition(column).isEmpty();
     }
     Columns.Field field = field(column);
     Leaf leaf = field.leaves().get(0);
-    return of(leaf).firstLevel < field.level()
+    // The fields of a map or of a list of structs are null only if the whole collection is.
+    return of(leaf).firstLevel
+            < Math.min(field.level(), Long.numberOfTrailingZeros(leaf.emptyLevels()))
         && (leaf.emptyLevels() >> of(leaf).firstLevel & 1) == 0;
   }
 
@@ -78,7 +102,7 @@ public final class ParquetRow {
       return partition(column, Wanted.NUMBER, ParquetRow::parseNumber);
     }
     Leaf leaf = single(column, Wanted.NUMBER);
-    return leaf.number(of(leaf), 0);
+    return numberAt(column, leaf, 0);
   }
 
   /** As {@link #number}; empty for null. */
@@ -96,7 +120,52 @@ public final class ParquetRow {
       return partition(column, Wanted.INTEGER, ParquetRow::parseInteger);
     }
     Leaf leaf = single(column, Wanted.INTEGER);
-    return leaf.integer(of(leaf), 0);
+    return integerAt(column, leaf, 0);
+  }
+
+  /**
+   * A duration of any unit, as pandas and pyarrow write it. {@link #number} and {@link #integer}
+   * count it in the unit of the table's first file, as pandas does.
+   *
+   * @since 0.2.0
+   */
+  public Duration duration(String column) {
+    if (columns.isPartition(column)) {
+      // An added column is null in older files.
+      throw columns.partition(column).isEmpty()
+          ? nullIn(column)
+          : new IllegalArgumentException(
+              "partition column " + column + " must be a duration: use text");
+    }
+    Leaf leaf = single(column, Wanted.INTEGER);
+    return Duration.of(
+        of(leaf).bits(0), leaf.duration().orElseThrow(() -> mismatch(column, "a duration", leaf)));
+  }
+
+  private double numberAt(String column, Leaf leaf, int index) {
+    double value = leaf.number(of(leaf), index);
+    if (leaf.duration().isEmpty()) {
+      return value;
+    }
+    long own = leaf.duration().get().getDuration().toNanos();
+    long common = units.durationUnit(column, leaf.duration().get()).getDuration().toNanos();
+    return own >= common ? value * ((double) own / common) : value / ((double) common / own);
+  }
+
+  private long integerAt(String column, Leaf leaf, int index) {
+    long value = leaf.integer(of(leaf), index);
+    if (leaf.duration().isEmpty()) {
+      return value;
+    }
+    ChronoUnit common = units.durationUnit(column, leaf.duration().get());
+    Duration duration = Duration.of(value, leaf.duration().get());
+    long converted = duration.dividedBy(common.getDuration());
+    if (!Duration.of(converted, common).equals(duration)) {
+      throw new IllegalArgumentException(
+          "column %s counts %s in the first file, but is %s: use duration or number"
+              .formatted(column, common, duration));
+    }
+    return converted;
   }
 
   /** A timestamp of any unit, or the beginning of a date. Values without a time zone are in UTC. */
@@ -105,7 +174,7 @@ public final class ParquetRow {
       return partition(
           column,
           Wanted.INSTANT,
-          text -> LocalDate.parse(text).atStartOfDay(ZoneOffset.UTC).toInstant());
+          text -> OffsetDateTime.parse(text.replace(' ', 'T'), PARTITION_TIME).toInstant());
     }
     Leaf leaf = single(column, Wanted.INSTANT);
     return leaf.instant(of(leaf), 0);
@@ -128,7 +197,7 @@ public final class ParquetRow {
 
   /**
    * A list of numbers, or a dense or sparse vector of Spark ML with all its entries. Nested lists
-   * are joined in row-major order.
+   * are joined in row-major order. A null element is NaN, as in pandas.
    */
   public float[] floats(String column) {
     if (columns.isPartition(column)) {
@@ -138,9 +207,10 @@ public final class ParquetRow {
       return vector(column);
     }
     Leaf leaf = leaf(column, Wanted.NUMBER);
-    float[] values = new float[of(leaf).count()];
+    float[] values = new float[of(leaf).length()];
+    int stored = 0;
     for (int i = 0; i < values.length; i++) {
-      values[i] = (float) leaf.number(of(leaf), i);
+      values[i] = of(leaf).isGap(i) ? Float.NaN : (float) numberAt(column, leaf, stored++);
     }
     return values;
   }
@@ -151,8 +221,9 @@ public final class ParquetRow {
       return new long[] {integer(column)};
     }
     Leaf leaf = leaf(column, Wanted.INTEGER);
+    requireNoGaps(column, leaf, "floats");
     long[] values = new long[of(leaf).count()];
-    Arrays.setAll(values, i -> leaf.integer(of(leaf), i));
+    Arrays.setAll(values, i -> integerAt(column, leaf, i));
     return values;
   }
 
@@ -162,11 +233,36 @@ public final class ParquetRow {
       return List.of(text(column));
     }
     Leaf leaf = leaf(column, Wanted.TEXT);
+    requireNoGaps(column, leaf, "optionalTexts");
     List<String> values = new ArrayList<>();
     for (int i = 0; i < of(leaf).count(); i++) {
       values.add(text(column, leaf, i));
     }
     return values;
+  }
+
+  /**
+   * As {@link #texts}, with an empty value for each null element.
+   *
+   * @since 0.2.0
+   */
+  public List<Optional<String>> optionalTexts(String column) {
+    if (columns.isPartition(column)) {
+      return List.of(Optional.of(text(column)));
+    }
+    Leaf leaf = leaf(column, Wanted.TEXT);
+    List<Optional<String>> values = new ArrayList<>();
+    int stored = 0;
+    for (int i = 0; i < of(leaf).length(); i++) {
+      values.add(of(leaf).isGap(i) ? Optional.empty() : Optional.of(text(column, leaf, stored++)));
+    }
+    return values;
+  }
+
+  private void requireNoGaps(String column, Leaf leaf, String accessor) {
+    if (of(leaf).length() > of(leaf).count()) {
+      throw new IllegalArgumentException("column " + column + " contains a null: use " + accessor);
+    }
   }
 
   private String text(String column, Leaf leaf, int index) {
@@ -266,7 +362,7 @@ public final class ParquetRow {
     Leaf leaf = onlyLeaf(column);
     boolean fits =
         wanted.kinds.contains(leaf.kind()) && (wanted != Wanted.BYTES || leaf.isBinary());
-    if (!fits && leaf.kind() != Kind.NULL) {
+    if (!fits && leaf.kind() != Kind.NULL && !of(leaf).hasNull) {
       throw mismatch(column, wanted.text, leaf);
     }
     if (of(leaf).hasNull) {
@@ -280,7 +376,7 @@ public final class ParquetRow {
 
   private static IllegalArgumentException nullIn(String column) {
     return new IllegalArgumentException(
-        "column " + column + " is null, or contains a null: check isNull, or fill the gaps");
+        "column " + column + " is null, or contains a null list: check isNull, or fill the gaps");
   }
 
   private static IllegalArgumentException mismatch(String column, String wanted, Leaf leaf) {

@@ -4,6 +4,7 @@ import io.quorate.replication.data.DataFolder;
 import java.io.IOException;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * A folder whose Parquet files are described by a table's log. {@link ParquetFormat} applies that
@@ -23,6 +24,18 @@ public interface ParquetTable extends DataFolder {
 
   /** The indexes of the rows of {@code file} that were deleted, from 0 on, in ascending order. */
   long[] deletedRows(String file) throws IOException;
+
+  /** The columns that are timestamps in the table. Files that have dates there are older. */
+  default Set<String> timestampColumns() {
+    return Set.of();
+  }
+
+  /**
+   * Checks a column that a format has chosen, such as {@code user.age}.
+   *
+   * @throws IOException if its name in the files is unknown
+   */
+  default void requireReadable(String column) throws IOException {}
 
   @Override
   ParquetTable matching(String pattern);

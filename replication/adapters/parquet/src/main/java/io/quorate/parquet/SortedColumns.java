@@ -1,5 +1,6 @@
 package io.quorate.parquet;
 
+import io.quorate.replication.data.IndexedFormat;
 import io.quorate.replication.data.SortedValues;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -39,6 +40,32 @@ final class SortedColumns {
       most = most.max(new SortedValues(count, byMinimum.keySet().hashCode()));
     }
     return most;
+  }
+
+  /**
+   * For each floating-point column, the values that lie within the ranges of all row groups.
+   * Integers and times are left out, because ascending keys and arrival times are usual in a
+   * shuffled table.
+   */
+  static Map<String, IndexedFormat.Range> overlaps(Footer footer) {
+    Map<String, IndexedFormat.Range> overlaps = new HashMap<>();
+    for (Footer.RowGroup group : footer.groups()) {
+      for (ColumnChunkMetaData chunk : group.chunks()) {
+        Statistics<?> statistics = chunk.getStatistics();
+        if (statistics != null
+            && statistics.hasNonNullValue()
+            && chunk.getValueCount() - statistics.getNumNulls() >= MIN_RUN_ROWS
+            && statistics.genericGetMin() instanceof Number min
+            && statistics.genericGetMax() instanceof Number max
+            && (min instanceof Double || min instanceof Float)) {
+          overlaps.merge(
+              chunk.getPath().toDotString(),
+              new IndexedFormat.Range(min.doubleValue(), max.doubleValue()),
+              IndexedFormat.Range::overlap);
+        }
+      }
+    }
+    return overlaps;
   }
 
   /** The number of values in a sorted chunk; 0 for any other chunk. */

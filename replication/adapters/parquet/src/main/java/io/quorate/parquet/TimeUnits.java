@@ -3,27 +3,33 @@ package io.quorate.parquet;
 import io.quorate.replication.data.DataFolder;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.time.temporal.ChronoUnit;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Function;
 import org.apache.parquet.schema.LogicalTypeAnnotation.TimeUnit;
 
 /**
- * The units of the timestamps in a folder, as its first files have them. A timestamp may be read as
- * its stored integer only if all files count in one unit. Thread-safe.
+ * The units of the timestamps and durations in a folder, as its first files have them. A timestamp
+ * may be read as its stored integer only if all files count in one unit. Thread-safe.
  */
 final class TimeUnits {
-  /** Refuses a unit of one file that differs from that of its folder. */
+  /** Compares the units of one file with those of its folder. */
   interface Check {
     void require(String column, TimeUnit unit);
+
+    /** The unit in which the folder's first file counts a duration, as pandas uses it for all. */
+    ChronoUnit durationUnit(String column, ChronoUnit own);
   }
 
-  private record First(String file, TimeUnit unit) {}
+  private record First<U>(String file, U unit) {}
 
   private final DataFolder folder;
   private final List<String> chosen;
-  private final Map<String, Optional<First>> byColumn = new HashMap<>();
+  private final Map<String, Optional<First<TimeUnit>>> byColumn = new HashMap<>();
+  private final Map<String, Optional<First<ChronoUnit>>> durations = new HashMap<>();
 
   TimeUnits(DataFolder folder, List<String> chosen) {
     this.folder = folder;
@@ -34,8 +40,27 @@ final class TimeUnits {
     return folder.equals(other);
   }
 
-  synchronized void require(String file, String column, TimeUnit unit) {
-    Optional<First> first = byColumn.computeIfAbsent(column, this::first);
+  Check checkOf(String file) {
+    return new Check() {
+      @Override
+      public void require(String column, TimeUnit unit) {
+        requireUnit(file, column, unit);
+      }
+
+      @Override
+      public ChronoUnit durationUnit(String column, ChronoUnit own) {
+        return firstDuration(column).map(First::unit).orElse(own);
+      }
+    };
+  }
+
+  private synchronized Optional<First<ChronoUnit>> firstDuration(String column) {
+    return durations.computeIfAbsent(column, any -> first(column, Leaf::duration));
+  }
+
+  private synchronized void requireUnit(String file, String column, TimeUnit unit) {
+    Optional<First<TimeUnit>> first =
+        byColumn.computeIfAbsent(column, any -> first(column, Leaf::unit));
     if (first.isPresent() && first.get().unit != unit) {
       throw new IllegalArgumentException(
           "column %s counts %s in %s, but %s in %s: read timestamps with instant, or write all"
@@ -44,13 +69,13 @@ final class TimeUnits {
     }
   }
 
-  private Optional<First> first(String column) {
+  private <U> Optional<First<U>> first(String column, Function<Leaf, Optional<U>> unitOf) {
     try {
       for (String file : folder.files().stream().sorted().toList()) {
         Columns columns = Footer.read(new FolderFile(folder, file), chosen).columns();
-        Optional<TimeUnit> unit = columns.find(column).flatMap(at -> at.leaves().get(0).unit());
+        Optional<U> unit = columns.find(column).flatMap(at -> unitOf.apply(at.leaves().get(0)));
         if (unit.isPresent()) {
-          return Optional.of(new First(file, unit.get()));
+          return Optional.of(new First<>(file, unit.get()));
         }
       }
       return Optional.empty();
