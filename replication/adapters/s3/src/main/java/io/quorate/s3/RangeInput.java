@@ -10,6 +10,8 @@ import java.util.Optional;
 final class RangeInput extends InputStream {
   static final int MAX_RANGE_BYTES = 8 << 20;
   private static final int FIRST_RANGE_BYTES = 64 << 10;
+  private static final int TAIL_BYTES = 32 << 10;
+  private static final int FOOTER_LENGTH_BYTES = 8;
   private static final int MIN_BUFFER_BYTES = 8 << 10;
 
   /** The limit for reading ahead on the heap, since a worker has many open streams. */
@@ -66,14 +68,23 @@ final class RangeInput extends InputStream {
     if (leased.isEmpty() || leased.get().to() <= next) {
       close();
       // A small object takes one request in any case, and would waste most of a block.
-      leased =
-          size <= MIN_BUFFER_BYTES
-              ? cache.find(source, next)
-              : cache.lease(source, next, endOfRange(wanted, MAX_RANGE_BYTES));
+      leased = size <= MIN_BUFFER_BYTES ? cache.find(source, next) : lease(wanted);
     }
     return leased.isEmpty()
         ? Optional.empty()
         : leased.get().read(next, Math.max(wanted, MIN_BUFFER_BYTES));
+  }
+
+  /** A reader that begins in the last bytes reads a footer backwards, so they are one request. */
+  private Optional<RangeCache.Range> lease(int wanted) {
+    if (next == start && size - start <= FOOTER_LENGTH_BYTES) {
+      Optional<RangeCache.Range> tail = cache.lease(source, Math.max(0, size - TAIL_BYTES), size);
+      if (tail.isPresent() && tail.get().to() > next) {
+        return tail;
+      }
+      tail.ifPresent(RangeCache.Range::release);
+    }
+    return cache.lease(source, next, endOfRange(wanted, MAX_RANGE_BYTES));
   }
 
   private long endOfRange(int wanted, int maxAheadBytes) {

@@ -19,11 +19,13 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import software.amazon.awssdk.core.exception.AbortedException;
 import software.amazon.awssdk.core.exception.SdkException;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.model.GetObjectRequest;
 import software.amazon.awssdk.services.s3.model.HeadObjectResponse;
 import software.amazon.awssdk.services.s3.model.S3Exception;
+import software.amazon.awssdk.services.s3.model.S3Object;
 
 /**
  * Training data in an S3 bucket. Files are read in ranges of at most 8 MiB, so no connection stays
@@ -33,6 +35,7 @@ import software.amazon.awssdk.services.s3.model.S3Exception;
 public final class S3Folder implements DataFolder {
   private static final Logger log = LoggerFactory.getLogger(S3Folder.class);
   private static final long DEFAULT_CACHE_BYTES = 16L << 30;
+  private static final int BODY_ATTEMPTS = 3;
   private static final int FORBIDDEN = 403;
   private static final int NOT_FOUND = 404;
   private static final int PRECONDITION_FAILED = 412;
@@ -43,8 +46,11 @@ public final class S3Folder implements DataFolder {
   private final RangeCache cache;
   private final AtomicBoolean warned = new AtomicBoolean();
 
-  /** The version of each file at its first use, so that a reader that seeks stays within it. */
-  private final Map<String, HeadObjectResponse> versions = new ConcurrentHashMap<>();
+  /** The version of each file when it was listed or first used, so that readers stay within it. */
+  private final Map<String, Version> versions = new ConcurrentHashMap<>();
+
+  /** The key of the table's only object, if the folder names an object and no directory. */
+  private volatile Optional<String> single = Optional.empty();
 
   private S3Folder(S3Client client, String bucket, String prefix, RangeCache cache) {
     this.cache = cache;
@@ -54,8 +60,8 @@ public final class S3Folder implements DataFolder {
   }
 
   /**
-   * The objects below {@code folder}. {@link TableFiles} decides which of them are data. The cache
-   * takes up to 16 GiB in {@code java.io.tmpdir}.
+   * The objects below {@code folder}, or the single object with that key. {@link TableFiles}
+   * decides which of them are data. The cache takes up to 16 GiB in {@code java.io.tmpdir}.
    *
    * @param client stays open; its settings determine time-outs and retries
    * @param folder such as {@code clicks/2026}; empty for the whole bucket
@@ -84,9 +90,20 @@ public final class S3Folder implements DataFolder {
 
   @Override
   public List<String> files() throws IOException {
-    versions.clear();
     TableFiles.requireNoLogAbove(prefix, this::namesIn);
-    return TableFiles.select(call("", () -> sizesBelow(prefix)).keySet());
+    SortedMap<String, S3Object> objects = call("", () -> objectsBelow(prefix));
+    single = Optional.empty();
+    if (objects.isEmpty() && prefix.length() > 1) {
+      String key = prefix.substring(0, prefix.length() - 1);
+      Optional<S3Object> only = unlessForbidden(() -> objectAt(key), Optional.empty());
+      only.ifPresent(object -> objects.put(nameOf(key), object));
+      single = only.map(S3Object::key);
+    }
+    versions.keySet().retainAll(objects.keySet());
+    objects.forEach(
+        (file, object) ->
+            versions.put(file, new Version(this, file, object.eTag(), object.size())));
+    return TableFiles.select(objects.keySet());
   }
 
   @Override
@@ -95,22 +112,41 @@ public final class S3Folder implements DataFolder {
     return call(directory, () -> sizesBelow(prefix + directory + "/"));
   }
 
+  private Optional<S3Object> objectAt(String key) {
+    return client
+        .listObjectsV2(list -> list.bucket(bucket).prefix(key).maxKeys(1))
+        .contents()
+        .stream()
+        .filter(object -> object.key().equals(key))
+        .findFirst();
+  }
+
   private SortedMap<String, Long> sizesBelow(String start) {
     SortedMap<String, Long> sizes = new TreeMap<>();
-    client
-        .listObjectsV2Paginator(list -> list.bucket(bucket).prefix(start))
-        .contents()
-        .forEach(object -> sizes.put(object.key().substring(start.length()), object.size()));
+    objectsBelow(start).forEach((name, object) -> sizes.put(name, object.size()));
     return sizes;
   }
 
+  private SortedMap<String, S3Object> objectsBelow(String start) {
+    SortedMap<String, S3Object> objects = new TreeMap<>();
+    client
+        .listObjectsV2Paginator(list -> list.bucket(bucket).prefix(start))
+        .contents()
+        .forEach(object -> objects.put(object.key().substring(start.length()), object));
+    return objects;
+  }
+
   private List<String> namesIn(String directory) throws IOException {
+    return unlessForbidden(() -> List.copyOf(sizesBelow(directory + "/").keySet()), List.of());
+  }
+
+  private <T> T unlessForbidden(Supplier<T> request, T otherwise) throws IOException {
     try {
-      return List.copyOf(call("", () -> sizesBelow(directory + "/")).keySet());
+      return call("", request);
     } catch (IOException e) {
       // A policy may limit the client to its own folder.
       if (e.getCause() instanceof S3Exception refused && refused.statusCode() == FORBIDDEN) {
-        return List.of();
+        return otherwise;
       }
       throw e;
     }
@@ -118,17 +154,20 @@ public final class S3Folder implements DataFolder {
 
   @Override
   public long bytes(String file) throws IOException {
-    return head(file).contentLength();
+    return version(file).size;
   }
 
-  private HeadObjectResponse head(String file) throws IOException {
-    HeadObjectResponse known = versions.get(file);
-    if (known != null) {
-      return known;
-    }
-    HeadObjectResponse found =
-        call(file, () -> client.headObject(head -> head.bucket(bucket).key(prefix + file)));
-    return Objects.requireNonNullElse(versions.putIfAbsent(file, found), found);
+  @Override
+  public String revision(String file) throws IOException {
+    return Objects.requireNonNullElse(version(file).tag, "");
+  }
+
+  private String keyOf(String file) {
+    return single.filter(key -> nameOf(key).equals(file)).orElse(prefix + file);
+  }
+
+  private static String nameOf(String key) {
+    return key.substring(key.lastIndexOf('/') + 1);
   }
 
   @Override
@@ -169,8 +208,14 @@ public final class S3Folder implements DataFolder {
   }
 
   private Version version(String file) throws IOException {
-    HeadObjectResponse head = head(file);
-    return new Version(this, file, head.eTag(), head.contentLength());
+    Version known = versions.get(file);
+    if (known != null) {
+      return known;
+    }
+    HeadObjectResponse head =
+        call(file, () -> client.headObject(request -> request.bucket(bucket).key(keyOf(file))));
+    Version found = new Version(this, file, head.eTag(), head.contentLength());
+    return Objects.requireNonNullElse(versions.putIfAbsent(file, found), found);
   }
 
   private <T> T call(String file, Supplier<T> request) throws IOException {
@@ -196,12 +241,28 @@ public final class S3Folder implements DataFolder {
   /** One version of an object. */
   private record Version(S3Folder folder, String file, String tag, long size)
       implements RangeCache.Source {
+    /** The client retries a request only until its body begins. */
     @Override
     public byte[] fetch(long from, long to) throws IOException {
+      for (int attempt = 1; ; attempt++) {
+        try {
+          return fetchOnce(from, to);
+        } catch (IOException e) {
+          if (attempt == BODY_ATTEMPTS
+              || e.getCause() instanceof S3Exception
+              || e.getCause() instanceof AbortedException) {
+            throw e;
+          }
+          log.debug("range is requested again file={}", file, e);
+        }
+      }
+    }
+
+    private byte[] fetchOnce(long from, long to) throws IOException {
       GetObjectRequest request =
           GetObjectRequest.builder()
               .bucket(folder.bucket)
-              .key(folder.prefix + file)
+              .key(folder.keyOf(file))
               .ifMatch(tag)
               .range("bytes=" + from + "-" + (to - 1))
               .build();
