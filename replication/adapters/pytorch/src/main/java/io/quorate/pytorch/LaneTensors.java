@@ -190,6 +190,31 @@ final class LaneTensors {
     }
   }
 
+  /** Sets the statistics of layers in Java, and checks those that scripts were created with. */
+  void loadStatistics(Weights weights) {
+    for (Parameter parameter : statistics()) {
+      parameter.getArray().set(statistic(weights, names.of(parameter), shape(parameter)));
+    }
+    for (ScriptArchive.Buffer buffer : buffers()) {
+      if (buffer.statistic()
+          && !Arrays.equals(statistic(weights, buffer.name(), buffer.shape()), buffer.values())) {
+        throw irreplaceable(buffer.name());
+      }
+    }
+  }
+
+  private static float[] statistic(Weights weights, String name, List<Integer> shape) {
+    if (!weights.contains(name)) {
+      throw new IllegalArgumentException(
+          "the weights lack the statistic "
+              + name
+              + " of batch normalisation: export them with TorchModel.weights, which computes it"
+              + " from calibration batches");
+    }
+    return weights.parameters(
+        new ParameterLayout(List.of(new ParameterLayout.Entry(name, shape, 0))));
+  }
+
   /** Compares as floats, since a file may store a mask in any type. */
   private static boolean isEqual(float[] stored, long[] own) {
     return stored.length == own.length

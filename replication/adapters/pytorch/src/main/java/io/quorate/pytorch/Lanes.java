@@ -3,8 +3,10 @@ package io.quorate.pytorch;
 import ai.djl.Device;
 import ai.djl.ndarray.NDManager;
 import ai.djl.nn.Block;
+import io.quorate.replication.training.ParameterLayout;
 import io.quorate.replication.training.Weights;
 import java.util.ArrayDeque;
+import java.util.Arrays;
 import java.util.Optional;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
@@ -77,6 +79,26 @@ final class Lanes implements AutoCloseable {
       lane.close();
       throw e;
     }
+  }
+
+  /**
+   * Creates a lane that the caller closes, with all tensors of {@code complete}, even statistics.
+   */
+  Lane restore(Weights complete) {
+    Lane lane = Randomness.seeded(0, () -> read(manager -> source.create(manager, complete)));
+    try {
+      lane.tensors().load(complete);
+      lane.tensors().loadStatistics(complete);
+      return lane;
+    } catch (RuntimeException e) {
+      lane.close();
+      throw e;
+    }
+  }
+
+  /** The weights that the lanes begin with, if they have exactly these trained parameters. */
+  Optional<Weights> weightsWith(ParameterLayout layout, float[] parameters) {
+    return weights.filter(given -> Arrays.equals(given.parameters(layout), parameters));
   }
 
   /** Creates a lane that the caller closes. */

@@ -1,6 +1,8 @@
 package io.quorate.pytorch;
 
 import ai.djl.pytorch.engine.PtSymbolBlock;
+import io.quorate.replication.training.ParameterLayout;
+import io.quorate.replication.training.Weights;
 import java.io.BufferedOutputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -264,6 +266,44 @@ final class ScriptArchive implements AutoCloseable {
       places[i] = at;
     }
     return places;
+  }
+
+  /**
+   * Writes a copy whose buffers of floats have the values in {@code weights}, where it has them.
+   */
+  void writeWith(Weights weights, Path file) throws IOException {
+    Map<String, ByteBuffer> changed = new HashMap<>();
+    for (Node node : modules) {
+      for (Map.Entry<String, List<Object>> tensor : node.tensors("__buffers__").entrySet()) {
+        List<Object> arguments = tensor.getValue();
+        List<Object> storage = items(arguments.get(0));
+        String name = node.path + tensor.getKey();
+        if (storage.get(1).equals("torch.FloatStorage") && weights.contains(name)) {
+          String entry = folder + "data/" + ((Pickle.Key) storage.get(2)).text();
+          if (!changed.containsKey(entry)) {
+            changed.put(entry, ByteBuffer.wrap(read(entry)).order(ByteOrder.LITTLE_ENDIAN));
+          }
+          List<Integer> shape = numbers(arguments.get(2));
+          float[] values =
+              weights.parameters(
+                  new ParameterLayout(List.of(new ParameterLayout.Entry(name, shape, 0))));
+          int[] places =
+              places(((Long) arguments.get(1)).intValue(), shape, numbers(arguments.get(3)));
+          for (int i = 0; i < places.length; i++) {
+            changed.get(entry).putFloat(Float.BYTES * places[i], values[i]);
+          }
+        }
+      }
+    }
+    try (ZipOutputStream out =
+        new ZipOutputStream(new BufferedOutputStream(Files.newOutputStream(file)))) {
+      out.setLevel(0);
+      for (ZipEntry entry : Collections.list(zip.entries())) {
+        String name = entry.getName();
+        out.putNextEntry(new ZipEntry(name));
+        out.write(changed.containsKey(name) ? changed.get(name).array() : read(name));
+      }
+    }
   }
 
   /** Returns whether a frozen module would follow the training mode. */

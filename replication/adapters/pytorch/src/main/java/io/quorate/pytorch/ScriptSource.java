@@ -6,9 +6,11 @@ import ai.djl.nn.Block;
 import ai.djl.pytorch.engine.PtNDManager;
 import ai.djl.pytorch.engine.PtSymbolBlock;
 import ai.djl.pytorch.jni.JniUtils;
+import io.quorate.replication.training.Weights;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
@@ -35,6 +37,21 @@ record ScriptSource(Path script) implements NetworkSource {
               + " is not a TorchScript file that PyTorch can load: "
               + e.getMessage(),
           e);
+    }
+  }
+
+  @Override
+  public Block create(NDManager manager, Weights weights) {
+    try (ScriptArchive archive = ScriptArchive.open(script)) {
+      Path complete = Files.createTempFile("script", ".pt");
+      try {
+        archive.writeWith(weights, complete);
+        return read(manager, complete);
+      } finally {
+        Files.delete(complete);
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException("script " + script + " cannot be read: " + e.getMessage(), e);
     }
   }
 

@@ -14,6 +14,7 @@ import io.quorate.replication.training.GradientFunction;
 import io.quorate.replication.training.Loss;
 import io.quorate.replication.training.ParameterLayout;
 import io.quorate.replication.training.StepContext;
+import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.Weights;
 import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.Tensor;
@@ -156,6 +157,16 @@ public final class TorchModel<B> implements AutoCloseable {
     try (Lane lane = trained(parameters, calibration)) {
       return lane.tensors().export();
     }
+  }
+
+  /**
+   * As {@link #weights(float[], List)}, with the model's lineage and preprocessing. Publish these
+   * weights, and serve them with {@link #open(Weights)}.
+   *
+   * @since 0.2.0
+   */
+  public Weights weights(TrainingModel trained, List<B> calibration) {
+    return weights(trained.parameters(), calibration).withMetadata(trained.metadata());
   }
 
   /** The same model, whose parameters are copied as for a GPU. */
@@ -305,11 +316,25 @@ public final class TorchModel<B> implements AutoCloseable {
    *
    * @param parameters from a {@code TrainingModel} or {@code TrainingReport}
    * @param calibration fixed batches for the statistics of batch normalisation; may be empty for
-   *     networks without. Frozen layers keep their statistics
+   *     networks without, and for the parameters of {@link #withWeights}. Frozen layers keep their
+   *     statistics
    * @throws IllegalArgumentException if the statistics cannot be computed, or if the answers vary
    */
   public Model<Tensor, Tensor> open(float[] parameters, List<B> calibration) {
-    return serve(trained(parameters, calibration));
+    Optional<Weights> complete =
+        calibration.isEmpty() ? lanes.weightsWith(tensors, parameters) : Optional.empty();
+    return complete.isPresent() ? open(complete.get()) : serve(trained(parameters, calibration));
+  }
+
+  /**
+   * Opens complete weights, as {@link #weights} or PyTorch's {@code state_dict} gives them. They
+   * contain the statistics of batch normalisation, so no calibration is needed.
+   *
+   * @throws IllegalArgumentException if a tensor is missing or has another shape
+   * @since 0.2.0
+   */
+  public Model<Tensor, Tensor> open(Weights weights) {
+    return serve(lanes.tied().restore(Objects.requireNonNull(weights, "weights")));
   }
 
   private Model<Tensor, Tensor> serve(Lane lane) {
