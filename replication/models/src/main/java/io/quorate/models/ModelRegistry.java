@@ -261,24 +261,30 @@ public final class ModelRegistry<I, O> implements Lifecycle {
    */
   public CompletableFuture<Void> publish(
       String name, String version, Map<String, ShardSource> content) {
+    return publish(name, version, content, Map.of());
+  }
+
+  private CompletableFuture<Void> publish(
+      String name, String version, Map<String, ShardSource> content, Map<String, String> lineage) {
     Names.check(name, version);
     Map<String, ShardSource> copy = Map.copyOf(content);
     if (copy.isEmpty()) {
       throw new IllegalArgumentException("content must have at least one file");
     }
     new TreeSet<>(copy.keySet()).forEach(Names::file);
-    return reply(() -> member().seen(member().files.publish(name, version, copy, options.keep())));
+    return reply(
+        () -> member().seen(member().files.publish(name, version, copy, lineage, options.keep())));
   }
 
   /**
-   * Publishes {@code weights} as the file {@code model.safetensors}; otherwise as {@link
-   * #publish(String, String, Map)}.
+   * Publishes {@code weights} as the file {@code model.safetensors}, and records their {@linkplain
+   * Weights#lineage lineage}; otherwise as {@link #publish(String, String, Map)}.
    *
    * @since 0.2.0
    */
   public CompletableFuture<Void> publish(String name, String version, Weights weights) {
     Objects.requireNonNull(weights, "weights");
-    return publish(name, version, Map.of("model.safetensors", weights::write));
+    return publish(name, version, Map.of("model.safetensors", weights::write), weights.lineage());
   }
 
   /**

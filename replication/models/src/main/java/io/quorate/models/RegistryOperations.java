@@ -5,6 +5,7 @@ import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Scope;
 import java.io.InputStream;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
@@ -20,7 +21,7 @@ import java.util.concurrent.CompletableFuture;
  *       in {@code releasing}, and that node's {@code progress};
  *   <li>{@code rollback}: {@code version};
  *   <li>{@code delete}: optionally {@code version};
- *   <li>{@code history}.
+ *   <li>{@code history}: the events, and the {@code lineage} of the versions on this node.
  * </ul>
  *
  * A restore with {@code model} and {@code version} publishes the files of a ZIP stream. Backups
@@ -63,7 +64,7 @@ final class RegistryOperations implements Operable {
       case "delete" ->
           (arguments.has("version") ? registry.delete(name, version) : registry.delete(name))
               .thenApply(deleted -> Report.EMPTY);
-      case "history" -> current(name).thenApply(RegistryOperations::history);
+      case "history" -> current(name).thenCompose(this::historyWithLineage);
       default -> Operable.super.act(action, arguments);
     };
   }
@@ -127,6 +128,13 @@ final class RegistryOperations implements Operable {
     return Report.of("step", step)
         .with("releasing", member.flatMap(own -> own.driver.elected()))
         .with("progress", member.flatMap(own -> own.driver.progress(entry.name())));
+  }
+
+  private CompletableFuture<Report> historyWithLineage(ModelEntry entry) {
+    return member
+        .map(own -> own.files.lineage(entry))
+        .orElse(CompletableFuture.completedFuture(List.of()))
+        .thenApply(lineage -> history(entry).with("lineage", lineage));
   }
 
   private static Report history(ModelEntry entry) {

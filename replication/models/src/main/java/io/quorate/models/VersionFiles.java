@@ -3,6 +3,7 @@ package io.quorate.models;
 import io.quorate.consensus.raft.Read;
 import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
+import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.storage.Storage;
 import io.quorate.replication.checkpoint.CheckpointId;
@@ -43,6 +44,9 @@ final class VersionFiles {
   /** Has the files of running publications, so it is emptied at each start. */
   private static final String INCOMING = LocalFiles.WORK + "/incoming";
 
+  /** The prefix of the lineage in the metadata of a version's checkpoint. */
+  private static final String LINEAGE = "lineage.";
+
   /** The time for a publication or a restore to name its files in the catalog. */
   private static final long UNNAMED_NANOS = 3_600_000_000_000L;
 
@@ -81,10 +85,15 @@ final class VersionFiles {
 
   /** Stores the files on several nodes, and then adds the version to the catalog. */
   CompletableFuture<Void> publish(
-      String name, String version, Map<String, ShardSource> files, int keep) {
+      String name,
+      String version,
+      Map<String, ShardSource> files,
+      Map<String, String> lineage,
+      int keep) {
     // The store keeps only the newest checkpoints of a job, and this publication may be refused.
     String job = name + "/" + version + "/" + Long.toHexString(random.nextLong());
     Map<String, String> metadata = new TreeMap<>(Map.of("job", job));
+    lineage.forEach((key, value) -> metadata.put(LINEAGE + key, value));
     Map<String, ShardSource> shards = new TreeMap<>();
     new TreeMap<>(files)
         .forEach(
@@ -121,7 +130,7 @@ final class VersionFiles {
             names -> {
               Map<String, ShardSource> files = new TreeMap<>();
               names.forEach(file -> files.put(file, out -> copy(folder + "/" + file, out)));
-              return publish(name, version, files, keep);
+              return publish(name, version, files, Map.of(), keep);
             },
             scope)
         .whenComplete((done, failure) -> deleteSoon(folder));
@@ -161,6 +170,30 @@ final class VersionFiles {
       throw new IllegalArgumentException("a version must have at least one file");
     }
     return names;
+  }
+
+  /** The job, run and data of each version that was trained here, and whose files this node has. */
+  CompletableFuture<List<Report>> lineage(ModelEntry entry) {
+    return checkpoints
+        .list()
+        .thenApply(
+            infos ->
+                entry.versions().entrySet().stream()
+                    .flatMap(
+                        version ->
+                            infos.stream()
+                                .filter(info -> info.id().equals(version.getValue()))
+                                .filter(info -> info.metadata().containsKey(LINEAGE + "job"))
+                                .map(info -> lineageOf(version.getKey(), info.metadata())))
+                    .toList());
+  }
+
+  private static Report lineageOf(String version, Map<String, String> metadata) {
+    return Report.of("version", version)
+        .with("job", metadata.get(LINEAGE + "job"))
+        .with("run", metadata.getOrDefault(LINEAGE + "run", ""))
+        .with("tableVersion", metadata.getOrDefault(LINEAGE + "data.version", ""))
+        .with("data", metadata.getOrDefault(LINEAGE + "data", ""));
   }
 
   /** Completes with true if this node has the checkpoint. */

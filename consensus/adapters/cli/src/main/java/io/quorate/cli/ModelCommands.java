@@ -100,7 +100,10 @@ final class ModelCommands {
 
   @Command(name = "models", description = "List the models, or the history of one.")
   static final class Models extends Operation {
-    @Parameters(paramLabel = "MODEL", arity = "0..1", description = "Show its history too.")
+    @Parameters(
+        paramLabel = "MODEL",
+        arity = "0..1",
+        description = "Show its lineage and history too.")
     private String name = "";
 
     Models(Context context) {
@@ -141,6 +144,7 @@ final class ModelCommands {
                             + " returns if it fails."));
       }
       if (!name.isEmpty()) {
+        showLineage(survey, models.get(0));
         out.line("");
         out.table(
             "events",
@@ -154,6 +158,34 @@ final class ModelCommands {
                         + (event.text("detail").isEmpty() ? "" : ": " + event.text("detail"))));
       }
       return Main.DONE;
+    }
+
+    /** Only the members that keep a version's files know its lineage. */
+    private void showLineage(Survey survey, ModelReport model) {
+      Map<String, Report> found = new TreeMap<>();
+      for (Part part : survey.ofKind(KIND).get(0)) {
+        if (!found.keySet().containsAll(model.versions())
+            && ModelReport.find(part, name).isPresent()) {
+          for (Report version :
+              session().act(part, "history", Report.of("model", name)).reports("lineage")) {
+            found.put(version.text("version"), version);
+          }
+        }
+      }
+      if (!found.isEmpty()) {
+        out.line("");
+        out.table(
+            "lineage",
+            model.versions().stream().filter(found::containsKey).map(found::get).toList(),
+            "VERSION,JOB,RUN,TABLE VERSION,DATA",
+            row ->
+                List.of(
+                    row.text("version"),
+                    row.text("job"),
+                    row.text("run"),
+                    row.text("tableVersion").isEmpty() ? "-" : row.text("tableVersion"),
+                    row.text("data")));
+      }
     }
 
     private static Report row(ModelReport model, List<Part> nodes) {
