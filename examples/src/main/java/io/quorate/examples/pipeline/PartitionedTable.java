@@ -1,6 +1,7 @@
 package io.quorate.examples.pipeline;
 
 import io.quorate.examples.tabular.Row;
+import io.quorate.examples.tabular.Table;
 import io.quorate.replication.data.DataFolder;
 import io.quorate.replication.data.ExampleFormat;
 import java.io.IOException;
@@ -11,17 +12,21 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** A table with one folder for each label. Each line has the label and the scaled features. */
+/** A table with one folder for each label. Each line has the label and the unscaled features. */
 final class PartitionedTable {
   static final ExampleFormat<Row> FORMAT = ExampleFormat.csv(',', false, PartitionedTable::parse);
 
   private PartitionedTable() {}
 
-  static DataFolder write(List<Row> rows, Path folder) throws IOException {
+  static DataFolder write(Table table, Path folder) throws IOException {
     Map<Integer, List<String>> partitions = new TreeMap<>();
-    rows.forEach(
-        row ->
-            partitions.computeIfAbsent(row.label(), first -> new ArrayList<>()).add(lineOf(row)));
+    table
+        .training()
+        .forEach(
+            row ->
+                partitions
+                    .computeIfAbsent(row.label(), first -> new ArrayList<>())
+                    .add(lineOf(row.label(), table.unscaled(row.text()))));
     for (Map.Entry<Integer, List<String>> partition : partitions.entrySet()) {
       Path directory = Files.createDirectories(folder.resolve("label=" + partition.getKey()));
       Files.write(directory.resolve("rows.csv"), partition.getValue());
@@ -29,9 +34,9 @@ final class PartitionedTable {
     return DataFolder.of(folder);
   }
 
-  private static String lineOf(Row row) {
-    StringBuilder line = new StringBuilder().append(row.label());
-    for (float feature : row.features()) {
+  private static String lineOf(int label, float[] features) {
+    StringBuilder line = new StringBuilder().append(label);
+    for (float feature : features) {
       line.append(',').append(feature);
     }
     return line.toString();

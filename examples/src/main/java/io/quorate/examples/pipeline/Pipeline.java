@@ -3,6 +3,7 @@ package io.quorate.examples.pipeline;
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.Environment;
 import io.quorate.examples.tabular.Row;
+import io.quorate.examples.tabular.Scaling;
 import io.quorate.examples.tabular.TabularModel;
 import io.quorate.models.ModelRegistry;
 import io.quorate.replication.data.DataFolder;
@@ -16,6 +17,7 @@ import io.quorate.replication.training.TrainingMaster;
 import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.TrainingWorker;
+import io.quorate.replication.training.Weights;
 import io.quorate.replication.training.WorkerBuilder;
 import io.quorate.resilience.serving.Model;
 import java.util.List;
@@ -39,9 +41,7 @@ final class Pipeline {
     ParameterLayout layout = layoutOf(network);
     FileBatchOptions batches = FileBatchOptions.of(BATCH_SIZE, SHARDS, SEED);
 
-    models =
-        ModelRegistry.open(
-            cluster, files -> classifier(network, files.weights().parameters(layout)));
+    models = ModelRegistry.open(cluster, files -> classifier(network, files.weights()));
     trained =
         FileBatches.open(cluster.environment(), table, PartitionedTable.FORMAT, batches)
             .thenCompose(rows -> train(cluster, network, rows, epochs));
@@ -55,9 +55,10 @@ final class Pipeline {
     MasterBuilder master =
         TrainingMaster.builder(node, JOB, Optimizer.momentum(0.1, 0.9))
             .initial(network.initial(SEED))
-            .steps(epochs * rows.stepsPerEpoch());
+            .epochs(epochs);
     WorkerBuilder<List<Row>> worker =
-        TrainingWorker.builder(node, JOB, network::gradient, rows).parameters(network.parameters());
+        TrainingWorker.builder(node, JOB, network::gradient, rows.preprocessed(new RowScaler()))
+            .parameters(network.parameters());
     return TrainingJob.open(cluster, JOB, master, worker)
         .model()
         .whenComplete((model, failure) -> rows.close());
@@ -70,7 +71,9 @@ final class Pipeline {
         .and("output.bias", network.labels());
   }
 
-  private static Model<float[], Integer> classifier(TabularModel network, float[] parameters) {
-    return rows -> rows.stream().map(row -> network.guess(parameters, row)).toList();
+  private static Model<float[], Integer> classifier(TabularModel network, Weights weights) {
+    float[] parameters = weights.parameters(layoutOf(network));
+    Scaling scaling = RowScaler.scalingOf(weights.preprocessing());
+    return rows -> rows.stream().map(row -> network.guess(parameters, scaling.apply(row))).toList();
   }
 }

@@ -60,8 +60,7 @@ public final class PipelineProgram implements Callable<Integer> {
       throw Arguments.refused(spec, e.getMessage());
     }
     try (TemporaryDirectory directory = TemporaryDirectory.create("quorate-pipeline")) {
-      DataFolder partitions =
-          PartitionedTable.write(table.training(), directory.path().resolve("table"));
+      DataFolder partitions = PartitionedTable.write(table, directory.path().resolve("table"));
       print(
           "%,d rows in %d partitions, one for each label",
           table.training().size(), partitions.files().size());
@@ -103,7 +102,7 @@ public final class PipelineProgram implements Callable<Integer> {
               .predict(
                   Pipeline.MODEL,
                   "user-" + i,
-                  row.features(),
+                  table.unscaled(row.text()),
                   Deadline.after(Duration.ofMinutes(1)))
               .join();
       right += label == row.label() ? 1 : 0;

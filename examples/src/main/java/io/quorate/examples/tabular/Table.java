@@ -44,8 +44,12 @@ public record Table(
    *     finite numbers where numbers belong
    */
   public float[] features(String text) {
-    List<String> cells = text.isEmpty() ? List.of() : CsvFile.cells(text);
-    return scaling.apply(unscaled(columns, cells));
+    return scaling.apply(unscaled(text));
+  }
+
+  /** As {@link #features(String)}, without the scaling. */
+  public float[] unscaled(String text) {
+    return unscaled(columns, text.isEmpty() ? List.of() : CsvFile.cells(text));
   }
 
   /** The features of {@code cells}, one for each of {@code columns}. */

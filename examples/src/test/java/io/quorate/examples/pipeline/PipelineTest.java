@@ -81,7 +81,7 @@ class PipelineTest {
             System.getProperty(
                 "pipeline.data", Files.write(directory.resolve("points.csv"), lines).toString()));
     table = TableReader.read(file, Optional.empty());
-    partitions = PartitionedTable.write(table.training(), directory.resolve("table"));
+    partitions = PartitionedTable.write(table, directory.resolve("table"));
     try (World world = new World(0)) {
       expected = world.served("a");
     }
@@ -194,7 +194,11 @@ class PipelineTest {
                       sim.await(
                           node.service()
                               .models
-                              .predict(Pipeline.MODEL, "ada", row.features(), Deadline.none()),
+                              .predict(
+                                  Pipeline.MODEL,
+                                  "ada",
+                                  table.unscaled(row.text()),
+                                  Deadline.none()),
                           LIMIT))
               .toList();
       byte[] bytes =
