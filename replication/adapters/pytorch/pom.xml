@@ -34,6 +34,18 @@
       <groupId>io.quorate</groupId>
       <artifactId>quorate-resilience</artifactId>
     </dependency>
+    <dependency>
+      <groupId>io.quorate</groupId>
+      <artifactId>quorate-delta</artifactId>
+      <version>${project.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.quorate</groupId>
+      <artifactId>quorate-models</artifactId>
+      <version>${project.version}</version>
+      <scope>test</scope>
+    </dependency>
     <!-- The application chooses the native library, for CPUs or CUDA. -->
     <dependency>
       <groupId>ai.djl.pytorch</groupId>

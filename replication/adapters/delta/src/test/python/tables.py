@@ -1,8 +1,10 @@
 """Writes Delta tables with delta-rs, and beside each version the rows that delta-rs reads."""
 
+import datetime
 import json
 import struct
 import sys
+import urllib.parse
 import uuid
 import zlib
 from pathlib import Path
@@ -86,6 +88,31 @@ def mapped(path):
            [("id", "long", stored(1, "col-1")), ("site", "string", stored(3, "name"))])
 
 
-for write in history, vectors, mapped:
+def scattered(path):
+    """A table of days whose files lie in directories that say nothing, or something wrong."""
+    days = [datetime.datetime(2025 + i % 2, 1, 2) for i in range(10)]
+    write_deltalake(path, users(0, 10, day=pa.array(days, pa.timestamp("us", "UTC"))), partition_by=["day", "site"])
+    log = path / "_delta_log" / f"{0:020}.json"
+    actions = [json.loads(line) for line in log.read_text(encoding="utf-8").splitlines()]
+    for number, action in enumerate(action["add"] for action in actions if "add" in action):
+        moved = f"{'day=2026-01-02' if number % 3 else 'aL'}/{number}.parquet"
+        (path / moved).parent.mkdir(exist_ok=True)
+        (path / urllib.parse.unquote(action["path"])).rename(path / moved)
+        action["path"] = moved
+    log.write_text("".join(json.dumps(action) + "\n" for action in actions))
+
+
+def widened(path):
+    """The table has timestamps where its file has dates, and a struct with mapped fields."""
+    def stored(number, name):
+        return {"delta.columnMapping.id": number, "delta.columnMapping.physicalName": name}
+
+    user = {"type": "struct", "fields": [{"name": "age", "type": "long", "nullable": True, "metadata": stored(3, "c3")}]}
+    commit(path, pa.table({"c1": [datetime.date(1970, 1, 2)], "c2": [{"c3": 7}]}), "columnMapping",
+           {"delta.columnMapping.mode": "name", "delta.columnMapping.maxColumnId": "3"},
+           [("seen", "timestamp", stored(1, "c1")), ("user", user, stored(2, "c2"))])
+
+
+for write in history, vectors, mapped, scattered, widened:
     (ROOT / write.__name__).mkdir()
     write(ROOT / write.__name__)

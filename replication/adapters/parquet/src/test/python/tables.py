@@ -112,3 +112,25 @@ frame = pd.DataFrame({"label": labels, "name": [f"class {label:03}" for label in
 frame.to_parquet(target("order", "sorted.parquet"))
 frame.to_parquet(target("order", "groups.parquet"), row_group_size=30_000, compression="zstd")
 frame.sample(frac=1, random_state=1).to_parquet(target("order", "shuffled.parquet"))
+
+for number, unit in enumerate(["us", "ns", "ms", "s"]):
+    waits = pd.to_timedelta(np.arange(3) + number, unit="s").as_unit(unit)
+    pd.DataFrame({"id": np.arange(3) + 3 * number, "tags": [["a"]] * 3, "wait": waits}).to_parquet(target("durations", f"{number}.parquet"))
+frame = pd.read_parquet(folder / "durations")
+record("durations", zip(frame["id"], frame["wait"].astype("int64")))
+
+pd.DataFrame({"id": [0, 1], "vector": [[1.0, np.nan, 3.0], [np.nan]], "tags": [[None, "a"], []],
+              "note": ["x", "y"]}).to_parquet(target("gaps", "a.parquet"))
+pd.DataFrame({"id": [2], "vector": [[2.0]], "tags": [["b"]], "note": [np.nan]}).to_parquet(target("gaps", "b.parquet"))
+pd.DataFrame().to_parquet(target("gaps", "c.parquet"))
+pq.write_table(pa.table({"scores": pa.array([[("a", None), ("b", 2.0)]], pa.map_(pa.string(), pa.float64()))}), target("maps"))
+
+days = pd.to_datetime(["2026-01-02", "2026-01-03 04:05:06.7"], format="ISO8601")
+frame = pd.DataFrame({"id": [0, 1], "day": days, "at": days.tz_localize("Asia/Tokyo")})
+frame.to_parquet(folder / "days", partition_cols=["day", "at"])
+record("days", frame.itertuples(index=False))
+
+for number in range(8):
+    frame = pd.DataFrame(random.random((5_000, 40)), columns=[f"f{i}" for i in range(40)])
+    frame.to_parquet(target("wide", f"{number}.parquet"))
+    frame.assign(f0=frame["f0"] + number).to_parquet(target("ranked", f"{number}.parquet"))

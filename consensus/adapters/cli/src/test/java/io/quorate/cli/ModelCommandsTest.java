@@ -8,6 +8,8 @@ import io.quorate.models.ModelFiles;
 import io.quorate.models.ModelRegistry;
 import io.quorate.models.RegistryOptions;
 import io.quorate.models.ReplicaOptions;
+import io.quorate.replication.training.ParameterLayout;
+import io.quorate.replication.training.Weights;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.serving.Model;
 import java.io.ByteArrayOutputStream;
@@ -226,6 +228,20 @@ class ModelCommandsTest {
       cluster.run(5);
 
       assertThat(cluster.quorate("doctor").text()).contains("No problems");
+    }
+  }
+
+  @Test
+  void the_history_of_a_model_names_the_job_the_run_and_the_data_of_each_version() {
+    try (Simulated cluster = new Simulated(1, 5, this::open)) {
+      Weights weights =
+          Weights.of(ParameterLayout.of("w", 1), new float[1])
+              .withMetadata(
+                  Map.of("job", "churn", "run", "77", "data", "files=3", "data.version", "4711"));
+      cluster.await(registries.get("n5").publish("ranker", "1", weights));
+      cluster.run(2);
+
+      assertThat(cluster.quorate("models ranker").text()).contains("1 churn 77 4711 files=3");
     }
   }
 }

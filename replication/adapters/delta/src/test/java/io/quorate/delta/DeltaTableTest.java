@@ -11,6 +11,7 @@ import io.quorate.replication.data.DataFolder;
 import io.quorate.replication.data.ExampleFormat;
 import io.quorate.replication.data.FileBatchOptions;
 import io.quorate.replication.data.FileBatches;
+import io.quorate.replication.data.IndexedFormat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -147,5 +148,36 @@ class DeltaTableTest {
         assertThat(ids.batch(0, 0, 0, 1)).hasSize(399).noneMatch(id -> id % 3 == 0);
       }
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "day=2026-*/**, 1 3 5 7 9",
+    "day=2025-01-02 00:00:00/**, 0 2 4 6 8",
+    "day=2025-01-02%2000%3A00%3A00.000000/**, 0 2 4 6 8",
+    "*/site=a b/*, 0 5",
+    "*/site=a%20b/*, 0 5",
+    "*/site=x/y=1/*, 1 6",
+    "*/site=zürich/*, 3 8",
+    "*/site=__HIVE_DEFAULT_PARTITION__/*, 4 9"
+  })
+  void a_pattern_selects_by_the_values_in_the_log(String pattern, String ids) throws IOException {
+    assertThat(epoch(table("scattered").matching(pattern), 0, List.of("id")))
+        .containsExactly(ids.split(" ", -1));
+  }
+
+  @Test
+  void widened_dates_are_timestamps_and_a_mapped_struct_is_refused_only_if_it_is_read()
+      throws IOException {
+    DeltaTable table = table("widened");
+    ParquetFormat<String> format =
+        ParquetFormat.of(List.of("seen"), row -> row.instant("seen") + " " + row.integer("seen"));
+
+    assertThat(format.summarize(table, "part.parquet").kinds()).containsEntry("seen", "timestamps");
+    try (IndexedFormat.Reader<String> reader = format.read(table, "part.parquet", 0)) {
+      assertThat(reader.next()).contains("1970-01-02T00:00:00Z 86400000000");
+    }
+    assertThatThrownBy(() -> epoch(table, 0, List.of("user.age")))
+        .hasMessageContaining("within a struct");
   }
 }

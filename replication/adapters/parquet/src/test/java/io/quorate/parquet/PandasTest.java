@@ -231,4 +231,68 @@ class PandasTest {
     System.gc();
     return ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();
   }
+
+  @Test
+  void durations_of_any_unit_are_read_as_pandas_reads_them() throws IOException {
+    Map<String, Accessor> columns = withId();
+    columns.put("wait", ParquetRow::integer);
+    compare("durations", columns);
+    columns.put("wait", (row, name) -> (long) row.number(name));
+    compare("durations", columns);
+    columns.put("wait", (row, name) -> row.duration(name).toNanos() / 1_000);
+    compare("durations", columns);
+  }
+
+  @Test
+  void missing_values_and_an_empty_frame_are_read() {
+    ParquetFormat<String> format =
+        ParquetFormat.of(
+            List.of("vector", "tags", "note"),
+            row ->
+                Arrays.toString(row.floats("vector"))
+                    + row.optionalTexts("tags").stream().map(tag -> tag.orElse("?")).toList()
+                    + (row.isNull("note") ? "-" : row.text("note")));
+
+    assertThat(epoch("gaps", format))
+        .containsExactlyInAnyOrder("[1.0, NaN, 3.0][?, a]x", "[NaN][]y", "[2.0][b]-");
+    assertThatThrownBy(
+            () -> epoch("gaps", ParquetFormat.of(List.of("tags"), row -> row.texts("tags"))))
+        .hasMessageContaining("use optionalTexts");
+    assertThat(
+            epoch(
+                "maps",
+                ParquetFormat.of(
+                    List.of("scores"),
+                    row ->
+                        row.isNull("scores.value") + Arrays.toString(row.floats("scores.value")))))
+        .containsExactly("false[NaN, 2.0]");
+  }
+
+  @Test
+  void partitions_of_timestamps_are_read() throws IOException {
+    Map<String, Accessor> columns = withId();
+    columns.put("day", INSTANT);
+    columns.put("at", INSTANT);
+
+    compare("days", columns);
+  }
+
+  @Test
+  void a_wide_table_is_read_at_many_places_only_if_it_is_sorted_or_its_job_began_so()
+      throws IOException {
+    ParquetFormat<Double> format =
+        ParquetFormat.of(
+            IntStream.range(0, 40).mapToObj(i -> "f" + i).toList(), row -> row.number("f0"));
+    FileBatchOptions options = FileBatchOptions.of(250, 4, 1);
+    try (FileBatches<Double> wide =
+            FileBatches.open(node, DataFolder.of(tables.resolve("wide")), format, options).join();
+        FileBatches<Double> ranked =
+            FileBatches.open(node, DataFolder.of(tables.resolve("ranked")), format, options)
+                .join()) {
+      assertThat(wide.description()).contains("places=4 ");
+      assertThat(ranked.description()).contains("places=128 ");
+      assertThat(wide.pinnedTo(Map.of("pinned.interleave", "128")).description())
+          .contains("places=128 ");
+    }
+  }
 }

@@ -4,8 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import ai.djl.ndarray.types.Shape;
+import ai.djl.nn.SequentialBlock;
+import ai.djl.nn.core.Linear;
+import ai.djl.nn.norm.BatchNorm;
 import io.quorate.python.Python;
 import io.quorate.replication.training.Weights;
+import io.quorate.resilience.serving.Model;
+import io.quorate.resilience.serving.Tensor;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -97,5 +102,34 @@ class SafetensorsTest {
         "version https://git-lfs.github.com/spec/v1\noid sha256:00\nsize 12345\n");
     assertThatThrownBy(() -> Weights.read(index))
         .hasMessageContainingAll("model-00001-of-00003.safetensors", "pointer of Git LFS");
+  }
+
+  @Test
+  void complete_weights_are_served_without_calibration() throws Exception {
+    try (TorchModel<float[][]> model =
+        TorchModel.of(
+            () ->
+                new SequentialBlock()
+                    .add(Linear.builder().setUnits(3).build())
+                    .add(BatchNorm.builder().build()),
+            new Shape(3, 2),
+            (network, rows, arrays) ->
+                new TorchLoss(network.apply(arrays.create(rows)).sum(), 3))) {
+      float[] parameters = model.initial(1);
+      List<float[][]> calibration = List.<float[][]>of(new float[][] {{1, 9}, {4, 2}, {70, 5}});
+      Weights complete = model.weights(parameters, calibration);
+      List<Tensor> input = List.of(Tensor.row(3, 4));
+
+      try (TorchModel<float[][]> loaded = model.withWeights(complete);
+          Model<Tensor, Tensor> calibrated = model.open(parameters, calibration);
+          Model<Tensor, Tensor> opened = model.open(complete);
+          Model<Tensor, Tensor> given = loaded.open(parameters, List.of())) {
+        assertThat(opened.predict(input).get(0).floats())
+            .isEqualTo(calibrated.predict(input).get(0).floats())
+            .isEqualTo(given.predict(input).get(0).floats());
+      }
+      assertThatThrownBy(() -> model.open(Weights.of(model.layout(), parameters)))
+          .hasMessageContainingAll("1.running_mean", "TorchModel.weights");
+    }
   }
 }

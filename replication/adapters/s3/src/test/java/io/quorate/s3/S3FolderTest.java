@@ -22,6 +22,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.stream.Collectors;
@@ -365,5 +366,61 @@ class S3FolderTest {
       System.gc();
     }
     return ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();
+  }
+
+  @Test
+  void a_single_object_is_a_table() throws IOException {
+    put("single/rows.csv", new byte[] {7});
+    put("single/rows.csv.old", new byte[] {8});
+    DataFolder folder = folder("single/rows.csv");
+
+    assertThat(folder.files()).containsExactly("rows.csv");
+    assertThat(folder.open("rows.csv", 0).readAllBytes()).containsExactly(7);
+  }
+
+  @Test
+  void an_object_that_is_replaced_is_refused_even_after_another_listing(@TempDir Path state)
+      throws IOException {
+    put("equal/rows", "1\n".getBytes(StandardCharsets.UTF_8));
+    DataFolder folder = folder("equal");
+    try (Environment node = Environment.local(state, "worker").get(0);
+        FileBatches<String> batches =
+            FileBatches.open(
+                    node, folder, ExampleFormat.lines(line -> line), FileBatchOptions.of(1, 1, 1))
+                .join()) {
+      put("equal/rows", "2\n".getBytes(StandardCharsets.UTF_8));
+      assertThat(folder.files()).containsExactly("rows");
+
+      assertThatThrownBy(() -> batches.batch(0, 0, 0, 1)).hasMessageContaining("other content");
+    }
+  }
+
+  @Test
+  void a_footer_takes_one_request_and_a_short_body_is_requested_again(@TempDir Path local)
+      throws IOException {
+    put("footer/part.parquet", parquet(local.resolve("part"), 0, 2_000));
+    LongAdder requests = new LongAdder();
+    ExecutionInterceptor cutter =
+        new ExecutionInterceptor() {
+          @Override
+          public Optional<InputStream> modifyHttpResponseContent(
+              Context.ModifyHttpResponse call, ExecutionAttributes unused) {
+            requests.increment();
+            // The first request is the listing.
+            return requests.sum() == 2
+                ? Optional.of(InputStream.nullInputStream())
+                : call.responseBody();
+          }
+        };
+    try (S3Client client = server.connect(cutter)) {
+      DataFolder folder = S3Folder.of(client, S3Server.BUCKET, "footer");
+
+      assertThat(
+              ParquetFormat.of(List.of("id"), row -> row.integer("id"))
+                  .summarize(folder, folder.files().get(0))
+                  .examples())
+          .isEqualTo(2_000);
+      assertThat(requests.sum()).isEqualTo(3);
+    }
   }
 }
