@@ -37,15 +37,18 @@ class DivergenceTest {
   /** A text to which commands are appended. Only new code knows commands that begin with "n". */
   private static final class Diary implements StateMachine<String, String> {
     private final boolean updated;
+    private final Runnable beforeThrowing;
     private String text = "";
 
-    Diary(boolean updated) {
+    Diary(boolean updated, Runnable beforeThrowing) {
+      this.beforeThrowing = beforeThrowing;
       this.updated = updated;
     }
 
     @Override
     public String apply(Applied at, String command) {
       if (command.startsWith("bad") || (command.startsWith("n") && !updated)) {
+        beforeThrowing.run();
         throw new IllegalArgumentException("unknown command " + command);
       }
       text += command + ";";
@@ -81,7 +84,9 @@ class DivergenceTest {
     nodes.application =
         cluster -> {
           String name = cluster.environment().self().value();
-          machines.put(name, new Diary(updated.contains(name)));
+          // A replica that applies a command is then ahead of those that throw.
+          Runnable delay = () -> nodes.simulation.takeTime(Duration.ofMillis(20));
+          machines.put(name, new Diary(updated.contains(name), delay));
           groups.put(
               name,
               cluster.raft().group("diary").open(machines.get(name), Codec.STRING, Codec.STRING));
@@ -211,6 +216,22 @@ class DivergenceTest {
   }
 
   @Test
+  void a_replica_that_had_agreed_notices_that_the_others_have_replayed_with_new_code() {
+    start(8);
+    lead("c");
+    outcome(groups.get("a").submit("new"));
+    assertAllHave("");
+    nodes.pass(5);
+
+    updated.addAll(List.of("a", "b"));
+    restart("a");
+    restart("b");
+    nodes.pass(15);
+
+    assertThat(machines.values().stream().map(diary -> diary.text).distinct()).hasSize(1);
+  }
+
+  @Test
   void two_replicas_that_disagree_serve_no_reads_until_the_third_decides() {
     start(5, "a");
     lead("a");
@@ -268,12 +289,15 @@ class DivergenceTest {
       for (int step = 0; step < 60; step++) {
         String via = ALL.get(random.nextInt(ALL.size()));
         String kind = List.of("o", "o", "o", "o", "n", "bad").get(random.nextInt(6));
-        groups.get(via).submit(kind + commands++);
+        // The earliest moment at which a read could show the command.
+        groups
+            .get(via)
+            .submit(kind + commands++)
+            .thenCompose(result -> read(via, Read.LINEARIZABLE))
+            .thenAccept(reads::add);
         nodes.simulation.run(Duration.ofMillis(random.nextInt(4)));
         for (String name : ALL) {
-          read(name, Read.LINEARIZABLE)
-              .thenAccept(
-                  text -> reads.add(holders.get(text).size() > 1 ? "" : name + " read " + text));
+          read(name, Read.LINEARIZABLE).thenAccept(reads::add);
         }
         if (random.nextInt(20) == 0) {
           groups.get(via).snapshot();
@@ -287,10 +311,17 @@ class DivergenceTest {
         String next = remaining.remove(random.nextInt(remaining.size()));
         updated.add(next);
         restart(next);
+        nodes.await(nodes.on(next).ready());
+        if (random.nextBoolean()) {
+          lead(next);
+        }
       }
     }
 
-    assertThat(reads).hasSizeGreaterThan(300).containsOnly("");
+    assertThat(reads).hasSizeGreaterThan(300);
+    assertThat(reads.stream().filter(text -> holders.get(text).size() < 2))
+        .as("reads of a minority")
+        .isEmpty();
     assertAllHave(outcome(groups.get("a").submit("new")));
     nodes.close();
   }

@@ -211,8 +211,10 @@ final class OutcomeComparison {
     }
     boolean active = isActive();
     if (active && own.origin() == theirs.origin() && own.sum() != theirs.sum()) {
+      // Even a decided index is open again: replicas may have replayed it with other code.
       gate.doubt(theirs.index());
-      proceed();
+      decidedIndex = Math.min(decidedIndex, theirs.index() - 1);
+      begin();
     } else if (active && own.origin() != theirs.origin()) {
       checkIndex = Math.max(checkIndex, theirs.index());
       schedule();
@@ -247,9 +249,10 @@ final class OutcomeComparison {
       }
       byte[] request = OutcomeService.compare(state.group().id(), own);
       OutcomeService service = OutcomeService.of(node.environment());
-      long failedIndex = gate.history().lastFailureIndex();
+      long newsIndex =
+          Math.max(gate.history().lastFailureIndex(), Math.min(checkIndex, gate.commandIndex()));
       for (NodeId member : state.log().configuration().membersBesides(state.self())) {
-        if (missing.contains(member) || informed.getOrDefault(member, 0L) < failedIndex) {
+        if (missing.contains(member) || informed.getOrDefault(member, 0L) < newsIndex) {
           state
               .scope()
               .then(
