@@ -163,7 +163,7 @@ public final class RunFolder {
     if (!swept) {
       // There was no snapshot to restore, so all other files are left over from a crash.
       swept = true;
-      write(this::deleteUnknown);
+      write(this::sweep);
     }
     return lastSnapshot;
   }
@@ -224,6 +224,15 @@ public final class RunFolder {
     snapshots.clear();
     beginSnapshot(present);
     deleteUnknown();
+  }
+
+  /** Runs in the background, where no caller could handle a failure. */
+  private void sweep() {
+    try {
+      deleteUnknown();
+    } catch (StorageException e) {
+      log.warn("unused files not deleted, the next start deletes them directory={}", directory, e);
+    }
   }
 
   private synchronized void deleteUnknown() {
