@@ -134,3 +134,4 @@ for number in range(8):
     frame = pd.DataFrame(random.random((5_000, 40)), columns=[f"f{i}" for i in range(40)])
     frame.to_parquet(target("wide", f"{number}.parquet"))
     frame.assign(f0=frame["f0"] + number).to_parquet(target("ranked", f"{number}.parquet"))
+frame.sort_values("f7").to_parquet(target("ascending"), data_page_size=1_000)

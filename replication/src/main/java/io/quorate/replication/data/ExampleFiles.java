@@ -12,6 +12,7 @@ import java.nio.file.FileSystemLoopException;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -209,7 +210,21 @@ final class ExampleFiles<E> {
       columns.requireOrder(file, head(file).columns());
     }
     return new ExampleIndex(
-        counted, broken.count(), checksums, columns.bufferedColumns(), revisions);
+        counted, broken.count(), checksums, bufferedColumns(columns, counted), revisions);
+  }
+
+  private int bufferedColumns(TableColumns columns, List<ExampleIndex.File> files)
+      throws IOException {
+    if (columns.bufferedColumns() > 0 && format instanceof IndexedFormat<E> indexed) {
+      String largest =
+          Collections.max(files, Comparator.comparingLong(ExampleIndex.File::examples)).name();
+      try {
+        return indexed.isSorted(folder, largest) ? 0 : columns.bufferedColumns();
+      } catch (IOException e) {
+        throw new IOException(largest + ": " + reason(e), e);
+      }
+    }
+    return 0;
   }
 
   private ExampleIndex.File summarize(

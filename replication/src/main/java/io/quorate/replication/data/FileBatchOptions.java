@@ -131,8 +131,8 @@ public record FileBatchOptions(
    * Reads the table at {@code interleave} places at once. A table that is sorted or partitioned by
    * its label needs several places for each label. Each place holds an open file and its buffers. A
    * table of up to 4 GiB with many partitions or {@link SortedValues} gets four places for each, up
-   * to four times {@code interleave}. A shuffled Parquet table divides the default of 128 by the
-   * number of its columns; any other value applies as it is.
+   * to four times {@code interleave}. A shuffled Parquet table replaces the default of 128 by 64
+   * divided by the number of its columns; any other value applies as it is.
    *
    * @since 0.2.0
    */

@@ -91,6 +91,16 @@ public interface IndexedFormat<E> extends ExampleFormat<E> {
   /** Reads the index of a file, and no examples. */
   Summary summarize(DataFolder folder, String file) throws IOException;
 
+  /**
+   * Returns whether the rows of {@code file} are sorted by a floating-point column, which its
+   * summary cannot show. Called for one file of a table that otherwise seems shuffled.
+   *
+   * @since 0.2.0
+   */
+  default boolean isSorted(DataFolder folder, String file) throws IOException {
+    return false;
+  }
+
   /** Opens a file at the example with the index {@code first}, from 0 on. */
   Reader<E> read(DataFolder folder, String file, long first) throws IOException;
 

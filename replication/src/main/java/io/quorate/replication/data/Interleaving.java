@@ -23,17 +23,21 @@ final class Interleaving {
   /** Up to this size, extra places are cheap: the whole table fits into a cache. */
   private static final long SMALL_TABLE_BYTES = 4L << 30;
 
+  /** The pages that all readers of a shuffled table hold together, each of about 1 MiB. */
+  private static final int SHUFFLED_PAGES = 64;
+
   private Interleaving() {}
 
   /**
-   * The interleave of a new job. Each place holds a page of every column, so a shuffled table
-   * divides the default among its columns. The job pins the result, so this rule may change.
+   * The interleave of a new job. Each place holds a page of every column, so a shuffled table gets
+   * few places if it has many columns. The job pins the result, so this rule may change.
    */
   static int places(ExampleIndex index, FileBatchOptions options) {
     boolean isShuffled =
         index.bufferedColumns() > 0 && Math.max(partitions(index), sortedValues(index)) <= 1;
     return isShuffled && options.interleave() == FileBatchOptions.DEFAULT_INTERLEAVE
-        ? Math.max(1, options.interleave() / index.bufferedColumns())
+        ? Math.max(
+            1, SHUFFLED_PAGES / index.bufferedColumns() / options.shards() * options.shards())
         : options.interleave();
   }
 

@@ -113,7 +113,11 @@ final class Stretch<E> {
           Strand.Example<E> example = strand.take(index++);
           piece.add(places[number], example.value(), example.bytes());
         }
-        strand.pause(index, maxBytes / count, Math.min(options.window(), MAX_AHEAD_EXAMPLES));
+        // A single reader is closed before that of the next epoch opens, so it may use both shares.
+        strand.pause(
+            index,
+            count == 1 ? 2 * maxBytes : maxBytes / count,
+            Math.min(options.window(), MAX_AHEAD_EXAMPLES));
       }
     } catch (IOException | RuntimeException e) {
       close();

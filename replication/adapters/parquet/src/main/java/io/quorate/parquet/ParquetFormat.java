@@ -65,6 +65,11 @@ public final class ParquetFormat<E> implements IndexedFormat<E> {
   }
 
   @Override
+  public boolean isSorted(DataFolder folder, String file) throws IOException {
+    return PageRanges.areDisjoint(Footer.read(new FolderFile(folder, file), columns));
+  }
+
+  @Override
   public Reader<E> read(DataFolder folder, String file, long first) throws IOException {
     if (first < 0) {
       throw new IllegalArgumentException("first must be at least 0, was " + first);

@@ -291,6 +291,8 @@ class PandasTest {
                 .join()) {
       assertThat(wide.description()).contains("places=4 ");
       assertThat(ranked.description()).contains("places=128 ");
+      assertThat(format.isSorted(DataFolder.of(tables.resolve("ascending")), "part.parquet"))
+          .isTrue();
       assertThat(wide.pinnedTo(Map.of("pinned.interleave", "128")).description())
           .contains("places=128 ");
     }
