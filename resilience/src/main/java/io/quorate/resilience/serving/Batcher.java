@@ -203,6 +203,12 @@ public final class Batcher<I, O> implements AutoCloseable {
 
   /** Starts the first idle lane. A busy lane looks at the queue before it becomes idle. */
   private void startLane() {
+    for (int i = 0; lanes.size() > 1 && i < lanes.size(); i++) {
+      Lane lane = lanes.get(i);
+      if (lane.steps.isIdle() && lane.busyNanos() <= 0 && lane.steps.start()) {
+        return;
+      }
+    }
     for (Lane lane : lanes) {
       if (lane.steps.start()) {
         return;
@@ -257,6 +263,14 @@ public final class Batcher<I, O> implements AutoCloseable {
 
     /** Halves of failed batches, to be computed before the queue. */
     final Deque<Batch<I, O>> halves = new ConcurrentLinkedDeque<>();
+
+    /** A simulated batch returns at once and ends later. Requests must queue until then. */
+    volatile long endedNanos = clock.getAsLong();
+
+    @Override
+    public long busyNanos() {
+      return endedNanos - clock.getAsLong();
+    }
 
     @Override
     public boolean hasMore() {
@@ -371,9 +385,10 @@ public final class Batcher<I, O> implements AutoCloseable {
         }
         return;
       } finally {
+        endedNanos = clock.getAsLong();
         computing.decrementAndGet();
       }
-      size.computed(requests.size(), rows, clock.getAsLong() - beganNanos, maxRows);
+      size.computed(requests.size(), rows, endedNanos - beganNanos, maxRows);
       if (whole != null && ++whole.goodHalves == 2) {
         size.tooLarge(whole.rows);
       }

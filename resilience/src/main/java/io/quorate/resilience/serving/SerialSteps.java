@@ -22,6 +22,9 @@ final class SerialSteps {
     /** Returns whether there is anything left to do; called by any thread. */
     boolean hasMore();
 
+    /** The time until the last step ends; positive only on a simulated clock. */
+    long busyNanos();
+
     /** Ends everything that is left, because the executor does not accept the task. */
     void refuse(RuntimeException reason);
   }
@@ -40,12 +43,21 @@ final class SerialSteps {
     this.executor = timer.executor();
   }
 
+  boolean isIdle() {
+    return !running.get();
+  }
+
   /** Runs steps until none is left, unless another thread does; returns false in that case. */
   boolean start() {
-    boolean isIdle = !running.get() && running.compareAndSet(false, true);
+    boolean isIdle = isIdle() && running.compareAndSet(false, true);
     if (isIdle) {
       try {
-        executor.execute(this::run);
+        long busyNanos = task.busyNanos();
+        if (busyNanos > 0) {
+          timer.schedule(busyNanos, () -> executor.execute(this::run));
+        } else {
+          executor.execute(this::run);
+        }
       } catch (RuntimeException e) {
         do {
           task.refuse(e);
