@@ -19,7 +19,7 @@ class TopicCampaignTest {
     long fenced = 0;
     long leaderKills = 0;
     long restoredFiles = 0;
-    long[] seeds = Scale.seeds(5, 30).toArray();
+    long[] seeds = Scale.seeds(10, 30).toArray();
     for (long seed : seeds) {
       try (TopicCampaign campaign = Scale.get(seed, TopicCampaignTest::storm)) {
         acknowledged += campaign.acknowledged();

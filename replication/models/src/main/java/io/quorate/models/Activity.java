@@ -44,10 +44,6 @@ final class Activity {
     return running > 0 || scope.nowNanos() - lastNanos < REPORT_NANOS;
   }
 
-  synchronized boolean isIdle() {
-    return running == 0;
-  }
-
   /**
    * Begins a load or a call, which may run once the result is complete. Call {@link #exit}
    * afterwards.

@@ -67,7 +67,7 @@ final class Fleet {
   }
 
   private CompletableFuture<Message> hold(NodeId from, Message.Heartbeat beat) {
-    boolean isNew = roster.find(beat.process()).filter(known -> !known.hasCrashed()).isEmpty();
+    boolean isNew = roster.find(beat.process()).filter(known -> !known.isLost()).isEmpty();
     Roster.Lease lease = roster.renew(from, beat.process(), beat.state());
     Held next = new Held(beat.cursor(), new CompletableFuture<>());
     release(lease, List.of());

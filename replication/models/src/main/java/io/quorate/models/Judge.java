@@ -30,13 +30,29 @@ final class Judge {
   /** Slower answers count once they reach the 99th percentile. */
   private static final double TAIL = 0.01;
 
+  /** Late calls come in bursts, so they count only from this share and number on. */
+  private static final double LATE_SHARE = 0.05;
+
+  private static final int FEWEST_LATE = 30;
+
   private Judge() {}
 
   /** The reason to roll the version back; empty if {@code tally} does not reach the odds. */
   static Optional<String> objection(Tally tally, double odds) {
+    return failureObjection(tally, odds).or(() -> latencyObjection(tally, odds));
+  }
+
+  static Optional<String> failureObjection(Tally tally, double odds) {
     if (odds(tally.get(Count.FAILED_ALONE), tally.get(Count.STABLE_FAILED_ALONE), 0.5) >= odds) {
       return Optional.of(failures(tally));
     }
+    long failed = tally.get(Count.UNPAIRED_FAILURES);
+    return odds(failed, tally.answers(), 0.5) >= odds
+        ? Optional.of(failed + " of " + (failed + tally.answers()) + " calls failed")
+        : Optional.empty();
+  }
+
+  static Optional<String> latencyObjection(Tally tally, double odds) {
     long slower = tally.get(Count.SLOWER);
     long faster = tally.get(Count.FASTER);
     if (slower - faster >= TAIL * tally.get(Count.TIMED)
@@ -52,10 +68,17 @@ final class Judge {
               + tally.get(Count.TIMED)
               + " inputs");
     }
-    long failed = tally.get(Count.UNPAIRED_FAILURES);
-    return odds(failed, tally.answers(), 0.5) >= odds
-        ? Optional.of(failed + " of " + (failed + tally.answers()) + " calls failed")
-        : Optional.empty();
+    long late = tally.get(Count.LATE);
+    if (late >= Math.max(FEWEST_LATE, LATE_SHARE * tally.get(Count.CALLS))
+        && odds(tally.get(Count.COSTLIER), tally.get(Count.CHEAPER), FAIR_SLOWER_SHARE) >= odds) {
+      return Optional.of(
+          "it computes more slowly than the stable version, and cannot keep up: "
+              + late
+              + " of "
+              + tally.get(Count.CALLS)
+              + " calls waited too long");
+    }
+    return Optional.empty();
   }
 
   /** Returns whether the version fails more inputs than it answers, and more than one. */

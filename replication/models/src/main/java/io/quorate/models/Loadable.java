@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 
 /**
@@ -23,6 +24,7 @@ final class Loadable<I, O> implements ModelServer.Loader<I, O> {
    */
   static final class Reservation {
     final ModelFiles files;
+    final BatchTimes times = new BatchTimes();
     volatile long bytes;
     volatile Optional<Signature> signature = Optional.empty();
 
@@ -34,11 +36,13 @@ final class Loadable<I, O> implements ModelServer.Loader<I, O> {
 
   private final ModelRegistry.Loader<I, O> loader;
   private final long maxBytes;
+  private final LongSupplier clock;
 
   /** Guarded by this. */
   private final Map<String, Reservation> reserved = new TreeMap<>();
 
-  Loadable(ModelRegistry.Loader<I, O> loader, long maxBytes) {
+  Loadable(ModelRegistry.Loader<I, O> loader, long maxBytes, LongSupplier clock) {
+    this.clock = clock;
     this.loader = loader;
     this.maxBytes = maxBytes;
   }
@@ -98,7 +102,7 @@ final class Loadable<I, O> implements ModelServer.Loader<I, O> {
     try {
       own.signature = model.signature();
       resize(own, model.bytes());
-      return model;
+      return new TimedModel<>(model, own.times, clock);
     } catch (RuntimeException e) {
       model.close();
       throw e;

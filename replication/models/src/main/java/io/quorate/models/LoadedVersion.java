@@ -7,14 +7,16 @@ final class LoadedVersion {
   private static final long RETENTION_NANOS = 600_000_000_000L;
 
   final Meters meters;
+  final BatchTimes times;
 
   /** False after a rollback. */
   volatile boolean isOffered;
 
   private volatile OptionalLong namedNanos = OptionalLong.empty();
 
-  LoadedVersion(Meters meters) {
+  LoadedVersion(Meters meters, BatchTimes times) {
     this.meters = meters;
+    this.times = times;
   }
 
   /** Records a caller that asks for this version by name; false if it must not get the version. */

@@ -70,7 +70,21 @@ record ModelEntry(
 
   /** The version that returns if the main one fails its probation. */
   Optional<String> fallback() {
-    return probation.map(now -> now.trial().stable());
+    return probation.map(now -> now.trial().stable()).filter(stable -> !stable.isEmpty());
+  }
+
+  /** The fallback of the next version. A main version that has never answered is no refuge. */
+  Optional<String> nextFallback() {
+    return fallback().filter(any -> !probation.orElseThrow().tried()).or(() -> main);
+  }
+
+  /** The wall-clock time at which the latest release reached its goal; 0 if none is known. */
+  long releasedMillis() {
+    return history.stream()
+        .filter(event -> event.kind() == Kind.RELEASED || event.kind() == Kind.SPLIT)
+        .mapToLong(Event::wallMillis)
+        .max()
+        .orElse(0);
   }
 
   /** The versions that a replica may have to load. */
@@ -127,7 +141,10 @@ record ModelEntry(
                     && (event.kind() == Kind.RELEASED || event.kind() == Kind.ROLLED_BACK));
   }
 
-  /** Begins a release, unless the same one is running or the version has all users. */
+  /**
+   * Begins a release, unless the same one is running or the version has all users. In that case, a
+   * plan without a probation ends the running one.
+   */
   ModelEntry releasing(String version, ReleaseOptions options, boolean stays) {
     requireKept(version);
     if (candidate().filter(other -> !other.equals(version)).isPresent()) {
@@ -141,10 +158,10 @@ record ModelEntry(
     if (stays && (main.isEmpty() || isMain(version))) {
       throw new RefusedException("a split of " + name + " needs another version as the main one");
     }
-    if (isMain(version)
-        || release
-            .filter(now -> now.stays() == stays && now.options().equals(options))
-            .isPresent()) {
+    if (isMain(version)) {
+      return options.hasProbation() ? this : withProbation(Optional.empty());
+    }
+    if (release.filter(now -> now.stays() == stays && now.options().equals(options)).isPresent()) {
       return this;
     }
     double percent = release.map(Release::percent).orElse(0.0);
@@ -170,20 +187,15 @@ record ModelEntry(
         : next;
   }
 
-  /** A main version that has hardly answered is no refuge, so its own fallback takes that role. */
   private Optional<Probation> probationAfter(Release done) {
-    return probation
-        .filter(now -> !now.tried())
-        .map(now -> now.trial().stable())
-        .or(() -> main)
-        .filter(stable -> done.options().hasProbation())
-        .map(
-            stable ->
-                new Probation(
-                    new TrialId(done.id(), done.version(), stable),
-                    done.options(),
-                    false,
-                    probation.map(Probation::proven).orElse(stable)));
+    String stable = nextFallback().orElse("");
+    return Optional.of(
+            new Probation(
+                new TrialId(done.id(), done.version(), stable),
+                done.options(),
+                false,
+                probation.map(Probation::proven).filter(own -> !own.isEmpty()).orElse(stable)))
+        .filter(any -> done.options().hasProbation());
   }
 
   ModelEntry withRelease(Release next) {
@@ -198,10 +210,14 @@ record ModelEntry(
     return new ModelEntry(name, versions, main, previous, release, releases, List.of(), probation);
   }
 
-  /** Ends a trial that has failed: the users of its version go to its stable version. */
+  /**
+   * Ends a trial that has failed: the users of its version go to its stable version. A first
+   * version is withdrawn, which leaves the model without a main version.
+   */
   ModelEntry failed(TrialId trial, String reason, long wallMillis) {
-    ModelEntry from = isMain(trial.version()) ? with(main, fallback(), release) : this;
-    return from.rolledBack(trial.version(), reason, wallMillis);
+    return isMain(trial.version())
+        ? mainReplacedBy(fallback(), reason, wallMillis)
+        : rolledBack(trial.version(), reason, wallMillis);
   }
 
   /** Drops a version without users; changes nothing if there is no such version. */
@@ -249,25 +265,32 @@ record ModelEntry(
   /** Takes all users away from {@code version}; changes nothing if it has none. */
   ModelEntry rolledBack(String version, String reason, long wallMillis) {
     requireKept(version);
-    Event event =
-        new Event(wallMillis, Kind.ROLLED_BACK, version, Text.excerpt(reason, MAX_REASON_LENGTH));
     if (candidate().equals(Optional.of(version))) {
-      return with(main, previous, Optional.empty()).noting(event);
+      return with(main, previous, Optional.empty()).noting(rollback(version, reason, wallMillis));
     } else if (!isMain(version)) {
       return this;
     } else if (previous.isEmpty()) {
       throw new RefusedException(
           name + " has no previous version; release one of " + versions.keySet() + " instead");
     }
+    return mainReplacedBy(previous, reason, wallMillis);
+  }
+
+  private ModelEntry mainReplacedBy(Optional<String> next, String reason, long wallMillis) {
     // The evidence of a running release is a comparison with the version that leaves.
     ModelEntry settled =
         candidate()
             .map(other -> rolledBack(other, "the main version was rolled back", wallMillis))
             .orElse(this);
     return settled
-        .with(previous, Optional.empty(), Optional.empty())
-        .withProbation(probation.map(now -> now.resumedBy(previous.get())))
-        .noting(event);
+        .with(next, Optional.empty(), Optional.empty())
+        .withProbation(probation.flatMap(now -> next.map(now::resumedBy)))
+        .noting(rollback(main.orElseThrow(), reason, wallMillis));
+  }
+
+  private static Event rollback(String version, String reason, long wallMillis) {
+    return new Event(
+        wallMillis, Kind.ROLLED_BACK, version, Text.excerpt(reason, MAX_REASON_LENGTH));
   }
 
   /**

@@ -110,7 +110,7 @@ public final class ModelRegistry<I, O> implements Lifecycle {
     LocalFiles files = new LocalFiles(host);
     this.member = place.cluster.map(cluster -> new Member(cluster, host, files));
     ServingOptions serving = options.serving();
-    Loadable<I, O> loadable = new Loadable<>(loader, serving.maxBytes());
+    Loadable<I, O> loadable = new Loadable<>(loader, serving.maxBytes(), scope::nowNanos);
     this.server =
         ModelServer.open(
             loadable,
@@ -319,7 +319,8 @@ public final class ModelRegistry<I, O> implements Lifecycle {
    * Tries a version on one replica and then on waves of others, gives it to a growing share of the
    * users, and then to all. The first version of a model gets all users once it is loaded. The
    * release continues if this node dies; the same call on another node waits for it. Is refused
-   * while another version is on trial.
+   * while another version is on trial. For the main version, a plan without a probation ends the
+   * running one.
    *
    * @return completes when the version is the main one, and its probation begins. Fails with a
    *     {@link RolledBackException} if replicas cannot load the version or crash with it, if its

@@ -28,7 +28,7 @@ final class Predictions<I, O> {
     CompletableFuture<ModelRegistry.Answer<O>> answer =
         route
             .candidate()
-            .map(trial -> call.during(trial, call::main, false))
+            .map(trial -> call.during(trial, call.mainVersion(trial), false))
             .orElseGet(() -> call.main(false));
     answer.whenComplete(
         (value, failure) -> {
@@ -64,25 +64,35 @@ final class Predictions<I, O> {
           .orElseGet(() -> attempt(this, route.status().serving().orElseThrow(), isCopy));
     }
 
+    /** The stable version of a candidate, which may be on probation itself. */
+    TrialCall.Version<ModelRegistry.Answer<O>> mainVersion(Trial candidate) {
+      return new TrialCall.Version<>(this::main, route.timesOf(candidate.id.stable()));
+    }
+
     CompletableFuture<ModelRegistry.Answer<O>> during(
         Trial trial, TrialCall.Version<ModelRegistry.Answer<O>> stable, boolean isCopy) {
       TrialCall<ModelRegistry.Answer<O>> call =
-          new TrialCall<>(host, trial, version(trial.id.version()), stable);
+          new TrialCall<>(host, trial, input, version(trial.id.version()), stable);
       return route.hasStable(trial)
           ? call.answer(trial.takes(user), isCopy, deadline)
           : call.answerAlone(isCopy);
     }
 
     TrialCall.Version<ModelRegistry.Answer<O>> version(String version) {
-      return isCopy -> attempt(this, version, isCopy);
+      return new TrialCall.Version<>(
+          isCopy -> attempt(this, version, isCopy), route.timesOf(version));
     }
 
     @Override
-    public CompletableFuture<Void> compare(Trial trial) {
+    public CompletableFuture<Void> compare(Trial trial, Route now) {
       Call again =
-          new Call(route, user, input, Deadline.afterNanos(REPLAY_NANOS, host.scope()::nowNanos));
+          new Call(now, user, input, Deadline.afterNanos(REPLAY_NANOS, host.scope()::nowNanos));
       return new TrialCall<>(
-              host, trial, again.version(trial.id.version()), again.version(trial.id.stable()))
+              host,
+              trial,
+              input,
+              again.version(trial.id.version()),
+              again.version(trial.id.stable()))
           .compare();
     }
   }

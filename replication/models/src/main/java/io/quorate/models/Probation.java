@@ -4,16 +4,18 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * The trial of a version that has all users.
+ * The trial of a version that has all users. A first version has no stable one, and only crashes
+ * withdraw it.
  *
- * @param tried true once the version has answered the calls of a step
- * @param proven the last main version that was not on probation when it was replaced
+ * @param tried true once the version has answered calls, and has not failed most of them
+ * @param proven the last main version that was not on probation when it was replaced; empty if
+ *     there is none
  */
 record Probation(TrialId trial, ReleaseOptions options, boolean tried, String proven) {
   boolean appliesTo(Optional<String> main, Set<String> versions) {
     return main.equals(Optional.of(trial.version()))
         && !trial.version().equals(trial.stable())
-        && versions.contains(trial.stable());
+        && (trial.stable().isEmpty() || versions.contains(trial.stable()));
   }
 
   Probation asTried() {

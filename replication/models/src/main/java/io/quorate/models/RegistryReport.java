@@ -104,6 +104,8 @@ final class RegistryReport {
         .with("missing", model.missing())
         .with("problem", status.problem())
         .with("fallback", entry.fallback())
+        .with("probation", entry.probation().isPresent())
+        .with("nextFallback", entry.nextFallback())
         .with("progress", driver.flatMap(own -> own.progress(entry.name())))
         .with(
             driver
@@ -122,7 +124,8 @@ final class RegistryReport {
   private static Report of(ReplicaState.OfTrial trial) {
     Tally tally = trial.tally();
     return Report.of(
-            "candidateFailure", Optional.of(trial.reason()).filter(reason -> !reason.isEmpty()))
+            "candidateFailure",
+            Optional.of(trial.reason()).filter(reason -> trial.stage().isFailure()))
         .with("mainCalls", calls(tally, Count.STABLE_FAILED_ALONE))
         .with("candidateCalls", calls(tally, Count.FAILED_ALONE))
         .with("worse", Judge.objection(tally, Judge.ODDS).isPresent());

@@ -3,7 +3,6 @@ package io.quorate.models;
 import io.quorate.core.NodeId;
 import io.quorate.models.Tally.Count;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
@@ -21,13 +20,15 @@ final class ReleaseCore {
   private final String name;
   private final TrialId id;
   private final NodeId driver;
-  private final Crashes crashes;
-  private final long beganNanos;
+  private final CrashJudge crashes;
 
   /** The tally of each process that {@link #total} includes. */
   private final Map<Long, Tally> counted = new HashMap<>();
 
   private Tally total = Tally.NONE;
+
+  /** The latest failure of a call, as a suffix for a reason; empty before the first. */
+  private String quote = "";
 
   // The total at the start of the last two windows.
   private Tally older = Tally.NONE;
@@ -45,16 +46,17 @@ final class ReleaseCore {
     this.name = name;
     this.id = id;
     this.driver = driver;
-    this.crashes = new Crashes(name, id, roster);
-    this.beganNanos = roster.nowNanos();
-    this.phaseNanos = beganNanos;
+    this.crashes = new CrashJudge(name, id, roster);
+    this.phaseNanos = roster.nowNanos();
   }
 
   /** Decides for an entry that has this trial. */
-  Decision decide(ModelEntry entry, Roster roster) {
+  Decision decide(ModelEntry entry, Roster roster, CrashLog log) {
     long nowNanos = roster.nowNanos();
     Optional<Release> release = entry.release().filter(now -> now.version().equals(id.version()));
-    if (!release.equals(phase)) {
+    // The patience does not run while a model's replicas are all stopped, as at night.
+    boolean isPaused = release.isPresent() && entry.main().isPresent() && !isServed(roster);
+    if (!release.equals(phase) || isPaused) {
       phase = release;
       beforePhase = total;
       phaseNanos = nowNanos;
@@ -63,14 +65,10 @@ final class ReleaseCore {
     }
     collect(roster);
     Optional<String> objection =
-        Judge.objection(total, Judge.ODDS)
-            .or(() -> Judge.objection(total.since(older), Judge.RECENT_ODDS))
-            .or(
-                () ->
-                    crashes.objection(
-                        roster,
-                        release.map(now -> now.wave().pilots()).orElse(List.of()),
-                        fewestCrashes(roster)));
+        crashes
+            .objection(roster, log, release.filter(Release::loading).isPresent())
+            .or(() -> objection(total, Judge.ODDS))
+            .or(() -> objection(total.since(older), Judge.RECENT_ODDS));
     if (objection.isPresent()) {
       return new Decision.RollBack(objection.get());
     } else if (release.isEmpty()) {
@@ -81,12 +79,25 @@ final class ReleaseCore {
     // A few calls prove nothing, but are no reason to go on either.
     if (!now.isSettled() && Judge.failsMostly(total)) {
       return isOverdue
-          ? new Decision.RollBack(Judge.failures(total))
+          ? new Decision.RollBack(Judge.failures(total) + quote)
           : new Decision.Wait(Judge.failures(total));
     }
     return now.loading()
         ? inWave(new Waves(entry, roster), now.options(), nowNanos)
         : inStep(now, roster, isOverdue);
+  }
+
+  private boolean isServed(Roster roster) {
+    return roster.all().stream().anyMatch(lease -> lease.isRunning() && lease.state.mayServe(name));
+  }
+
+  /** Withdrawing a first version would fail all calls, instead of some. */
+  private Optional<String> objection(Tally tally, double odds) {
+    return id.stable().isEmpty()
+        ? Optional.empty()
+        : Judge.failureObjection(tally, odds)
+            .map(reason -> reason + quote)
+            .or(() -> Judge.latencyObjection(tally, odds));
   }
 
   private void collect(Roster roster) {
@@ -101,21 +112,14 @@ final class ReleaseCore {
         counted.put(lease.process, now);
         total = total.plus(now.since(last));
         calledNanos = roster.nowNanos();
+        lease
+            .state
+            .trial(name, id)
+            .filter(trial -> !trial.stage().isFailure() && !trial.reason().isEmpty())
+            .ifPresent(trial -> quote = "; for example: " + trial.reason());
       }
     }
     counted.keySet().removeIf(process -> roster.find(process).isEmpty());
-  }
-
-  /** A split may stay for weeks, in which some machines are bound to fail together. */
-  private int fewestCrashes(Roster roster) {
-    boolean isProven =
-        phase
-            .filter(
-                now ->
-                    now.isSettled()
-                        && hasServed(now.options(), total, roster.nowNanos() - beganNanos))
-            .isPresent();
-    return isProven ? Math.max(3, roster.running().size() / 20) : 2;
   }
 
   private static boolean hasServed(ReleaseOptions options, Tally tally, long nanos) {
@@ -155,9 +159,7 @@ final class ReleaseCore {
         && hasServed(probation.options(), own, roster.nowNanos() - phaseNanos)) {
       return new Decision.Pass();
     }
-    return !probation.tried()
-            && total.answers() >= Math.max(1, probation.options().minCalls())
-            && !Judge.failsMostly(total)
+    return !probation.tried() && total.answers() > 0 && !Judge.failsMostly(total)
         ? new Decision.Tried()
         : new Decision.Wait(
             own.answers() + " of " + probation.options().probationCalls() + " calls answered");

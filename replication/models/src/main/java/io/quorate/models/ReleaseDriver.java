@@ -59,6 +59,7 @@ final class ReleaseDriver {
   private final ClusterNode.Election election;
   private final List<Registration> registrations = new ArrayList<>();
   private final Map<Key, ReleaseCore> cores = new HashMap<>();
+  private CrashLog crashes = new CrashLog();
   private final Map<String, String> progress = new TreeMap<>();
 
   /** The models whose last decision is being stored. */
@@ -101,6 +102,7 @@ final class ReleaseDriver {
     fleet.ifPresent(Fleet::close);
     fleet = Optional.empty();
     cores.clear();
+    crashes = new CrashLog();
     progress.clear();
     replicas = 0;
     if (token.isPresent()) {
@@ -139,6 +141,7 @@ final class ReleaseDriver {
     own.tick(scope.nowNanos(), entries.stream().anyMatch(ReleaseDriver::isReleasing));
     replicas = own.roster().running().size();
     boolean judgesAll = rounds++ % CALM_ROUNDS == 0;
+    crashes.update(own.roster(), entries);
     Set<Key> running = new HashSet<>();
     for (ModelEntry entry : entries) {
       for (TrialId trial : entry.trials().keySet()) {
@@ -150,7 +153,7 @@ final class ReleaseDriver {
               trial,
               cores
                   .computeIfAbsent(key, first -> open(key, own.roster()))
-                  .decide(entry, own.roster()));
+                  .decide(entry, own.roster(), crashes));
         }
       }
     }
@@ -200,9 +203,23 @@ final class ReleaseDriver {
                 Text.excerpt(back.reason(), 400));
           } else {
             log.info(
-                "release advances name={} version={} step={}", name, trial.version(), decision);
+                "release advances name={} version={} step={}",
+                name,
+                trial.version(),
+                stepOf(decision, next));
           }
         });
+  }
+
+  private static String stepOf(Decision decision, ModelEntry next) {
+    if (decision instanceof Decision.Widen) {
+      return "more replicas load it";
+    } else if (decision instanceof Decision.Advance) {
+      return Release.text(next.release().map(Release::percent).orElse(100.0)) + " % of the users";
+    } else if (decision instanceof Decision.Tried) {
+      return "it has answered calls";
+    }
+    return decision instanceof Decision.Pass ? "probation passed" : "the trial has changed";
   }
 
   private ModelEntry apply(ModelEntry entry, TrialId trial, Decision decision) {

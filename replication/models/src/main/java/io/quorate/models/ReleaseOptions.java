@@ -14,7 +14,7 @@ import java.util.List;
  *     ends without them if the model had no call for {@code stepTime}, or after {@code patience}
  * @param maxSlowdown the factor by which the version may be slower than the main version on the
  *     same input; at least 1. Differences of up to 5 ms do not count, and neither does one slow
- *     call in a hundred
+ *     call in a hundred. The factor also limits the queue of a version that computes more slowly
  * @param patience the longest wait for replicas that are loading, and for the calls of a step
  * @param probationCalls the compared calls that the version must answer after it has got all users.
  *     Until then the previous version stays loaded, and can return by itself

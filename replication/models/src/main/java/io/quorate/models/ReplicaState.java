@@ -5,6 +5,7 @@ import io.quorate.core.transport.Address;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
+import java.util.stream.Stream;
 
 /**
  * The state that a replica reports to the driver. An absent text is empty.
@@ -46,13 +47,17 @@ record ReplicaState(
     PENDING,
     LOADED,
     FAILED,
-    INCOMPATIBLE
+    INCOMPATIBLE;
+
+    boolean isFailure() {
+      return this == FAILED || this == INCOMPATIBLE;
+    }
   }
 
   /**
    * One trial on the replica.
    *
-   * @param reason explains a stage that is a failure
+   * @param reason explains a stage that is a failure; in other stages, it quotes a failed call
    * @param active true if the version's code has run in the last seconds
    * @param crashes the earlier processes of this node that ended while that code ran
    */
@@ -70,6 +75,19 @@ record ReplicaState(
       }
     }
     return Optional.empty();
+  }
+
+  /** The earlier processes of this node that ended while a version on trial was running. */
+  List<Long> markedProcesses() {
+    List<Long> processes = List.of();
+    for (OfModel model : models.values()) {
+      for (OfTrial trial : model.trials()) {
+        if (!trial.crashes().isEmpty()) {
+          processes = Stream.concat(processes.stream(), trial.crashes().stream()).toList();
+        }
+      }
+    }
+    return processes;
   }
 
   /** A replica that does not know the model yet may have to serve it. */

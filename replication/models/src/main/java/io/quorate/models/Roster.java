@@ -47,15 +47,19 @@ final class Roster {
     Fate fate = Fate.RUNNING;
     boolean isConnected;
 
-    /** True if a version was rolled back for this crash, which then excuses no other version. */
-    boolean isExplained;
+    /** The time of the first heartbeat. */
+    final long beganNanos;
+
+    /** True if the connection closed while heartbeats were due. A cut link is silent first. */
+    private boolean isClosedAbruptly;
 
     /** The time of the last heartbeat. */
     long heardNanos;
 
     private long expiryNanos;
 
-    private Lease(NodeId node, long process) {
+    private Lease(NodeId node, long process, long beganNanos) {
+      this.beganNanos = beganNanos;
       this.node = node;
       this.process = process;
     }
@@ -64,8 +68,13 @@ final class Roster {
       return fate == Fate.RUNNING;
     }
 
-    boolean hasCrashed() {
+    boolean isLost() {
       return fate == Fate.UNREACHABLE || fate == Fate.REPLACED;
+    }
+
+    /** Returns whether the process is known to have ended, and is not merely unreachable. */
+    boolean hasEnded() {
+      return fate == Fate.REPLACED || (fate == Fate.UNREACHABLE && isClosedAbruptly);
     }
   }
 
@@ -107,7 +116,7 @@ final class Roster {
     if (lease == null) {
       Address address =
           state.orElseThrow(() -> new RefusedException("the driver is new")).address();
-      lease = new Lease(node, process);
+      lease = new Lease(node, process, nowNanos);
       leases.put(process, lease);
       if (ageNanos() < RECONNECT_NANOS) {
         early.add(node);
@@ -115,7 +124,7 @@ final class Roster {
       Stream.of(byName.put(node, lease), byAddress.put(address, lease))
           .filter(former -> former != null && former.fate != Fate.LEFT)
           // Replicas that listen on loopback have equal addresses on different machines.
-          .filter(former -> former.node.equals(node) || !former.isConnected || former.hasCrashed())
+          .filter(former -> former.node.equals(node) || !former.isConnected || former.isLost())
           .forEach(former -> former.fate = Fate.REPLACED);
     } else if (!lease.node.equals(node)) {
       throw new RefusedException("the lease belongs to " + lease.node);
@@ -123,6 +132,7 @@ final class Roster {
     lease.state = state.orElse(lease.state);
     lease.fate = lease.fate == Fate.LEFT ? Fate.LEFT : Fate.RUNNING;
     lease.isConnected = true;
+    lease.isClosedAbruptly = false;
     lease.heardNanos = nowNanos;
     lease.expiryNanos = nowNanos + LEASE_NANOS;
     return lease;
@@ -138,6 +148,7 @@ final class Roster {
     Lease lease = byName.get(node);
     if (lease != null && lease.isConnected) {
       lease.isConnected = false;
+      lease.isClosedAbruptly = nowNanos - lease.heardNanos < Fleet.HOLD_NANOS + MOMENT_NANOS * 2;
       lease.expiryNanos = nowNanos + Math.min(RECONNECT_NANOS, lease.expiryNanos - nowNanos);
     }
   }

@@ -16,6 +16,13 @@ record Route(
     Optional<Trial> probation,
     Optional<Trial> candidate,
     Traffic traffic) {
+  private static final BatchTimes NO_TIMES = new BatchTimes();
+
+  /** The times of a version; those of a version that is not loaded stay empty. */
+  BatchTimes timesOf(String version) {
+    return loaded.containsKey(version) ? loaded.get(version).times : NO_TIMES;
+  }
+
   boolean hasStable(Trial trial) {
     return loaded.containsKey(trial.id.stable());
   }

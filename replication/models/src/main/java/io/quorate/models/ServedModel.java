@@ -27,9 +27,6 @@ final class ServedModel {
   private static final Logger log = LoggerFactory.getLogger(ModelRegistry.class);
   private static final String FAILING = "model_failing";
 
-  /** A single crash may have had another cause. */
-  private static final int MAX_CRASHES = 2;
-
   private final Replica replica;
   private final Host host;
   private final String name;
@@ -216,10 +213,9 @@ final class ServedModel {
 
   private void load(Slot slot) {
     Optional<Trial> trial = trialOf(slot.version);
-    if (trial
-        .filter(own -> replica.marks.crashes(name, own.id.release()).size() >= MAX_CRASHES)
-        .isPresent()) {
-      slot.refuse("the process ended " + MAX_CRASHES + " times while it ran this version");
+    int crashes = trial.map(own -> replica.marks.crashes(name, own.id.release()).size()).orElse(0);
+    if (trial.filter(own -> crashes >= CrashJudge.fewestEvents(own.id)).isPresent()) {
+      slot.refuse("the process ended " + crashes + " times while it ran this version");
       return;
     }
     boolean isNeeded =
@@ -261,8 +257,9 @@ final class ServedModel {
   }
 
   private CompletableFuture<Void> replay(Traffic.Sample sample, Trial trial) {
+    Route route = route();
     return CompletableFuture.allOf()
-        .thenComposeAsync(now -> sample.compare(trial), host.timer().executor());
+        .thenComposeAsync(now -> sample.compare(trial, route), host.timer().executor());
   }
 
   /**
@@ -415,7 +412,7 @@ final class ServedModel {
     String reason =
         stage == Stage.FAILED
             ? slots.get(trial.id.version()).problem()
-            : incompatibility().orElse("");
+            : incompatibility().orElseGet(trial::failure);
     return new ReplicaState.OfTrial(
         trial.id,
         stage,

@@ -132,7 +132,8 @@ final class Slot {
             loaded =
                 Optional.of(
                     new LoadedVersion(
-                        new Meters(replica.host.environment().metrics(), name, version))));
+                        new Meters(replica.host.environment().metrics(), name, version),
+                        reservation.orElseThrow().times)));
   }
 
   private CompletableFuture<Void> loadOnTrial(Trial trial) {

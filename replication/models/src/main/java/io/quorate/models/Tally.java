@@ -23,7 +23,7 @@ final class Tally {
     STABLE_FAILED_ALONE,
     /** Pairs that both have failed. The input or the replica is at fault. */
     FAILED_BOTH,
-    /** Pairs whose latencies are comparable. */
+    /** Pairs that both versions have answered after their warm-up. */
     TIMED,
     /** Timed pairs in which the version was slower than the plan allows. */
     SLOWER,
@@ -36,7 +36,13 @@ final class Tally {
     /** Answers for which the stable version was not loaded, or had another signature. */
     UNPAIRED_ANSWERS,
     /** Failures of such calls. */
-    UNPAIRED_FAILURES
+    UNPAIRED_FAILURES,
+    /** Timed pairs whose input cost the version clearly more computing time. */
+    COSTLIER,
+    /** Timed pairs whose input cost the stable version more by the same factor. */
+    CHEAPER,
+    /** Calls that the version's queue has delayed far longer than that of the stable one would. */
+    LATE
   }
 
   private static final int SIZE = Count.values().length;

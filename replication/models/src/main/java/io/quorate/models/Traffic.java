@@ -19,8 +19,8 @@ final class Traffic {
 
   /** A recent call, with which a candidate is tried even while the callers pause. */
   interface Sample {
-    /** Computes the call as a pair. */
-    CompletableFuture<Void> compare(Trial trial);
+    /** Computes the call as a pair, with the versions that {@code route} has loaded. */
+    CompletableFuture<Void> compare(Trial trial, Route route);
   }
 
   private final LongAdder calls = new LongAdder();

@@ -1,9 +1,13 @@
 package io.quorate.models;
 
+import io.quorate.core.Text;
+import io.quorate.core.callback.Failures;
 import io.quorate.models.Tally.Count;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.Verdict;
 import io.quorate.resilience.serving.Split;
+import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 
@@ -26,10 +30,27 @@ final class Trial {
   /** The pause once this replica alone has seen the calls of a probation. */
   private static final int LONG_PAUSE = 49;
 
-  private static final int MAX_BALANCE = 20;
+  /** A smaller factor between two computing times is noise. */
+  private static final double COST_TOLERANCE = 1.2;
 
-  /** The end of one version's computation. */
-  record Outcome(Verdict verdict, long nanos) {
+  private static final int MAX_FAILURE_LENGTH = 200;
+
+  /**
+   * The end of one version's part of a call.
+   *
+   * @param nanos the latency, with the wait in the queue
+   * @param workNanos the computing time alone; empty unless a pair has measured it
+   * @param runningNanos the time for each input that the version's running batch has taken
+   */
+  record Outcome(
+      Verdict verdict,
+      long nanos,
+      OptionalLong workNanos,
+      long runningNanos,
+      Optional<Throwable> failure) {
+    static final Outcome NOT_BEGUN =
+        new Outcome(Verdict.CANCELLED, 0, OptionalLong.empty(), 0, Optional.empty());
+
     boolean isAnswer() {
       return verdict == Verdict.ANSWERED;
     }
@@ -51,11 +72,10 @@ final class Trial {
   private boolean isPairing;
   private long dueNanos;
 
-  /**
-   * Positive if the stable version lately answers more than twice as many of the version's users as
-   * the version itself.
-   */
-  private int balance;
+  private final StableQueue stableQueue;
+
+  /** The latest failure that counts against the version; empty before the first. */
+  private String failure = "";
 
   /** The latency of the stable version's slowest answer; decays with each pair. */
   private long slowestNanos;
@@ -65,6 +85,7 @@ final class Trial {
     this.options = options;
     this.activity = activity;
     this.dueNanos = nowNanos;
+    this.stableQueue = new StableQueue(LONGEST_NANOS, nowNanos);
     // Derived from the entry alone, so that all replicas divide the users alike.
     this.split = Split.all("(stable)").withSalt(name + "/" + id.version());
   }
@@ -103,15 +124,7 @@ final class Trial {
     return begins;
   }
 
-  /**
-   * Returns whether a delay of a call that begins now would be the version's own fault. A version
-   * with most users has a queue that the idle stable version lacks.
-   */
-  synchronized boolean isComparable() {
-    return percent <= 50 || balance > 0 || activity.isIdle();
-  }
-
-  synchronized void endPair(Outcome own, Outcome stable, boolean isComparable, long nowNanos) {
+  synchronized void endPair(Outcome own, Outcome stable, long nowNanos) {
     isPairing = false;
     boolean isProven = tally.answers() >= Math.max(options.probationCalls(), options.minCalls());
     // A version that hangs must not delay its own verdict.
@@ -119,26 +132,44 @@ final class Trial {
     if (stable.isAnswer()) {
       slowestNanos = Math.max(stable.nanos, slowestNanos - slowestNanos / 64);
     }
+    // A version with fewer users than the stable one cannot blame its queue on the traffic.
+    boolean hasFewerUsers = percent < 50;
     boolean isExcused =
         switch (own.verdict) {
           case ANSWERED, FAILED -> false;
           case INVALID -> options.allowsSignatureChange();
-          case REFUSED, TIMED_OUT -> !isComparable;
+          case REFUSED, TIMED_OUT -> !hasFewerUsers && !isSlower(own.runningNanos, slowestNanos);
           case CANCELLED -> true;
         };
     if (isExcused) {
       return;
     } else if (stable.verdict == Verdict.INVALID && options.allowsSignatureChange()) {
-      countUnpaired(own.verdict);
+      countUnpaired(own);
       return;
     }
     tally = tally.plus(Count.PAIRS, 1);
     if (!own.isAnswer()) {
       tally = tally.plus(stable.isAnswer() ? Count.FAILED_ALONE : Count.FAILED_BOTH, 1);
+      if (stable.isAnswer()) {
+        remember(own);
+      }
     } else if (!stable.isAnswer()) {
       tally = tally.plus(Count.STABLE_FAILED_ALONE, 1);
-    } else if (isComparable) {
-      compareLatencies(own.nanos, stable.nanos);
+    } else if (own.workNanos.isPresent() && stable.workNanos.isPresent()) {
+      long ownNanos = own.workNanos.getAsLong();
+      long stableNanos = stable.workNanos.getAsLong();
+      compareCosts(ownNanos, stableNanos);
+      compareLatencies(
+          hasFewerUsers ? own.nanos : ownNanos, hasFewerUsers ? stable.nanos : stableNanos);
+    }
+  }
+
+  private void compareCosts(long ownNanos, long stableNanos) {
+    stableQueue.compare(ownNanos, stableNanos);
+    if (ownNanos > COST_TOLERANCE * stableNanos) {
+      tally = tally.plus(Count.COSTLIER, 1);
+    } else if (stableNanos > COST_TOLERANCE * ownNanos) {
+      tally = tally.plus(Count.CHEAPER, 1);
     }
   }
 
@@ -159,28 +190,48 @@ final class Trial {
     return nanos > options.maxSlowdown() * otherNanos && nanos - otherNanos > FLOOR_NANOS;
   }
 
-  /** Counts a call of one of the version's users. */
-  void countCall() {
+  /** Counts a call of one of the version's users, and estimates it for the stable version. */
+  synchronized StableQueue.Estimate beginCall(BatchTimes own, long nowNanos) {
     calls.increment();
+    return stableQueue.add(own, nowNanos);
   }
 
-  /** Records which version has answered such a call. */
-  synchronized void answeredBy(boolean isStable) {
-    balance = Math.max(-MAX_BALANCE, Math.min(MAX_BALANCE, balance + (isStable ? 1 : -2)));
+  /**
+   * Counts such a call as late if the stable version would have spared its caller the wait.
+   *
+   * @param missedNanos the time that the version had, if it has refused the call or missed that
+   *     time
+   */
+  synchronized void endCall(StableQueue.Estimate stable, long nanos, OptionalLong missedNanos) {
+    if (isSlower(nanos, stable.latencyNanos() + slowestNanos)
+        || (missedNanos.isPresent() && 2 * stable.backlogNanos() < missedNanos.getAsLong())) {
+      tally = tally.plus(Count.LATE, 1);
+    }
   }
 
   /**
    * Counts a call that the stable version cannot compute. Overload explains a delay, unless the
    * version has never answered.
    */
-  synchronized void countUnpaired(Verdict verdict) {
+  synchronized void countUnpaired(Outcome own) {
+    Verdict verdict = own.verdict;
     if (verdict == Verdict.ANSWERED
         || verdict == Verdict.FAILED
         || (verdict.isAgainstTarget() && tally.answers() == 0)) {
       tally =
           tally.plus(
               verdict == Verdict.ANSWERED ? Count.UNPAIRED_ANSWERS : Count.UNPAIRED_FAILURES, 1);
+      remember(own);
     }
+  }
+
+  private void remember(Outcome own) {
+    own.failure.ifPresent(
+        cause -> failure = Text.excerpt(Failures.reason(cause), MAX_FAILURE_LENGTH));
+  }
+
+  synchronized String failure() {
+    return failure;
   }
 
   synchronized Tally tally() {

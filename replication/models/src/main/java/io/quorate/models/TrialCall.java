@@ -3,6 +3,8 @@ package io.quorate.models;
 import io.quorate.core.callback.Futures;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.Verdict;
+import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
@@ -16,10 +18,17 @@ final class TrialCall<T> {
   /** Once the caller has its answer, the rest of a pair gets this time, or ten times the call's. */
   private static final long GRACE_NANOS = 1_000_000_000L;
 
-  /** Computes the call with one version. */
-  interface Version<T> {
+  /** Computes the call. */
+  interface Computation<T> {
     /** {@code isCopy} is true for a computation that only the trial needs. */
     CompletableFuture<T> call(boolean isCopy);
+  }
+
+  /** The way to one version, and the times of its batches. */
+  record Version<T>(Computation<T> computation, BatchTimes times) {
+    CompletableFuture<T> call(boolean isCopy) {
+      return computation.call(isCopy);
+    }
   }
 
   /** One version's part of the call. Completing its result ends the computation. */
@@ -37,13 +46,21 @@ final class TrialCall<T> {
     void begin(boolean isCopy) {
       if (!result.isDone() && isBegun.compareAndSet(false, true)) {
         beganNanos = host.scope().nowNanos();
+        Optional<BatchTimes.Stopwatch> watch =
+            isPair ? Optional.of(version.times.time(input)) : Optional.empty();
         CompletableFuture<T> call = Futures.begun(() -> version.call(isCopy));
         result.whenComplete((value, failure) -> Futures.settle(call, value, failure));
         call.whenComplete(
             (value, failure) -> {
               // Timed first, since completing the result runs the caller's code.
+              long nowNanos = host.scope().nowNanos();
               outcome.complete(
-                  new Trial.Outcome(Verdict.of(call), host.scope().nowNanos() - beganNanos));
+                  new Trial.Outcome(
+                      Verdict.of(call),
+                      nowNanos - beganNanos,
+                      watch.map(BatchTimes.Stopwatch::stop).orElse(OptionalLong.empty()),
+                      failure == null ? 0 : version.times.runningNanosPerInput(nowNanos),
+                      Optional.ofNullable(failure)));
               Futures.settle(result, value, failure);
             });
       }
@@ -51,7 +68,7 @@ final class TrialCall<T> {
 
     void abandon(Throwable reason) {
       if (isBegun.compareAndSet(false, true)) {
-        outcome.complete(new Trial.Outcome(Verdict.CANCELLED, 0));
+        outcome.complete(Trial.Outcome.NOT_BEGUN);
       }
       result.completeExceptionally(reason);
     }
@@ -62,8 +79,11 @@ final class TrialCall<T> {
   private final Leg own;
   private final Leg stable;
   private final CompletableFuture<T> answer = new CompletableFuture<>();
+  private final Object input;
+  private volatile boolean isPair;
 
-  TrialCall(Host host, Trial trial, Version<T> own, Version<T> stable) {
+  TrialCall(Host host, Trial trial, Object input, Version<T> own, Version<T> stable) {
+    this.input = input;
     this.host = host;
     this.trial = trial;
     this.own = new Leg(own);
@@ -76,8 +96,8 @@ final class TrialCall<T> {
    * @param isTaken true if the user has the version on trial
    */
   CompletableFuture<T> answer(boolean isTaken, boolean isCopy, Deadline deadline) {
-    boolean isPair = trial.beginPair(host.scope().nowNanos());
-    if (!isPair && !isTaken) {
+    boolean beginsPair = trial.beginPair(host.scope().nowNanos());
+    if (!beginsPair && !isTaken) {
       return stable.version.call(isCopy);
     }
     if (isTaken) {
@@ -85,7 +105,7 @@ final class TrialCall<T> {
     } else {
       Futures.pipe(stable.result, answer);
     }
-    if (isPair) {
+    if (beginsPair) {
       pair(isCopy || !isTaken, isCopy || isTaken);
     } else {
       abandonWithCaller();
@@ -96,7 +116,7 @@ final class TrialCall<T> {
 
   /** Answers on a replica that does not have the stable version. */
   CompletableFuture<T> answerAlone(boolean isCopy) {
-    own.outcome.thenAccept(outcome -> trial.countUnpaired(outcome.verdict()));
+    own.outcome.thenAccept(trial::countUnpaired);
     Futures.pipe(own.result, answer);
     abandonWithCaller();
     beginOwn(isCopy);
@@ -110,12 +130,12 @@ final class TrialCall<T> {
   }
 
   private CompletableFuture<Void> pair(boolean isOwnCopy, boolean isStableCopy) {
-    boolean isComparable = trial.isComparable();
+    isPair = true;
     long beganNanos = host.scope().nowNanos();
     CompletableFuture<Void> judged =
         own.outcome.thenAcceptBoth(
             stable.outcome,
-            (first, second) -> trial.endPair(first, second, isComparable, host.scope().nowNanos()));
+            (first, second) -> trial.endPair(first, second, host.scope().nowNanos()));
     answer.whenComplete(
         (value, failure) -> {
           if (!judged.isDone()) {
@@ -148,18 +168,30 @@ final class TrialCall<T> {
   }
 
   private void preferOwn(boolean isCopy, Deadline deadline) {
-    trial.countCall();
+    long hedgeNanos = trial.hedgeNanos(deadline);
+    StableQueue.Estimate estimate = trial.beginCall(own.version.times, host.scope().nowNanos());
+    own.outcome.thenAccept(
+        outcome -> {
+          boolean isMissed =
+              outcome.nanos() >= hedgeNanos
+                  || outcome.verdict() == Verdict.REFUSED
+                  || outcome.verdict() == Verdict.TIMED_OUT;
+          trial.endCall(
+              estimate,
+              outcome.nanos(),
+              isMissed ? OptionalLong.of(hedgeNanos) : OptionalLong.empty());
+        });
     Runnable rescue =
         () -> {
           stable.begin(isCopy);
-          stable.result.thenAccept(value -> answerWith(value, true));
+          stable.result.thenAccept(answer::complete);
         };
-    Runnable cancelHedge = host.timer().schedule(trial.hedgeNanos(deadline), rescue);
+    Runnable cancelHedge = host.timer().schedule(hedgeNanos, rescue);
     own.result.whenComplete(
         (value, failure) -> {
           cancelHedge.run();
           if (failure == null) {
-            answerWith(value, false);
+            answer.complete(value);
           } else if (!answer.isDone()) {
             rescue.run();
             stable.result.whenComplete(
@@ -171,12 +203,6 @@ final class TrialCall<T> {
                 });
           }
         });
-  }
-
-  private void answerWith(T value, boolean isStable) {
-    if (answer.complete(value)) {
-      trial.answeredBy(isStable);
-    }
   }
 
   private void abandonWithCaller() {

@@ -9,6 +9,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Random;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -75,8 +76,12 @@ class JudgeTest {
   void timeouts_without_a_stable_version_count_unless_the_version_has_answered(
       boolean hasAnswered) {
     Trial trial = new Trial("m", new TrialId(1, "2", "1"), ReleaseOptions.defaults(), null, 0);
-    trial.countUnpaired(hasAnswered ? Verdict.ANSWERED : Verdict.TIMED_OUT);
-    Collections.nCopies(50, Verdict.TIMED_OUT).forEach(trial::countUnpaired);
+    trial.countUnpaired(ending(hasAnswered ? Verdict.ANSWERED : Verdict.TIMED_OUT));
+    Collections.nCopies(50, ending(Verdict.TIMED_OUT)).forEach(trial::countUnpaired);
     assertThat(Judge.objection(trial.tally(), Judge.ODDS).isEmpty()).isEqualTo(hasAnswered);
+  }
+
+  private static Trial.Outcome ending(Verdict verdict) {
+    return new Trial.Outcome(verdict, 0, OptionalLong.empty(), 0, Optional.empty());
   }
 }

@@ -85,6 +85,14 @@ class MessageCodecTest {
   }
 
   @Test
+  void a_tally_with_fewer_or_more_counts_is_read() {
+    Tally five = Tally.NONE.plus(Tally.Count.PAIRS, 5);
+    for (String hex : List.of("0c0005" + "00".repeat(10), "100005" + "00".repeat(13) + "09")) {
+      assertThat(Tally.read(new ByteReader(HexFormat.of().parseHex(hex)))).isEqualTo(five);
+    }
+  }
+
+  @Test
   void each_message_has_its_golden_bytes() {
     assertThat(messages())
         .<Class<?>>map(Message::getClass)
@@ -98,7 +106,7 @@ class MessageCodecTest {
     assertThat(all.toString())
         .isEqualTo(
             "010100000000000000010100000000000000010201017a03683a31017401036d2f310101036d2f"
-                + "3201016101016d010131010170010101320131020172010c000500000000000000000000010000"
+                + "3201016101016d010131010170010101320131020172010f000500000000000000000000000000010000"
                 + "000000000007010201000000000000000102010101016d01320131030301310e30303030303030"
                 + "30303030312d6101320e3030303030303030303030312d6101330e303030303030303030303031"
                 + "2d6101013300010000000000000000000304400000000000000005000101030003044000000000"

@@ -9,6 +9,7 @@ import io.quorate.resilience.serving.Tensor;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -29,6 +30,89 @@ class ProbationTest {
       all.run(10);
       assertThat(all.status("a").main()).contains("one");
       assertThat(all.answers).containsOnlyKeys("one");
+    }
+  }
+
+  @Test
+  void a_version_that_has_answered_is_the_fallback_of_the_next_one() {
+    try (Replicas all = Replicas.of("a")) {
+      all.release("one");
+      release(all, "two", AT_ONCE);
+      all.predict("a");
+      all.run(5);
+      release(all, "three", AT_ONCE);
+      all.run(10);
+      assertThat(all.status("a").loaded()).containsExactly("three", "two");
+    }
+  }
+
+  @Test
+  void a_release_of_the_main_version_without_a_probation_ends_the_running_one() {
+    try (Replicas all = Replicas.of("a")) {
+      all.release("one");
+      release(all, "two", AT_ONCE);
+      release(all, "two", AT_ONCE);
+      assertThat(all.failureOf(all.first().delete(MODEL, "one"))).hasMessageContaining("probation");
+
+      release(all, "two", AT_ONCE.withProbation(0, Duration.ZERO));
+      all.await(all.first().delete(MODEL, "one"));
+      assertThat(all.predict("a")).isEqualTo("two");
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void a_fatal_first_version_is_withdrawn_and_another_model_keeps_serving() {
+    try (Replicas all = Replicas.fleet(1, 4)) {
+      all.release("one");
+      all.release("tagger", "deadly");
+      all.traffic(10);
+      all.traffic("tagger", 5);
+      all.run(60);
+      int crashes = all.crashes;
+      all.run(20);
+
+      assertThat(all.first().models().get(1).main()).isEmpty();
+      assertThat(all.crashes).isEqualTo(crashes).isBetween(3, 20);
+      assertThat(all.pods()).hasSize(4).allMatch(pod -> all.predict(pod).equals("one"));
+    }
+  }
+
+  @Test
+  void a_first_version_that_fails_calls_or_is_killed_twice_keeps_serving() {
+    try (Replicas all = Replicas.of("a")) {
+      all.release("one");
+      all.onCall = (node, word, input) -> assertThat(input).isLessThan(200);
+      all.traffic(50);
+      for (int kill = 0; kill < 2; kill++) {
+        all.run(10);
+        all.node("a").kill();
+        all.node("a").restart();
+      }
+      all.run(20);
+      assertThat(all.status("a").serving()).contains("one");
+    }
+  }
+
+  @Test
+  void a_rollback_quotes_a_failure() {
+    try (Replicas all = Replicas.of("a")) {
+      all.release("one");
+      all.traffic(100);
+      all.publish("flaky");
+      assertThat(all.failureOf(all.first().release(MODEL, "flaky")))
+          .hasMessageContainingAll("calls failed", "one input in twenty fails");
+    }
+  }
+
+  @Test
+  void a_simulated_model_answers_no_more_calls_than_its_time_allows() {
+    try (Replicas all = Replicas.of("a")) {
+      all.release("one");
+      all.onCall = (node, word, input) -> all.sim.takeTime(Duration.ofMillis(10));
+      all.traffic(400);
+      all.run(5);
+      assertThat(all.answers.get("one")).isBetween(450, 505);
     }
   }
 

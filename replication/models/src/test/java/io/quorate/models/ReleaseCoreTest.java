@@ -35,6 +35,7 @@ class ReleaseCoreTest {
   private final Roster roster = new Roster(-600 * SECOND);
   private final Map<Integer, ReplicaState> replicas = new TreeMap<>();
   private final Map<Integer, Long> restarts = new TreeMap<>();
+  private final CrashLog crashes = new CrashLog();
   private ReleaseCore core;
   private long second;
 
@@ -82,7 +83,8 @@ class ReleaseCoreTest {
                   i + 10_000 * restarts.getOrDefault(i, 0L),
                   Optional.of(state)));
       core = core == null ? new ReleaseCore("m", TRIAL, NodeId.of("a"), roster) : core;
-      decision = core.decide(entry, roster);
+      crashes.update(roster, List.of(entry));
+      decision = core.decide(entry, roster, crashes);
     } while (second < end && decision instanceof Decision.Wait);
     return decision;
   }
@@ -210,14 +212,50 @@ class ReleaseCoreTest {
   }
 
   @Test
-  void one_sick_machine_is_no_reason_for_a_rollback_but_a_second_one_is() {
+  void one_sick_machine_is_no_reason_for_a_rollback_but_several_are() {
     all(9, i -> Tally.NONE);
     for (long crash = 0; crash < 5; crash++) {
       restarts.put(0, crash);
       assertThat(run(PROBATION, 20)).isInstanceOf(Decision.Wait.class);
     }
-    replicas.remove(1);
-    assertThat(run(PROBATION, 20).toString()).contains("5 processes ended");
+    restarts.put(1, 1L);
+    assertThat(run(PROBATION, 5)).isInstanceOf(Decision.Wait.class);
+    restarts.put(2, 1L);
+    assertThat(run(PROBATION, 5).toString()).contains("6 processes ended");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void processes_that_end_together_are_one_event(boolean isTogether) {
+    all(9, i -> Tally.NONE);
+    run(PROBATION, 5);
+    restarts.put(0, 1L);
+    run(PROBATION, isTogether ? 1 : 5);
+    restarts.put(1, 1L);
+    assertThat(run(PROBATION, 20))
+        .isInstanceOf(isTogether ? Decision.Wait.class : Decision.RollBack.class);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void a_replica_that_falls_silent_has_not_crashed_unless_its_connection_closes(boolean closes) {
+    all(9, i -> Tally.NONE);
+    Decision decision = run(PROBATION, 1);
+    for (int i = 0; i < 3 && decision instanceof Decision.Wait; i++) {
+      replicas.remove(i);
+      if (closes) {
+        roster.disconnect(NodeId.of("n" + i));
+      }
+      decision = run(PROBATION, 17);
+    }
+    assertThat(decision).isInstanceOf(closes ? Decision.RollBack.class : Decision.Wait.class);
+  }
+
+  @Test
+  void a_release_waits_while_no_replica_runs() {
+    assertThat(run(LOADING, 2_000)).isInstanceOf(Decision.Wait.class);
+    all(1, i -> Tally.NONE);
+    assertThat(run(LOADING, 1)).isInstanceOf(Decision.Widen.class);
   }
 
   @Test
@@ -238,7 +276,11 @@ class ReleaseCoreTest {
       run(PROBATION, 20);
       restarts.put(i, othersCrash ? 1L : 0L);
     }
-    restarts.putAll(Map.of(0, 1L, 1, 1L));
+    restarts.put(0, 1L);
+    run(PROBATION, 5);
+    restarts.put(1, 1L);
+    run(PROBATION, 5);
+    restarts.put(2, 1L);
     assertThat(run(PROBATION, 1))
         .isInstanceOf(othersCrash ? Decision.Wait.class : Decision.RollBack.class);
   }

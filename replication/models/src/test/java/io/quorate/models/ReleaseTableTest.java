@@ -13,22 +13,33 @@ import java.util.OptionalInt;
 import java.util.function.Consumer;
 import java.util.function.ToIntBiFunction;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Simulates whole releases with default options on three members, and counts the rollbacks. */
+/** Simulates whole releases with default options and counts the rollbacks. */
 @Tag("campaign")
 class ReleaseTableTest {
-  private static final int SEEDS = Scale.of(1, 100);
-
   /** A rarely called model does not finish its probation within this time. */
   private static final int LONGEST_SECONDS = 2_400;
 
+  /** A small run follows only the beginning of an equal version's probation. */
+  private static final int EQUAL_PROBATION_SECONDS = Scale.of(90, LONGEST_SECONDS);
+
   /** One candidate, named "two", against the main version. */
   private record Row(
-      String title, boolean isHarmful, double callsPerSecond, Consumer<Replicas> setUp) {
+      String title,
+      boolean isHarmful,
+      double callsPerSecond,
+      int remoteReplicas,
+      Consumer<Replicas> setUp) {
+    /** A row in which three members serve. */
+    Row(String title, boolean isHarmful, double callsPerSecond, Consumer<Replicas> setUp) {
+      this(title, isHarmful, callsPerSecond, 0, setUp);
+    }
+
     @Override
     public String toString() {
       return title;
@@ -67,6 +78,61 @@ class ReleaseTableTest {
         new Row(
             "equal, 4 % of the calls take 300 ms",
             false, 20, all -> taking(all, (word, input) -> all.random.nextInt(25) == 0 ? 300 : 5)),
+        new Row(
+            "equal, the traffic rises to 1.5 times the capacity",
+            false,
+            15,
+            2,
+            all -> {
+              taking(all, (word, input) -> 50);
+              whenReleased(all, () -> all.traffic(45));
+            }),
+        new Row(
+            "1.5 times as slow, at 40 % of its capacity",
+            false, 25, 2, all -> taking(all, (word, input) -> word.equals("two") ? 30 : 20)),
+        new Row(
+            "equal, the first three batches are six times as slow",
+            false,
+            40,
+            40,
+            all ->
+                all.onBatch =
+                    (word, earlier) -> all.sim.takeTime(Duration.ofMillis(earlier < 3 ? 30 : 5))),
+        new Row(
+            "equal, a random replica is killed every 15 min on average",
+            false,
+            20,
+            8,
+            ReleaseTableTest::killLater),
+        new Row(
+            "equal, a machine with two replicas is lost",
+            false,
+            20,
+            8,
+            all -> whenReleased(all, () -> all.pods().subList(0, 2).forEach(all::kill))),
+        new Row(
+            "equal, no replica reaches the members for 30 s",
+            false,
+            20,
+            6,
+            all ->
+                whenReleased(
+                    all,
+                    () -> {
+                      all.cutOff(all.pods());
+                      all.sim.at(Duration.ofSeconds(30), all.sim.network()::heal);
+                    })),
+        new Row(
+            "equal, a candidate of another model crashes its pilots",
+            false,
+            20,
+            6,
+            all -> {
+              all.release("tagger", "one");
+              all.await(all.first().publish("tagger", "deadly", Replicas.content("deadly", 100)));
+              all.traffic("tagger", 5);
+              whenReleased(all, () -> all.first().release("tagger", "deadly"));
+            }),
         new Row("5 % failures against none", true, 100, all -> failing(all, 5, 0)),
         new Row("5 % failures against 1 %", true, 100, all -> failing(all, 5, 1)),
         new Row("5 % failures against 2 %", true, 100, all -> failing(all, 5, 2)),
@@ -89,16 +155,56 @@ class ReleaseTableTest {
             20,
             all -> taking(all, (word, input) -> word.equals("two") && input < 40 ? 300 : 5)),
         new Row(
-            "one call in 5,000 ends the process",
+            "1.7 times as slow, beyond its capacity; callers wait a minute",
             true,
-            100,
-            all ->
-                all.onCall =
-                    (node, word, input) -> {
-                      if (word.equals("two") && all.random.nextInt(5_000) == 0) {
-                        all.die(node);
-                      }
-                    }));
+            72,
+            2,
+            all -> saturating(all, Duration.ofMinutes(1))),
+        new Row(
+            "the same; callers wait 200 ms",
+            true,
+            72,
+            2,
+            all -> saturating(all, Duration.ofMillis(200))),
+        new Row("one call in 5,000 ends the process", true, 100, ReleaseTableTest::crashingRarely),
+        new Row(
+            "one call in 5,000 ends the process", true, 100, 8, ReleaseTableTest::crashingRarely));
+  }
+
+  private static void crashingRarely(Replicas all) {
+    all.onCall =
+        (node, word, input) -> {
+          if (word.equals("two") && all.random.nextInt(5_000) == 0) {
+            all.die(node);
+          }
+        };
+  }
+
+  private static void saturating(Replicas all, Duration deadline) {
+    all.deadline = deadline;
+    taking(all, (word, input) -> word.equals("two") ? 34 : 20);
+  }
+
+  private static void killLater(Replicas all) {
+    all.sim.at(
+        Duration.ofMillis(1 + (long) (all.random.nextExponential() * 900_000)),
+        () -> {
+          all.kill(all.pods().get(all.random.nextInt(all.pods().size())));
+          killLater(all);
+        });
+  }
+
+  /** Runs {@code action} a few seconds after the candidate has got all users. */
+  private static void whenReleased(Replicas all, Runnable action) {
+    all.sim.at(
+        Duration.ofSeconds(10),
+        () -> {
+          if (all.first().models().get(0).main().equals(Optional.of("two"))) {
+            action.run();
+          } else {
+            whenReleased(all, action);
+          }
+        });
   }
 
   private static void failing(Replicas all, double percent, double mainPercent) {
@@ -135,40 +241,51 @@ class ReleaseTableTest {
   @ParameterizedTest
   @MethodSource("rows")
   void equal_versions_stay_and_harmful_ones_are_rolled_back(Row row) {
+    long[] seeds = Scale.seeds(1, 100).toArray();
     int[] seconds =
-        IntStream.rangeClosed(1, SEEDS)
-            .flatMap(seed -> secondsUntilRollback(row, seed).stream())
+        LongStream.of(seeds)
+            .mapToObj(each -> Scale.get(each, seed -> secondsUntilRollback(row, seed)))
+            .flatMapToInt(OptionalInt::stream)
             .sorted()
             .toArray();
     System.out.printf(
-        "| %s | %s | %d of %d | %s |%n",
+        "| %s | %s | %s | %d of %d | %s |%n",
         row,
+        row.remoteReplicas == 0 ? "3 members" : row.remoteReplicas + " remote",
         Release.text(row.callsPerSecond),
         seconds.length,
-        SEEDS,
+        seeds.length,
         seconds.length == 0 ? "" : seconds[seconds.length / 2] + " s");
-    assertThat(100.0 * seconds.length / SEEDS)
+    assertThat(100.0 * seconds.length / seeds.length)
         .isBetween(row.isHarmful ? 95.0 : 0, row.isHarmful ? 100.0 : 1);
   }
 
   private static OptionalInt secondsUntilRollback(Row row, long seed) {
-    try (Replicas all = new Replicas(seed, List.of("a", "b", "c"), RegistryOptions.defaults())) {
+    try (Replicas all =
+        row.remoteReplicas == 0
+            ? Replicas.of(seed, "a", "b", "c")
+            : Replicas.fleet(seed, row.remoteReplicas).withoutCallsToMembers()) {
       all.release("one");
       row.setUp.accept(all);
       all.traffic(row.callsPerSecond);
       all.publish("two");
       all.await(all.first().begin(MODEL, "two", ReleaseOptions.defaults(), false));
+      String main = "";
+      int probationSeconds = 0;
       for (int second = 1; second <= LONGEST_SECONDS; second++) {
         all.run(1);
-        if (all.isReady("a") && all.status("a").candidate().isEmpty()) {
-          if (all.status("a").main().equals(Optional.of("one"))) {
+        String observer = row.remoteReplicas == 0 ? "a" : all.pods().get(0);
+        if (all.isReady(observer) && all.status(observer).candidate().isEmpty()) {
+          main = all.status(observer).main().orElseThrow();
+          if (main.equals("one")) {
             return OptionalInt.of(second);
-          } else if (all.status("a").loaded().equals(List.of("two"))) {
+          } else if (all.status(observer).loaded().equals(List.of("two"))
+              || (!row.isHarmful && ++probationSeconds > EQUAL_PROBATION_SECONDS)) {
             break;
           }
         }
       }
-      assertThat(all.status("a").main()).as("the release has ended, seed %d", seed).contains("two");
+      assertThat(main).as("the release has ended, seed %d", seed).isEqualTo("two");
       return OptionalInt.empty();
     }
   }

@@ -32,6 +32,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.ObjIntConsumer;
 import java.util.function.ToLongFunction;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
@@ -62,6 +63,12 @@ final class Replicas implements AutoCloseable {
 
   Behaviour onCall = (node, word, input) -> {};
   Function<String, Optional<Signature>> signatures = word -> Optional.empty();
+
+  /** Runs once for each batch, with the number of earlier batches of the loaded copy. */
+  ObjIntConsumer<String> onBatch = (word, earlier) -> {};
+
+  /** The time that callers wait. */
+  Duration deadline = Duration.ofSeconds(1);
 
   /** The memory that a model states; 0 for none. */
   ToLongFunction<String> memory = word -> 0;
@@ -106,7 +113,11 @@ final class Replicas implements AutoCloseable {
   }
 
   static Replicas of(String... names) {
-    return new Replicas(1, List.of(names), RegistryOptions.defaults());
+    return of(1, names);
+  }
+
+  static Replicas of(long seed, String... names) {
+    return new Replicas(seed, List.of(names), RegistryOptions.defaults());
   }
 
   private static String entry(String name) {
@@ -211,6 +222,19 @@ final class Replicas implements AutoCloseable {
     sim.takeTime(Duration.ofSeconds(3));
   }
 
+  /** Sends no further calls to the members, so that the remote replicas get the whole traffic. */
+  Replicas withoutCallsToMembers() {
+    targets.removeAll(MEMBERS);
+    return this;
+  }
+
+  /** Ends a remote replica from outside. An autoscaler starts another. */
+  void kill(String name) {
+    targets.remove(name);
+    node(name).kill();
+    sim.at(Duration.ofSeconds(10), () -> join(1));
+  }
+
   /**
    * Runs until {@code condition} holds, which is checked four times a second; returns the seconds.
    */
@@ -237,8 +261,11 @@ final class Replicas implements AutoCloseable {
       throw new IOException("not a model");
     }
     return new Model<>() {
+      private int batches;
+
       @Override
       public List<String> predict(List<Integer> inputs) {
+        onBatch.accept(word, batches++);
         return compute(node, word, inputs);
       }
 
@@ -279,8 +306,12 @@ final class Replicas implements AutoCloseable {
   }
 
   void release(String word) {
-    publish(word);
-    await(first().release(MODEL, word));
+    release(MODEL, word);
+  }
+
+  void release(String model, String word) {
+    await(first().publish(model, word, content(word, 100)));
+    await(first().release(model, word));
     run(1);
   }
 
@@ -313,9 +344,12 @@ final class Replicas implements AutoCloseable {
   }
 
   CompletableFuture<String> call(String name, String user) {
-    Deadline deadline =
-        Deadline.after(Duration.ofSeconds(1), node(name).environment().clock()::monotonicNanos);
-    return on(name).predict(MODEL, user, random.nextInt(1_000), deadline);
+    return call(name, MODEL, user);
+  }
+
+  CompletableFuture<String> call(String name, String model, String user) {
+    Deadline end = Deadline.after(deadline, node(name).environment().clock()::monotonicNanos);
+    return on(name).predict(model, user, random.nextInt(1_000), end);
   }
 
   String predict(String name) {
@@ -324,12 +358,16 @@ final class Replicas implements AutoCloseable {
 
   /** From now on, random users call random running nodes that serve the model. */
   void traffic(double callsPerSecond) {
+    traffic(MODEL, callsPerSecond);
+  }
+
+  void traffic(String model, double callsPerSecond) {
     sim.every(
         Duration.ofNanos((long) (1e9 / callsPerSecond)),
         () -> {
           String name = targets.get(random.nextInt(targets.size()));
           if (!paused && isReady(name)) {
-            call(name, "user " + random.nextInt(100_000))
+            call(name, model, "user " + random.nextInt(100_000))
                 .whenComplete(
                     (word, failure) ->
                         answers.merge(failure == null ? word : "failed", 1, Integer::sum));

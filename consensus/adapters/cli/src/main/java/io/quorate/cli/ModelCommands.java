@@ -130,18 +130,18 @@ final class ModelCommands {
                       : "-",
                   String.join(", ", row.texts("versions"))));
       for (ModelReport model : models) {
-        model
-            .fallback()
-            .ifPresent(
-                fallback ->
-                    out.line(
-                        "Version "
-                            + model.main().orElseThrow()
-                            + " of "
-                            + model.name()
-                            + " is on probation; version "
-                            + fallback
-                            + " returns if it fails."));
+        if (model.isOnProbation()) {
+          out.line(
+              "Version "
+                  + model.main().orElseThrow()
+                  + " of "
+                  + model.name()
+                  + " is on probation; "
+                  + model
+                      .fallback()
+                      .map(fallback -> "version " + fallback + " returns if it fails.")
+                      .orElse("it is withdrawn if it crashes replicas."));
+        }
       }
       if (!name.isEmpty()) {
         showLineage(survey, models.get(0));

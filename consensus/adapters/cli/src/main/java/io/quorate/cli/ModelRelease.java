@@ -113,6 +113,15 @@ final class ModelRelease {
       throw new RefusedException(
           "a split of " + model.name() + " needs another version as the main one");
     }
+    if (model.main().equals(Optional.of(version))) {
+      boolean endsProbation =
+          model.isOnProbation()
+              && probationCalls.equals(Optional.of(0))
+              && probationTime.equals(Optional.of(Duration.ZERO));
+      return endsProbation
+          ? "End the probation of version " + version + " of " + model.name() + "."
+          : "Version " + version + " of " + model.name() + " has all users already.";
+    }
     String title = "Give version " + version + " of " + model.name() + " to ";
     if (split.isEmpty() && (atOnce || model.main().isEmpty())) {
       return title + "all users once the replicas have loaded it.";
@@ -123,7 +132,17 @@ final class ModelRelease {
         + (split.isPresent() ? "" : ", and then to all")
         + ". They return to version "
         + model.main().orElseThrow()
-        + " if it fails or is slow.";
+        + " if it fails or is slow."
+        + model
+            .nextFallback()
+            .filter(older -> split.isEmpty() && !model.main().equals(Optional.of(older)))
+            .map(
+                older ->
+                    " Unless the main version answers a call first, the probation returns them to"
+                        + " version "
+                        + older
+                        + ".")
+            .orElse("");
   }
 
   /** Waits for the outcome. The release belongs to the cluster, so any node can report it. */

@@ -10,6 +10,7 @@ import java.util.function.Function;
  * One model in the status of one node's registry.
  *
  * @param fallback the version that returns if the main one fails its probation
+ * @param nextFallback the version that would return if a new version failed its probation
  * @param missing the versions that have users, and are not loaded on the node
  * @param remoteReplicas the replicas that are not members; only the elected node counts them
  * @param remoteServing those of them that serve the main version
@@ -20,6 +21,8 @@ record ModelReport(
     Optional<String> main,
     Optional<String> previous,
     Optional<String> fallback,
+    boolean isOnProbation,
+    Optional<String> nextFallback,
     Optional<String> candidate,
     String percent,
     boolean served,
@@ -47,6 +50,8 @@ record ModelReport(
         optional.apply("main"),
         optional.apply("previous"),
         optional.apply("fallback"),
+        model.flag("probation") || model.has("fallback"),
+        optional.apply("nextFallback"),
         optional.apply("candidate"),
         model.text("percent"),
         model.flag("served"),

@@ -1,0 +1,132 @@
+package io.quorate.models;
+
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Collectors;
+
+/**
+ * Decides whether a version has more crash events than its fleet would have anyway, by a Poisson
+ * test. Pure, and not thread-safe.
+ */
+final class CrashJudge {
+  /** The events per nanosecond of a healthy fleet, as on spot instances: four in an hour. */
+  private static final double FLEET_RATE = 4 / 3_600e9;
+
+  /** The further events per nanosecond of each replica: one in 30 days. */
+  private static final double REPLICA_RATE = 1 / (30 * 86_400e9);
+
+  /** The probability below which a number of events is no coincidence, early in a trial. */
+  private static final double COINCIDENCE = 1e-3;
+
+  private final CrashLog.Suspect suspect;
+  private final long beganNanos;
+  private long lastNanos;
+
+  // These cover the time for which the log keeps events.
+  private double expectedEvents;
+  private double otherNanos;
+
+  /**
+   * The events per nanosecond of each other replica; is kept while too few remain to measure it.
+   */
+  private double otherRate;
+
+  CrashJudge(String name, TrialId id, Roster roster) {
+    this.suspect = new CrashLog.Suspect(name, id);
+    this.beganNanos = roster.nowNanos();
+    this.lastNanos = beganNanos;
+    this.otherNanos =
+        (double) roster.running().size() * Math.min(roster.ageNanos(), Roster.MEMORY_NANOS);
+  }
+
+  /** The fewest events that are a reason. Without a stable version, a mistake is an outage. */
+  static int fewestEvents(TrialId trial) {
+    return trial.stable().isEmpty() ? 3 : 2;
+  }
+
+  /**
+   * The reason to roll the version back; empty if there is none.
+   *
+   * @param isInWaves true while only chosen replicas may load the version
+   */
+  Optional<String> objection(Roster roster, CrashLog log, boolean isInWaves) {
+    measure(roster, log);
+    List<CrashLog.Event> events = log.eventsOf(Optional.of(suspect));
+    long causes = isInWaves ? events.size() : causes(events, roster);
+    // A trial may last for weeks. The limit shrinks, so that the errors of all windows stay
+    // bounded.
+    double windows = 1 + (double) (roster.nowNanos() - beganNanos) / Roster.MEMORY_NANOS;
+    if (causes < (isInWaves ? 2 : fewestEvents(suspect.trial()))
+        || probabilityOfAtLeast(causes, expectedEvents) >= COINCIDENCE / windows / windows) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        events.stream().mapToInt(event -> event.ends.size()).sum()
+            + " processes ended while they ran it, such as on "
+            + events.get(0).ends.get(0).node());
+  }
+
+  /**
+   * A machine that has most of the events to itself is one cause, unless it is the only machine.
+   */
+  private long causes(List<CrashLog.Event> events, Roster roster) {
+    Map<List<String>, Long> byMachines =
+        events.stream()
+            .collect(
+                Collectors.groupingBy(
+                    event -> event.ends.stream().map(CrashLog.End::machine).distinct().toList(),
+                    Collectors.counting()));
+    for (Map.Entry<List<String>, Long> group : byMachines.entrySet()) {
+      if (group.getKey().size() == 1
+          && 2 * group.getValue() > events.size()
+          && servesElsewhere(roster, group.getKey().get(0))) {
+        return events.size() - group.getValue() + 1;
+      }
+    }
+    return events.size();
+  }
+
+  private boolean servesElsewhere(Roster roster, String machine) {
+    return roster.running().stream()
+        .filter(lease -> lease.state.mayServe(suspect.name()))
+        .anyMatch(lease -> !lease.state.address().host().equals(machine));
+  }
+
+  private void measure(Roster roster, CrashLog log) {
+    List<Roster.Lease> running = roster.running();
+    long exposed = running.stream().filter(this::isExposed).count();
+    double passedNanos = roster.nowNanos() - lastNanos;
+    double kept = Math.exp(-passedNanos / Roster.MEMORY_NANOS);
+    lastNanos = roster.nowNanos();
+    otherNanos = kept * otherNanos + (running.size() - exposed) * passedNanos;
+    if (2 * exposed <= running.size() && otherNanos > 0) {
+      int others = log.eventsOf(Optional.empty()).size();
+      otherRate = (others + Math.sqrt(others)) / otherNanos;
+    }
+    expectedEvents *= lastNanos - beganNanos > Roster.MEMORY_NANOS ? kept : 1;
+    if (exposed > 0) {
+      double rate = FLEET_RATE / running.size() + REPLICA_RATE + otherRate;
+      expectedEvents += rate * exposed * passedNanos;
+    }
+  }
+
+  private boolean isExposed(Roster.Lease lease) {
+    return lease
+        .state
+        .trial(suspect.name(), suspect.trial())
+        .filter(ReplicaState.OfTrial::active)
+        .isPresent();
+  }
+
+  /** The upper tail of the Poisson distribution. */
+  private static double probabilityOfAtLeast(long count, double expected) {
+    double fewer = 0;
+    double logTerm = -expected;
+    for (int i = 0; i < count; i++) {
+      fewer += Math.exp(logTerm);
+      logTerm += Math.log(expected / (i + 1));
+    }
+    return 1 - fewer;
+  }
+}

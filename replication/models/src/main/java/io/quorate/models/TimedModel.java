@@ -1,0 +1,104 @@
+package io.quorate.models;
+
+import io.quorate.resilience.serving.Model;
+import io.quorate.resilience.serving.Signature;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.LongSupplier;
+
+/**
+ * A user's model that records the time of each batch. The input of a pair is taken out of its batch
+ * and computed alone, so that both versions are timed on equal work, whatever their load.
+ */
+final class TimedModel<I, O> implements Model<I, O> {
+  private final Model<I, O> model;
+  private final BatchTimes times;
+  private final LongSupplier clock;
+
+  TimedModel(Model<I, O> model, BatchTimes times, LongSupplier clock) {
+    this.model = model;
+    this.times = times;
+    this.clock = clock;
+    times.reset(model.concurrency(), clock.getAsLong());
+  }
+
+  @Override
+  public List<O> predict(List<I> inputs) {
+    return predict(inputs, new CompletableFuture<>());
+  }
+
+  @Override
+  public List<O> predict(List<I> inputs, CompletionStage<Void> abandoned) {
+    int index = inputs.size() == 1 ? -1 : times.indexToTime(inputs);
+    if (index < 0) {
+      return timed(inputs, abandoned);
+    }
+    List<I> others = new ArrayList<>(inputs);
+    O answer = checked(List.of(others.remove(index)), abandoned).get(0);
+    List<O> answers = new ArrayList<>(checked(others, abandoned));
+    answers.add(index, answer);
+    return answers;
+  }
+
+  private List<O> checked(List<I> inputs, CompletionStage<Void> abandoned) {
+    List<O> answers = timed(inputs, abandoned);
+    if (answers == null || answers.size() != inputs.size()) {
+      throw new IllegalStateException(
+          "the model returned "
+              + (answers == null ? "null" : answers.size() + " answers")
+              + " for "
+              + inputs.size()
+              + " inputs");
+    }
+    return answers;
+  }
+
+  private List<O> timed(List<I> inputs, CompletionStage<Void> abandoned) {
+    long beganNanos = clock.getAsLong();
+    times.begin(inputs.size(), beganNanos);
+    try {
+      return model.predict(inputs, abandoned);
+    } finally {
+      long nowNanos = clock.getAsLong();
+      times.end(inputs, nowNanos - beganNanos, nowNanos);
+    }
+  }
+
+  @Override
+  public void check(I input) {
+    model.check(input);
+  }
+
+  @Override
+  public int rows(I input) {
+    return model.rows(input);
+  }
+
+  @Override
+  public int maxRows() {
+    return model.maxRows();
+  }
+
+  @Override
+  public int concurrency() {
+    return model.concurrency();
+  }
+
+  @Override
+  public long bytes() {
+    return model.bytes();
+  }
+
+  @Override
+  public Optional<Signature> signature() {
+    return model.signature();
+  }
+
+  @Override
+  public void close() {
+    model.close();
+  }
+}
