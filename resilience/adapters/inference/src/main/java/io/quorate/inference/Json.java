@@ -50,8 +50,32 @@ final class Json {
 
   private Json() {}
 
+  /** Refuses a response that outgrows its limit. A generator writes only whole buffers. */
+  private static final class ResponseBuffer extends ByteArrayOutputStream {
+    private final long maxBytes;
+
+    ResponseBuffer(long maxBytes) {
+      super(256);
+      this.maxBytes = maxBytes;
+    }
+
+    @Override
+    public synchronized void write(byte[] bytes, int from, int length) {
+      if ((long) size() + length > maxBytes) {
+        throw StatusException.invalid(
+            "the answer must take at most "
+                + maxBytes
+                + " bytes as JSON; ask for binary data, or send smaller requests");
+      }
+      super.write(bytes, from, length);
+    }
+  }
+
   static Body value(Content content) {
-    ByteArrayOutputStream out = new ByteArrayOutputStream(256);
+    return value(new ByteArrayOutputStream(256), content);
+  }
+
+  private static Body value(ByteArrayOutputStream out, Content content) {
     try (JsonGenerator json = FACTORY.createGenerator(out)) {
       content.write(json);
     } catch (IOException e) {
@@ -61,11 +85,19 @@ final class Json {
   }
 
   static Body object(Content fields) {
-    return value(
-        json -> {
-          json.writeStartObject();
-          fields.write(json);
-          json.writeEndObject();
-        });
+    return value(inBraces(fields));
+  }
+
+  /** As {@link #object}, but refuses the request if the text exceeds {@code maxBytes}. */
+  static Body response(long maxBytes, Content fields) {
+    return value(new ResponseBuffer(maxBytes), inBraces(fields));
+  }
+
+  private static Content inBraces(Content fields) {
+    return json -> {
+      json.writeStartObject();
+      fields.write(json);
+      json.writeEndObject();
+    };
   }
 }

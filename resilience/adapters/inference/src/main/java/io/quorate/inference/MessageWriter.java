@@ -14,6 +14,10 @@ import java.util.Set;
 
 /** Encodes one request or response. */
 final class MessageWriter {
+  /** A growing buffer briefly takes three times its content. */
+  private static final long MAX_JSON_BYTES =
+      Math.min(1 << 30, Runtime.getRuntime().maxMemory() / 8);
+
   private final List<byte[]> binary = new ArrayList<>();
 
   private MessageWriter() {}
@@ -51,7 +55,8 @@ final class MessageWriter {
     MessageWriter writer = new MessageWriter();
     Set<String> all = outputs.byName().keySet();
     return writer.withBinary(
-        Json.object(
+        Json.response(
+            MAX_JSON_BYTES,
             json -> {
               // JSON has no NaN and no Infinity, and strict parsers refuse the bare words.
               json.enable(JsonWriteFeature.WRITE_NAN_AS_STRINGS.mappedFeature());

@@ -222,4 +222,18 @@ class MessagesTest {
     }
     assertThat(accepted).isBetween(requests / 100, requests / 2);
   }
+
+  @Test
+  void a_response_that_is_too_long_as_json_gets_status_400() {
+    Json.Content numbers =
+        json -> {
+          json.writeFieldName("data");
+          JsonTensors.write(json, "y", Tensor.row(new float[10_000]));
+        };
+
+    assertThat(Json.response(50_000, numbers).length()).isGreaterThan(40_000);
+    assertThatThrownBy(() -> Json.response(20_000, numbers))
+        .isInstanceOfSatisfying(StatusException.class, e -> assertThat(e.status).isEqualTo(400))
+        .hasMessageContaining("ask for binary data");
+  }
 }

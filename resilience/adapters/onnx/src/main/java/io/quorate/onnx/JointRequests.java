@@ -103,7 +103,7 @@ final class JointRequests {
     }
   }
 
-  private static boolean isAlike(Tensors a, Tensors b) {
+  static boolean isAlike(Tensors a, Tensors b) {
     return consistsOfRows(b)
         && a.byName().keySet().stream().allMatch(name -> a.get(name).hasRowsLike(b.get(name)));
   }
@@ -145,7 +145,7 @@ final class JointRequests {
     return new Tensors(some);
   }
 
-  private static boolean haveRows(Tensors answer, int rows) {
+  static boolean haveRows(Tensors answer, int rows) {
     return answer.byName().values().stream().allMatch(output -> output.rows() == rows);
   }
 
@@ -164,6 +164,8 @@ final class JointRequests {
           && isLike(bAlone, rows(both, a.rows(), b.rows()))
           && ignoresOtherRows(model, input, both, 0, OUTLIER)
           && ignoresOtherRows(model, input, both, input.rows() - 1, -OUTLIER);
+    } catch (AnswerLimit.OversizedAnswerException e) {
+      throw e; // Smaller requests can still be computed together.
     } catch (IllegalArgumentException | ModelFailure e) {
       // A traced model may declare any number of rows, and still work for one number only.
       log.debug("requests cannot be computed together", e);

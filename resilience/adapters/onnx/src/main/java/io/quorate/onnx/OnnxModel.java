@@ -9,6 +9,7 @@ import ai.onnxruntime.OrtEnvironment;
 import ai.onnxruntime.OrtException;
 import ai.onnxruntime.OrtSession;
 import ai.onnxruntime.TensorInfo;
+import io.quorate.resilience.RealTime;
 import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.Signature;
 import io.quorate.resilience.serving.Tensor;
@@ -46,6 +47,9 @@ import java.util.stream.Stream;
  * such as texts of different length, are computed separately. So are those of a model whose outputs
  * do not have one row for each row of the input, such as the objects found in all images.
  *
+ * <p>A request of more than 64 independent rows is computed in steps, and working memory is freed
+ * after each computation. An answer may take an eighth of the heap.
+ *
  * <p>An output that maps classes to probabilities, scikit-learn's ZipMap, becomes a matrix with one
  * column for each class in ascending order, as {@code predict_proba} returns it. Thread-safe.
  */
@@ -72,6 +76,8 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
 
   /** Tests the rows of a model with a fixed number of them, before any are added or split. */
   private final IndependentRows fixed = new IndependentRows();
+
+  private final RowSteps steps = new RowSteps(RealTime.clock(), AnswerLimit.OF_HEAP);
 
   /** Set before the model is shared. */
   private boolean keepsHalves;
@@ -205,6 +211,10 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
         NativeMemory memory = new NativeMemory()) {
       // Cores are shared by concurrent batches, which scales better than threads within a batch.
       options.setIntraOpNumThreads(1);
+      // The arena would keep the working memory of the largest request until the model is closed,
+      // and the runtime would keep a memory pattern for each shape that it has seen.
+      options.setCPUArenaAllocator(false);
+      options.setMemoryPatternOptimization(false);
       session = opening.open(options);
       boolean readsCharacters = false;
       if (hasTexts(session)) {
@@ -359,7 +369,8 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   /**
    * Computes the answers, each as if its request were alone.
    *
-   * @throws IllegalArgumentException if an input is missing or does not fit
+   * @throws IllegalArgumentException if an input is missing or does not fit, or if the answers
+   *     would take more than an eighth of the heap
    * @throws IllegalStateException if an operator of the model fails
    */
   @Override
@@ -373,7 +384,13 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     requests.forEach(this::check);
     try (Run run = new Run()) {
       abandoned.thenRun(run::terminate);
-      UnaryOperator<Tensors> model = input -> computeRows(run, input);
+      UnaryOperator<Tensors> whole = input -> computeRows(run, input);
+      // The size of a batch of small requests is the caller's choice.
+      boolean splits =
+          joins
+              && fixedRows == 0
+              && requests.stream().anyMatch(request -> request.rows() > RowSteps.FIRST_ROWS);
+      UnaryOperator<Tensors> model = splits ? input -> steps.compute(whole, input) : whole;
       return joins ? together.predict(model, requests) : requests.stream().map(model).toList();
     }
   }
@@ -400,6 +417,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
                 + input.get(name)
                 + ": the rows of this model affect each other, so none can be added or split off");
       }
+      AnswerLimit.OF_HEAP.checkWhole(output, rows);
       output
           .byName()
           .forEach((name, part) -> parts.computeIfAbsent(name, key -> new ArrayList<>()).add(part));
@@ -439,6 +457,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
             OrtTensors.toOrt(RUNTIME, entry.getValue(), inputs.get(entry.getKey()).type));
       }
       try (OrtSession.Result result = session.run(given, run.options())) {
+        AnswerLimit.OF_HEAP.check(tensorBytes(result));
         TreeMap<String, Tensor> answers = new TreeMap<>();
         for (Map.Entry<String, OnnxValue> output : result) {
           answers.put(
@@ -454,6 +473,18 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     } finally {
       given.values().forEach(OnnxTensor::close);
     }
+  }
+
+  /** The heap memory that the tensors among the outputs would take. */
+  private static long tensorBytes(OrtSession.Result result) {
+    long total = 0;
+    for (Map.Entry<String, OnnxValue> output : result) {
+      if (output.getValue() instanceof OnnxTensor tensor) {
+        TensorInfo info = tensor.getInfo();
+        total += AnswerLimit.bytes(OrtTensors.typeOf(info), info.getShape());
+      }
+    }
+    return total;
   }
 
   /** Must not be called during a prediction. May be called twice. */

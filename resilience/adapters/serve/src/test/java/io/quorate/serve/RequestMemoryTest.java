@@ -1,0 +1,117 @@
+package io.quorate.serve;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.core.scale.Scale;
+import io.quorate.inference.RemoteModel;
+import io.quorate.onnx.Layer;
+import io.quorate.onnx.OnnxExport;
+import io.quorate.resilience.Deadline;
+import io.quorate.resilience.serving.Tensor;
+import io.quorate.resilience.serving.Tensors;
+import java.io.IOException;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Measures the resident memory of a server process with the memory settings of the manual. */
+@EnabledOnOs(OS.LINUX)
+@Tag("campaign")
+class RequestMemoryTest {
+  private static final long LIMIT_MIB = 64;
+  private static final int WIDTH = 4_096;
+
+  /** Computed at once, this many rows need 469 MiB for the hidden layer. */
+  private static final int MAX_ROWS = 30_000;
+
+  private static final String LISTENING = "listening on ";
+
+  @TempDir private Path folder;
+
+  @Test
+  void requests_of_random_sizes_keep_the_process_within_its_limit() throws IOException {
+    Layer hidden = new Layer(1, WIDTH, Layer.Activation.RELU);
+    Layer last = new Layer(WIDTH, 1, Layer.Activation.RELU);
+    float[] parameters = new float[hidden.parameters() + last.parameters()];
+    Files.write(folder.resolve("wide.onnx"), OnnxExport.dense(parameters, List.of(hidden, last)));
+    Scale.forEachSeed(1, 1, this::measure);
+  }
+
+  private void measure(long seed) throws IOException {
+    Random random = new Random(seed);
+    Process server = start();
+    try {
+      RemoteModel model = RemoteModel.of(address(server), "wide");
+      call(model, 1, random);
+      long idle = mebibytes(server, "VmRSS");
+      long idlePeak = mebibytes(server, "VmHWM");
+      int requests = Scale.of(30, 1_000);
+
+      call(model, MAX_ROWS, random);
+      for (int i = 1; i < requests; i++) {
+        call(model, (int) Math.pow(MAX_ROWS, random.nextDouble()), random);
+      }
+
+      long resident = mebibytes(server, "VmRSS");
+      System.out.println(idle + " MiB idle, " + resident + " MiB after " + requests + " requests");
+      assertThat(idle).as("the measurement includes the heap").isGreaterThan(128);
+      assertThat(resident).isLessThanOrEqualTo(idle + LIMIT_MIB);
+      assertThat(mebibytes(server, "VmHWM")).as("peak").isLessThanOrEqualTo(idlePeak + LIMIT_MIB);
+    } finally {
+      server.destroyForcibly().onExit().join();
+    }
+  }
+
+  private Process start() throws IOException {
+    ProcessBuilder command =
+        new ProcessBuilder(
+            Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+            "-Xms128m",
+            "-Xmx128m",
+            "-XX:+AlwaysPreTouch",
+            "-cp",
+            System.getProperty("java.class.path"),
+            Main.class.getName(),
+            folder.resolve("wide.onnx").toString(),
+            "--port=0",
+            "--memory=" + LIMIT_MIB + "m");
+    command.environment().put("MALLOC_MMAP_THRESHOLD_", "131072");
+    command.environment().put("MALLOC_ARENA_MAX", "2");
+    return command.redirectError(ProcessBuilder.Redirect.INHERIT).start();
+  }
+
+  private static URI address(Process server) throws IOException {
+    String line;
+    do {
+      line = server.inputReader(StandardCharsets.UTF_8).readLine();
+      assertThat(line).as("the server's output before it listens").isNotNull();
+    } while (!line.startsWith(LISTENING));
+    return URI.create(line.substring(LISTENING.length()));
+  }
+
+  private static void call(RemoteModel model, int rows, Random random) {
+    float[] values = new float[rows];
+    for (int i = 0; i < rows; i++) {
+      values[i] = random.nextFloat();
+    }
+    Tensors input = Tensors.of("x", Tensor.of(values, rows, 1));
+    assertThat(model.infer(input, Deadline.none()).join().rows()).isEqualTo(rows);
+  }
+
+  private static long mebibytes(Process process, String field) throws IOException {
+    String line =
+        Files.readAllLines(Path.of("/proc/" + process.pid() + "/status")).stream()
+            .filter(each -> each.startsWith(field))
+            .findAny()
+            .orElseThrow();
+    return Long.parseLong(line.replaceAll("\\D", "")) >> 10;
+  }
+}
