@@ -9,10 +9,13 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -32,6 +35,9 @@ final class ModelOutline {
   private final CodedInputStream in;
   private final Set<String> weightFiles = new HashSet<>();
   private final Set<String> unranked = new HashSet<>();
+
+  /** The number of classes, by the output of a ZipMap node or of an Identity node behind one. */
+  private final Map<String, Long> classes = new HashMap<>();
 
   private ModelOutline(CodedInputStream in) {
     this.in = in;
@@ -64,9 +70,59 @@ final class ModelOutline {
     return !unranked.contains(port);
   }
 
+  /** The files with weights that the model names, and that are not beside it. */
+  static List<String> missingWeights(Path model) throws IOException {
+    String folder = model.toAbsolutePath().toFile().getParent();
+    try (InputStream content = Files.newInputStream(model)) {
+      return of(content).weightFiles.stream()
+          .filter(name -> !new File(folder, name).exists())
+          .sorted()
+          .toList();
+    }
+  }
+
+  /** The number of classes in an output of maps; -1 if no ZipMap of the main graph lists them. */
+  long classes(String output) {
+    return classes.getOrDefault(output, -1L);
+  }
+
   private void readGraph() throws IOException {
     Field initializer = () -> read(Map.of(13, this::readExternalData));
-    read(Map.of(5, initializer, 11, this::readPort, 12, this::readPort));
+    read(Map.of(1, this::readNode, 5, initializer, 11, this::readPort, 12, this::readPort));
+  }
+
+  /** Nodes are sorted topologically, so a node's input is known before the node. */
+  private void readNode() throws IOException {
+    StringBuilder input = new StringBuilder();
+    StringBuilder output = new StringBuilder();
+    StringBuilder operator = new StringBuilder();
+    AtomicLong labels = new AtomicLong();
+    Field attribute = () -> labels.addAndGet(countListEntries());
+    read(Map.of(1, textInto(input), 2, textInto(output), 4, textInto(operator), 5, attribute));
+    if (operator.toString().equals("ZipMap") && labels.get() > 0) {
+      classes.put(output.toString(), labels.get());
+    } else if (operator.toString().equals("Identity") && classes(input.toString()) > 0) {
+      classes.put(output.toString(), classes(input.toString()));
+    }
+  }
+
+  /** Counts the integers (field 8, which may be packed) and texts (field 9) of an attribute. */
+  private long countListEntries() throws IOException {
+    long count = 0;
+    for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
+      int field = WireFormat.getTagFieldNumber(tag);
+      if (field == 8 && WireFormat.getTagWireType(tag) == WireFormat.WIRETYPE_LENGTH_DELIMITED) {
+        int outer = in.pushLimit(in.readRawVarint32());
+        for (; !in.isAtEnd(); count++) {
+          in.readRawVarint64();
+        }
+        in.popLimit(outer);
+      } else {
+        count += field == 8 || field == 9 ? 1 : 0;
+        in.skipField(tag);
+      }
+    }
+    return count;
   }
 
   private void readExternalData() throws IOException {

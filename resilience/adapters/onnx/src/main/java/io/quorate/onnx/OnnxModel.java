@@ -95,7 +95,8 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
       outputs.put(
           node.getName(),
           ZipMaps.isZipMap(node.getInfo())
-              ? new Signature.Port(node.getName(), Tensor.Type.FP32, List.of(-1L, -1L))
+              ? new Signature.Port(
+                  node.getName(), Tensor.Type.FP32, List.of(-1L, outline.classes(node.getName())))
               : port(node.getName(), tensor("output", node), outline));
     }
     if (inputs.isEmpty()) {
@@ -132,12 +133,15 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
               + " must be an ordinary file; open a model in a jar by its bytes");
     }
     return open(
-        "the model " + path,
-        "The file must be an ONNX model, complete, and next to its weights if these are in a second"
-            + " file",
+        "the model " + path + ", which must be a complete ONNX file",
         new Opening() {
           @Override
-          public OrtSession open(OrtSession.SessionOptions options) throws OrtException {
+          public OrtSession open(OrtSession.SessionOptions options)
+              throws OrtException, IOException {
+            List<String> missing = ModelOutline.missingWeights(path);
+            if (!missing.isEmpty()) {
+              throw new IOException("its weights are missing; put " + missing + " beside it");
+            }
             options.addConfigEntry(WEIGHTS_FOLDER, path.toAbsolutePath().getParent().toString());
             return RUNTIME.createSession(path.toString(), options);
           }
@@ -168,9 +172,10 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
    */
   public static OnnxModel open(byte[] model) {
     return open(
-        "a model of " + model.length + " bytes",
-        "If its weights are in a second file, open it by its path, or export it in one file"
-            + " (PyTorch: external_data=False)",
+        "a model of "
+            + model.length
+            + " bytes (if its weights are in a second file, open it by its path, or export it in"
+            + " one file; PyTorch: external_data=False)",
         new Opening() {
           @Override
           public OrtSession open(OrtSession.SessionOptions options) throws OrtException {
@@ -195,7 +200,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   }
 
   private interface Opening {
-    OrtSession open(OrtSession.SessionOptions options) throws OrtException;
+    OrtSession open(OrtSession.SessionOptions options) throws OrtException, IOException;
 
     long fileBytes() throws IOException;
 
@@ -204,7 +209,8 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     ByteBuffer content() throws IOException;
   }
 
-  private static OnnxModel open(String model, String remedy, Opening opening) {
+  /** The runtime's message comes last, since it can be long and a registry shortens the text. */
+  private static OnnxModel open(String model, Opening opening) {
     OrtSession session = null;
     try (OrtSession.SessionOptions options = new OrtSession.SessionOptions();
         InputStream stream = opening.stream();
@@ -230,8 +236,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
       return new OnnxModel(session, ModelOutline.of(stream), bytes, readsCharacters);
     } catch (OrtException | IOException | RuntimeException e) {
       close(session);
-      throw new IllegalArgumentException(
-          "cannot load " + model + ": " + e.getMessage() + " " + remedy, e);
+      throw new IllegalArgumentException("cannot load " + model + ": " + e.getMessage(), e);
     }
   }
 

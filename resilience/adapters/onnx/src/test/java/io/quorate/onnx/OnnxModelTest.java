@@ -538,4 +538,67 @@ class OnnxModelTest {
       assertThatThrownBy(() -> divides.predict(List.of(tokens(0)))).hasMessageContaining("zero");
     }
   }
+
+  private static Protobuf classLabels(String encoding, int count) {
+    Protobuf labels = new Protobuf();
+    byte[] packed = new byte[count];
+    for (int i = 0; i < count; i++) {
+      packed[i] = (byte) i;
+      if (encoding.equals("texts")) {
+        labels.text(9, "class" + i);
+      } else if (encoding.equals("integers")) {
+        labels.number(8, i);
+      }
+    }
+    if (encoding.equals("packed")) {
+      labels.bytes(8, packed);
+    }
+    return encoding.equals("texts")
+        ? labels.text(1, "classlabels_strings").number(20, 8)
+        : labels.text(1, "classlabels_int64s").number(20, 7);
+  }
+
+  private static byte[] classifier(String encoding, int classes) {
+    Protobuf floats = new Protobuf().message(1, new Protobuf().number(1, FLOAT));
+    Protobuf map =
+        new Protobuf().number(1, encoding.equals("texts") ? STRING : INT64).message(2, floats);
+    Protobuf sequence = new Protobuf().message(1, new Protobuf().message(5, map));
+    Protobuf zipMap = node("ZipMap", List.of("x"), "y").text(7, "ai.onnx.ml");
+    Protobuf graph =
+        new Protobuf()
+            .message(1, zipMap.message(5, classLabels(encoding, classes)))
+            .text(2, "classifier")
+            .message(11, value("x", FLOAT, ANY, classes))
+            .message(
+                12, new Protobuf().text(1, "y").message(2, new Protobuf().message(4, sequence)));
+    return new Protobuf()
+        .fields(ByteBuffer.wrap(model(graph)))
+        .message(8, new Protobuf().text(1, "ai.onnx.ml").number(2, 1))
+        .toByteArray();
+  }
+
+  @Test
+  void the_signature_of_a_zip_map_has_its_number_of_classes() {
+    for (String encoding : List.of("texts", "integers", "packed")) {
+      for (int classes : new int[] {2, 3}) {
+        try (OnnxModel model = OnnxModel.open(classifier(encoding, classes))) {
+          assertThat(model.signature().orElseThrow().outputs())
+              .as(encoding)
+              .containsExactly(
+                  new Signature.Port("y", Tensor.Type.FP32, List.of(-1L, (long) classes)));
+        }
+      }
+    }
+  }
+
+  @Test
+  void missing_weights_are_named_with_the_remedy() throws Exception {
+    Protobuf location = new Protobuf().text(1, "location").text(2, "weights.bin");
+    byte[] bytes = model(sums(ANY).message(5, weight().message(13, location).number(14, 1)));
+    Path file = Files.write(directory.resolve("model.onnx"), bytes);
+
+    assertThatThrownBy(() -> OnnxModel.open(file))
+        .isInstanceOf(IllegalArgumentException.class)
+        .hasMessageEndingWith("ONNX file: its weights are missing; put [weights.bin] beside it");
+  }
 }
