@@ -16,7 +16,9 @@ module io.quorate.core {
       io.quorate.consensus,
       io.quorate.replication;
   exports io.quorate.core.argument to
+      io.quorate.cli,
       io.quorate.consensus,
+      io.quorate.models,
       io.quorate.replication;
   exports io.quorate.core.callback to
       io.quorate.cli,

@@ -256,6 +256,7 @@ class ArchitectureTest {
           Map.entry("io.quorate.core.pubsub.bus.BusSubscription", "notices an interrupt"),
           Map.entry("io.quorate.core.pubsub.bus.Closing", "passes on an interrupt"),
           Map.entry("io.quorate.core.pubsub.bus.SubscriberCalls", "tells who calls from within"),
+          Map.entry("io.quorate.core.argument.OnnxWeightFiles", "reads the user's model"),
           Map.entry("io.quorate.core.storage.DirectoryStorage", "real files"),
           Map.entry("io.quorate.core.storage.DirectoryFile", "a real file"),
           Map.entry("io.quorate.core.storage.Yielding", "yields the processor, without a result"),

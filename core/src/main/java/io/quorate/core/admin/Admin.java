@@ -325,7 +325,7 @@ public final class Admin {
   /** Names no keys or values, which may be personal data. */
   private static void audit(NodeId from, Report request, String outcome) {
     String target =
-        Stream.of("node", "successor", "lock", "topic", "group", "entry")
+        Stream.of("node", "successor", "lock", "topic", "group", "entry", "model")
             .filter(field -> !request.text(field).isEmpty())
             .map(field -> " " + field + "=" + Text.quote(request.text(field)))
             .collect(
@@ -333,10 +333,16 @@ public final class Admin {
                     "", Text.quote(request.text("kind") + "/" + request.text("name")), ""));
     String line = "action operator={} action={} component={} outcome={}";
     if (outcome.equals("refused")) {
-      log.warn(line, from, Text.quote(request.text("action")), target, outcome);
+      log.warn(line, from, Text.quote(auditedAction(request)), target, outcome);
     } else {
-      log.info(line, from, Text.quote(request.text("action")), target, outcome);
+      log.info(line, from, Text.quote(auditedAction(request)), target, outcome);
     }
+  }
+
+  /** The operator's name for an action: a model is published by a restore to its registry. */
+  static String auditedAction(Report request) {
+    String action = request.text("action");
+    return action.equals("restore") && request.text("kind").equals("models") ? "publish" : action;
   }
 
   private CompletableFuture<Report> act(NodeId from, String action, Report request) {

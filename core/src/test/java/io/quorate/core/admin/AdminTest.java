@@ -209,4 +209,12 @@ class AdminTest {
         .map(part -> part.text("name"))
         .contains("hangs", "null");
   }
+
+  @Test
+  void the_audit_log_calls_an_upload_to_a_registry_publish() {
+    Report upload = Report.of("action", "restore");
+
+    assertThat(Admin.auditedAction(upload.with("kind", "models"))).isEqualTo("publish");
+    assertThat(Admin.auditedAction(upload.with("kind", "coordination"))).isEqualTo("restore");
+  }
 }

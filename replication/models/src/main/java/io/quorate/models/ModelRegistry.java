@@ -247,7 +247,9 @@ public final class ModelRegistry<I, O> implements Lifecycle {
    * Publishes a file, or the files below a folder except hidden ones, as a version that has no
    * users yet. Lists the folder on this thread; otherwise as {@link #publish(String, String, Map)}.
    *
-   * @throws IllegalArgumentException if there is no file at {@code path}
+   * <p>The files with external weights that a file {@code NAME.onnx} names are published with it.
+   *
+   * @throws IllegalArgumentException if there is no file at {@code path}, or weights are missing
    */
   public CompletableFuture<Void> publish(String name, String version, Path path) {
     return publish(name, version, SourceFiles.at(Objects.requireNonNull(path, "path")));

@@ -1,5 +1,6 @@
 package io.quorate.models;
 
+import io.quorate.core.argument.OnnxWeightFiles;
 import io.quorate.replication.checkpoint.ShardSource;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -14,13 +15,14 @@ import java.util.stream.Stream;
 final class SourceFiles {
   private SourceFiles() {}
 
-  /** A file, or all files below a folder except hidden ones. Blocks. */
+  /** A file, or all files below a folder except hidden ones, with ONNX weights. Blocks. */
   static Map<String, ShardSource> at(Path path) {
     Map<String, ShardSource> files = new TreeMap<>();
     if (Files.isRegularFile(path)) {
       // The name of a download may have blanks or brackets, and no other file refers to it.
       String name = path.getFileName().toString().replaceAll("^\\.|[^\\w.-]", "_");
-      return Map.of(name, out -> Files.copy(path, out));
+      add(files, name, path);
+      return files;
     } else if (!Files.isDirectory(path)) {
       throw new IllegalArgumentException("path must be a file or a folder, was " + path);
     }
@@ -29,7 +31,7 @@ final class SourceFiles {
         String name =
             path.relativize(file).toString().replace(path.getFileSystem().getSeparator(), "/");
         if (!("/" + name).contains("/.")) {
-          files.put(name, out -> Files.copy(file, out));
+          add(files, name, file);
         }
       }
     } catch (IOException | UncheckedIOException e) {
@@ -39,5 +41,11 @@ final class SourceFiles {
       throw new IllegalArgumentException("path must contain a file, was " + path);
     }
     return files;
+  }
+
+  private static void add(Map<String, ShardSource> files, String name, Path file) {
+    files.put(name, out -> Files.copy(file, out));
+    OnnxWeightFiles.of(name, file)
+        .forEach((location, weights) -> files.put(location, out -> Files.copy(weights, out)));
   }
 }

@@ -1,6 +1,7 @@
 package io.quorate.cli;
 
 import io.quorate.core.admin.Report;
+import io.quorate.core.argument.OnnxWeightFiles;
 import io.quorate.core.status.Part;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
@@ -92,6 +93,7 @@ final class Publish extends Operation.Planned {
     if (files.isEmpty()) {
       throw new IllegalArgumentException("PATH must be a file or a folder with files, was " + path);
     }
+    new TreeMap<>(files).forEach((file, source) -> files.putAll(OnnxWeightFiles.of(file, source)));
     return files;
   }
 

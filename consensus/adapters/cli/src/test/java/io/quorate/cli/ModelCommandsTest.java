@@ -21,6 +21,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HexFormat;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -242,6 +243,23 @@ class ModelCommandsTest {
       cluster.run(2);
 
       assertThat(cluster.quorate("models ranker").text()).contains("1 churn 77 4711 files=3");
+    }
+  }
+
+  @Test
+  void publish_takes_external_weights_along_or_leaves_the_version_unused() throws IOException {
+    // A graph with one initializer, whose external data has the location "w".
+    byte[] model = HexFormat.of().parseHex("3a112a0f6a0d0a086c6f636174696f6e120177");
+    Path file = Files.write(directory.resolve("ranker.onnx"), model);
+    String publish = "publish ranker 7 " + file + " --execute";
+    try (Simulated cluster = new Simulated(1, 3, this::open)) {
+      assertThat(cluster.quorate(publish).text(2)).contains("needs its weights w");
+
+      Files.writeString(directory.resolve("w"), "weights");
+      cluster.quorate(publish).text();
+      cluster.quorate("release ranker 7 --execute").text();
+
+      assertThat(predict(cluster, registries.keySet().iterator().next(), "w")).isEqualTo("weights");
     }
   }
 }
