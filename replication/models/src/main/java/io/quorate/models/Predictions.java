@@ -4,6 +4,8 @@ import io.quorate.core.callback.Failures;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.Verdict;
 import io.quorate.resilience.serving.ModelServer;
+import io.quorate.resilience.serving.Tensors;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 
@@ -115,7 +117,7 @@ final class Predictions<I, O> {
           }
         });
     request
-        .thenApply(value -> checked(name, version, value))
+        .thenApply(value -> checked(name, version, call.input, value))
         .whenComplete(
             (value, failure) -> {
               if (failure == null) {
@@ -127,7 +129,7 @@ final class Predictions<I, O> {
     return attempt;
   }
 
-  private ModelRegistry.Answer<O> checked(String name, String version, O value) {
+  private ModelRegistry.Answer<O> checked(String name, String version, I input, O value) {
     RuntimeException thrown = null;
     try {
       if (check.test(value)) {
@@ -136,7 +138,20 @@ final class Predictions<I, O> {
     } catch (RuntimeException e) {
       thrown = e;
     }
-    throw new IllegalStateException(
-        "the check has rejected an answer of version " + version + " of " + name, thrown);
+    String rejection =
+        "the check has rejected an answer of version "
+            + version
+            + " of "
+            + name
+            + (thrown == null ? "" : ": " + Failures.reason(thrown));
+    // Arithmetic passes NaN on, so the caller has caused such an answer.
+    Optional<String> cause = nonFinite(value).flatMap(found -> nonFinite(input));
+    throw cause.isPresent()
+        ? new IllegalArgumentException("input " + cause.orElseThrow() + ", so " + rejection, thrown)
+        : new IllegalStateException(rejection, thrown);
+  }
+
+  private static Optional<String> nonFinite(Object value) {
+    return value instanceof Tensors tensors ? tensors.firstNonFinite() : Optional.empty();
   }
 }

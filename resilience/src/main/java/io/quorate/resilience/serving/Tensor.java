@@ -5,6 +5,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.Optional;
 
 /**
  * A typed array with a shape. The values are not copied: do not change them afterwards.
@@ -202,6 +203,36 @@ public final class Tensor {
     int present = Math.max(0, Math.min(count, rows() - from));
     System.arraycopy(values, from * width, some, 0, present * width);
     return new Tensor(type, isTyped, some, withRows(shape, count));
+  }
+
+  /** Describes the first NaN or infinite element. */
+  Optional<String> firstNonFinite() {
+    if (values instanceof float[] floats) {
+      for (int i = 0; i < floats.length; i++) {
+        if (!Float.isFinite(floats[i])) {
+          return nonFinite(Float.isNaN(floats[i]), i);
+        }
+      }
+    } else if (values instanceof double[] doubles) {
+      for (int i = 0; i < doubles.length; i++) {
+        if (!Double.isFinite(doubles[i])) {
+          return nonFinite(Double.isNaN(doubles[i]), i);
+        }
+      }
+    } else if (type == Type.FP16 || type == Type.BF16) {
+      short[] bits = (short[]) values;
+      int infinity = type == Type.FP16 ? 0x7C00 : 0x7F80;
+      for (int i = 0; i < bits.length; i++) {
+        if ((bits[i] & 0x7FFF) >= infinity) {
+          return nonFinite((bits[i] & 0x7FFF) > infinity, i);
+        }
+      }
+    }
+    return Optional.empty();
+  }
+
+  private static Optional<String> nonFinite(boolean isNan, int index) {
+    return Optional.of((isNan ? "NaN" : "Infinity") + " at index " + index);
   }
 
   private static long[] withRows(long[] shape, int rows) {

@@ -1,6 +1,8 @@
 package io.quorate.resilience.serving;
 
 import java.util.Collections;
+import java.util.Map;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
@@ -43,5 +45,21 @@ public record Tensors(SortedMap<String, Tensor> byName) {
   /** The rows of the first tensor; 1 if there is none. */
   public int rows() {
     return byName.isEmpty() ? 1 : byName.get(byName.firstKey()).rows();
+  }
+
+  /**
+   * Describes the first NaN or infinite element, such as {@code y has NaN at index 3}. The index
+   * counts all elements of the tensor. Takes linear time.
+   *
+   * @since 0.2.0
+   */
+  public Optional<String> firstNonFinite() {
+    for (Map.Entry<String, Tensor> entry : byName.entrySet()) {
+      Optional<String> found = entry.getValue().firstNonFinite();
+      if (found.isPresent()) {
+        return Optional.of(entry.getKey() + " has " + found.orElseThrow());
+      }
+    }
+    return Optional.empty();
   }
 }

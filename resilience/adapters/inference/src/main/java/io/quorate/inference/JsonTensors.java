@@ -127,6 +127,10 @@ final class JsonTensors {
   }
 
   private double number() throws IOException {
+    // JavaScript and pandas write NaN, which marks a missing feature, as null.
+    if (json.currentToken() == JsonToken.VALUE_NULL) {
+      return Double.NaN;
+    }
     if (json.currentToken() == JsonToken.VALUE_STRING && NOT_FINITE.contains(json.getText())) {
       return Double.parseDouble(json.getText());
     }

@@ -35,7 +35,7 @@ record Reply(int status, Body body, Optional<String> encoding, String contentTyp
     // The exceptions of loaders and models may name paths on the server.
     if (status == 404 && !(failure instanceof StatusException)) {
       message = "this server has no such model or version";
-    } else if (status == 500) {
+    } else if (status == 500 && !(failure instanceof StatusException)) {
       message =
           "the model has failed or cannot be loaded ("
               + failure.getClass().getSimpleName()

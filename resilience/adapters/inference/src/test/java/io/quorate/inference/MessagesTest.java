@@ -236,4 +236,14 @@ class MessagesTest {
         .isInstanceOfSatisfying(StatusException.class, e -> assertThat(e.status).isEqualTo(400))
         .hasMessageContaining("ask for binary data");
   }
+
+  @Test
+  void null_is_nan_among_floats_and_is_refused_among_integers() {
+    for (String type : List.of("FP16", "BF16", "FP32", "FP64")) {
+      Tensor ages = input("'shape':[2],'datatype':'" + type + "','data':[1,null]");
+      assertThat(Tensors.of("age", ages).firstNonFinite()).contains("age has NaN at index 1");
+    }
+    assertThatThrownBy(() -> input("'shape':[1],'datatype':'INT32','data':[null]"))
+        .hasMessageContaining("must be INT32, was null");
+  }
 }

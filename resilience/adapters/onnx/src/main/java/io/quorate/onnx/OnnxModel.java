@@ -322,8 +322,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     // Some exports, such as that of YOLO with a dynamic size, declare no shape at all.
     boolean fits =
         (wanted.length == 0 || shape.length == wanted.length)
-            && tensor.fits(OrtTensors.typeOf(info))
-            && !(tensor.values() instanceof byte[][]);
+            && tensor.fits(OrtTensors.typeOf(info));
     for (int i = joins ? 1 : 0; i < wanted.length && fits; i++) {
       fits = wanted[i] < 0 || wanted[i] == shape[i];
     }
@@ -334,6 +333,13 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     if (fixedRows > 0 && tensor.rows() != rows) {
       throw new IllegalArgumentException(
           "input " + name + " must have " + rows + " rows like the other inputs, was " + tensor);
+    }
+    if (tensor.values() instanceof byte[][]) {
+      throw new IllegalArgumentException(
+          "input "
+              + name
+              + " must be texts in UTF-8, was binary data, which ONNX Runtime for Java cannot"
+              + " pass to a model");
     }
     // The native code of the runtime would crash the process.
     if (tensor.values() instanceof String[] texts && Arrays.asList(texts).contains(null)) {

@@ -601,4 +601,14 @@ class OnnxModelTest {
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageEndingWith("ONNX file: its weights are missing; put [weights.bin] beside it");
   }
+
+  @Test
+  void bytes_that_are_not_utf_8_are_refused_for_that_reason() {
+    try (OnnxModel model =
+        OnnxModel.open(model(column(node("Identity", List.of("x"), "y"), STRING, ANY)))) {
+      Tensors binary = Tensors.of("x", Tensor.of(new byte[][] {{(byte) 0xFF}}, 1, 1));
+
+      assertThatThrownBy(() -> model.check(binary)).hasMessageContaining("must be texts in UTF-8");
+    }
+  }
 }

@@ -13,13 +13,12 @@ import io.quorate.models.ReplicaOptions;
 import io.quorate.onnx.OnnxModel;
 import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.ServingOptions;
-import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
 import java.io.IOException;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
-import java.util.stream.IntStream;
 
 /** Starts a member or a replica of a cluster, and opens the registry for ONNX models. */
 final class ClusterModels {
@@ -45,7 +44,7 @@ final class ClusterModels {
                     node.environment(its.withListen(listen))
                         .withMetrics(http.metrics().orElseThrow()));
     ModelRegistry<Tensors, Tensors> registry =
-        ModelRegistry.remote(replica, ClusterModels::load, options, check(node));
+        ModelRegistry.remote(replica, ClusterModels::load, options, check(node.allowsNan));
     return new Models(
         RegistrySource.of(registry),
         registry.ended(),
@@ -62,7 +61,7 @@ final class ClusterModels {
     Cluster cluster = Cluster.open(member);
     try {
       ModelRegistry<Tensors, Tensors> registry =
-          ModelRegistry.open(cluster, ClusterModels::load, options, check(node));
+          ModelRegistry.open(cluster, ClusterModels::load, options, check(node.allowsNan));
       // A node that was removed, or whose files cannot be used, never becomes ready.
       CompletableFuture<Void> ended =
           cluster
@@ -104,23 +103,13 @@ final class ClusterModels {
     return OnnxModel.open(files.folder().resolve(file)).withHalfOutputs();
   }
 
-  private static Predicate<Tensors> check(NodeArguments node) {
-    return answer ->
-        node.allowsNan || answer.byName().values().stream().allMatch(ClusterModels::isFinite);
-  }
-
-  static boolean isFinite(Tensor tensor) {
-    if (tensor.values() instanceof float[] floats) {
-      return IntStream.range(0, floats.length).allMatch(i -> Float.isFinite(floats[i]));
-    }
-    if (tensor.values() instanceof double[] doubles) {
-      return IntStream.range(0, doubles.length).allMatch(i -> Double.isFinite(doubles[i]));
-    }
-    if (tensor.type() == Tensor.Type.FP16 || tensor.type() == Tensor.Type.BF16) {
-      short[] bits = (short[]) tensor.values();
-      int infinity = tensor.type() == Tensor.Type.FP16 ? 0x7C00 : 0x7F80;
-      return IntStream.range(0, bits.length).allMatch(i -> (bits[i] & 0x7FFF) < infinity);
-    }
-    return true;
+  static Predicate<Tensors> check(boolean allowsNan) {
+    return answer -> {
+      Optional<String> found = allowsNan ? Optional.empty() : answer.firstNonFinite();
+      if (found.isPresent()) {
+        throw new NonFiniteAnswerException(found.orElseThrow());
+      }
+      return true;
+    };
   }
 }

@@ -1,6 +1,7 @@
 package io.quorate.serve;
 
 import io.quorate.core.RefusedException;
+import io.quorate.inference.InferenceCall;
 import io.quorate.inference.ModelSource;
 import io.quorate.models.ModelRegistry;
 import io.quorate.models.ModelStatus;
@@ -10,6 +11,7 @@ import java.nio.file.NoSuchFileException;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 
 /**
  * Lets an {@link io.quorate.inference.InferenceServer} serve a registry. Each user gets the version
@@ -86,8 +88,18 @@ public final class RegistrySource<I, O> implements ModelSource<I, O> {
       String model, String version, String user, I input, Deadline deadline) {
     CompletableFuture<ModelRegistry.Answer<O>> call = registry.answer(model, user, input, deadline);
     CompletableFuture<Answer<O>> answer =
-        call.thenApply(given -> new Answer<>(given.version(), given.value()));
+        call.thenApply(given -> new Answer<>(given.version(), given.value()))
+            .exceptionallyCompose(failure -> CompletableFuture.failedFuture(shown(failure)));
     answer.whenComplete((value, failure) -> call.cancel(false));
     return answer;
+  }
+
+  /** The server hides the text of a model's failure from clients, but not that of its own check. */
+  private static Throwable shown(Throwable thrown) {
+    Throwable failure = thrown instanceof CompletionException ? thrown.getCause() : thrown;
+    return failure instanceof IllegalStateException
+            && failure.getCause() instanceof NonFiniteAnswerException
+        ? InferenceCall.refusal(500, failure.getMessage())
+        : thrown;
   }
 }

@@ -7,6 +7,7 @@ import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.inference.InferenceOptions;
 import io.quorate.inference.InferenceServer;
 import io.quorate.models.ModelRegistry;
+import io.quorate.models.RegistryOptions;
 import io.quorate.models.ReleaseOptions;
 import io.quorate.onnx.Layer;
 import io.quorate.onnx.OnnxExport;
@@ -293,7 +294,54 @@ class MainTest {
             Tensor.of(new short[] {0x7FFF}, 1));
 
     assertThat(tensors)
-        .map(ClusterModels::isFinite)
-        .containsExactly(false, false, false, false, false, false, true, true, true);
+        .map(tensor -> Tensors.of("y", tensor).firstNonFinite().orElse("finite"))
+        .containsExactly(
+            "y has NaN at index 1",
+            "y has NaN at index 0",
+            "y has NaN at index 0",
+            "y has NaN at index 0",
+            "y has Infinity at index 0",
+            "y has Infinity at index 1",
+            "finite",
+            "finite",
+            "finite");
+  }
+
+  @Test
+  @Tag("slow")
+  void nan_in_an_answer_is_a_failure_of_the_model_only_if_the_input_was_finite() throws Exception {
+    Layer identity = new Layer(1, 1, Layer.Activation.IDENTITY);
+    Path file = folder.resolve("scale.onnx");
+    Files.write(file, OnnxExport.dense(new float[] {1e30f, 0}, List.of(identity)));
+    try (Cluster cluster =
+        Cluster.open(ClusterOptions.of("a", oneFounder()).withDirectory(folder.resolve("a")))) {
+      ModelRegistry<Tensors, Tensors> models =
+          ModelRegistry.open(
+              cluster,
+              files -> OnnxModel.open(files.path()),
+              RegistryOptions.defaults(),
+              ClusterModels.check(false));
+      try (InferenceServer server =
+          InferenceServer.open(RegistrySource.of(models), InferenceOptions.port(0))) {
+        cluster.ready().join();
+        models.publish("scale", "1", file).join();
+        models.release("scale", "1").join();
+
+        assertThat(scale(server.uri(), "1")).startsWith("200");
+        assertThat(scale(server.uri(), "NaN"))
+            .startsWith("400")
+            .contains("input x has NaN at index 0", "--allow-nan");
+        assertThat(scale(server.uri(), "1e30"))
+            .startsWith("500")
+            .contains("output y has Infinity at index 0", "--allow-nan");
+      }
+    }
+  }
+
+  private String scale(URI server, String number) throws Exception {
+    String body = REQUEST.replace("[1]}", "[" + number + "]}");
+    return call(
+        HttpRequest.newBuilder(server.resolve("/v2/models/scale/infer"))
+            .POST(HttpRequest.BodyPublishers.ofString(body)));
   }
 }
