@@ -43,12 +43,14 @@ public final class GrpcServer implements AutoCloseable {
   private static final Duration CONNECTION_AGE = Duration.ofMinutes(5);
 
   private final InferenceService service;
+  private final HealthService health;
   private final Server server;
   private final InetSocketAddress address;
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
 
-  private GrpcServer(InferenceService service, Server server) {
+  private GrpcServer(InferenceService service, HealthService health, Server server) {
     this.service = service;
+    this.health = health;
     this.server = server;
     this.address =
         new InetSocketAddress(service.options().address().getAddress(), server.getPort());
@@ -72,10 +74,12 @@ public final class GrpcServer implements AutoCloseable {
     InferenceOptions options = service.options();
     InetSocketAddress address = new InetSocketAddress(options.address().getAddress(), port);
     Executor decoders = decoders();
+    HealthService health = new HealthService(service);
     NettyServerBuilder builder =
         NettyServerBuilder.forAddress(address)
             .executor(decoders)
             .addService(new Operations(service, decoders).definition())
+            .addService(health.definition())
             .addTransportFilter(new ConnectionLimit(maxConnections))
             .handshakeTimeout(options.clientTimeout().toNanos(), TimeUnit.NANOSECONDS)
             .addStreamTracerFactory(Upload.factory())
@@ -89,7 +93,7 @@ public final class GrpcServer implements AutoCloseable {
     options.tls().map(GrpcServer::forHttp2).ifPresent(builder::sslContext);
     Server server = builder.build();
     try {
-      return new GrpcServer(service, server.start());
+      return new GrpcServer(service, health, server.start());
     } catch (IOException e) {
       server.shutdownNow();
       Throwable reason = e.getCause() == null ? e : e.getCause();
@@ -153,6 +157,7 @@ public final class GrpcServer implements AutoCloseable {
   }
 
   private void stop() {
+    health.close();
     server.shutdown();
     RealTime.timer().executor().execute(this::awaitTermination);
   }

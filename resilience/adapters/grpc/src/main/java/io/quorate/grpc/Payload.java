@@ -18,6 +18,11 @@ interface Payload {
 
   /** The unary method of the protocol's service with this name. */
   static MethodDescriptor<Payload, Payload> method(String name) {
+    return method(Operations.SERVICE, name, MethodDescriptor.MethodType.UNARY);
+  }
+
+  static MethodDescriptor<Payload, Payload> method(
+      String service, String name, MethodDescriptor.MethodType type) {
     MethodDescriptor.Marshaller<Payload> marshaller =
         new MethodDescriptor.Marshaller<>() {
           @Override
@@ -31,8 +36,8 @@ interface Payload {
           }
         };
     return MethodDescriptor.newBuilder(marshaller, marshaller)
-        .setType(MethodDescriptor.MethodType.UNARY)
-        .setFullMethodName(MethodDescriptor.generateFullMethodName(Operations.SERVICE, name))
+        .setType(type)
+        .setFullMethodName(MethodDescriptor.generateFullMethodName(service, name))
         .build();
   }
 

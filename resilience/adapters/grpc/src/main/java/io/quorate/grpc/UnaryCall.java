@@ -16,7 +16,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** One call, from its headers until its status is sent. gRPC calls the listener serially. */
+/**
+ * A call with one request, from its headers until its status is sent. gRPC calls the listener
+ * serially.
+ */
 final class UnaryCall extends ServerCall.Listener<Payload> {
   /** Computes the response to a complete request, in the context of its call. */
   interface Handler {
@@ -47,6 +50,7 @@ final class UnaryCall extends ServerCall.Listener<Payload> {
   private byte[] request;
 
   private boolean isComputing;
+  private volatile boolean hasSentHeaders;
 
   UnaryCall(
       InferenceService service,
@@ -147,10 +151,18 @@ final class UnaryCall extends ServerCall.Listener<Payload> {
     Status status = failure == null ? Status.OK : status(failure);
     call.release();
     if (status.isOk()) {
-      stream.sendHeaders(new Metadata());
-      stream.sendMessage(() -> response);
+      send(response);
     }
     stream.close(status, new Metadata());
+  }
+
+  /** Sends a response. The handler of a streaming method may call this until it has answered. */
+  void send(byte[] response) {
+    if (!hasSentHeaders) {
+      hasSentHeaders = true;
+      stream.sendHeaders(new Metadata());
+    }
+    stream.sendMessage(() -> response);
   }
 
   private Status status(Throwable thrown) {

@@ -1,11 +1,16 @@
 package io.quorate.grpc;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.grpc.CallOptions;
 import io.grpc.ManagedChannel;
 import io.grpc.StatusRuntimeException;
+import io.grpc.health.v1.HealthCheckRequest;
+import io.grpc.health.v1.HealthCheckResponse;
+import io.grpc.health.v1.HealthCheckResponse.ServingStatus;
+import io.grpc.health.v1.HealthGrpc;
 import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.ClientCalls;
 import io.quorate.core.MetricsRegistry;
@@ -27,6 +32,7 @@ import java.nio.file.NoSuchFileException;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.HashSet;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
@@ -309,5 +315,38 @@ class GrpcServerTest {
     } catch (StatusRuntimeException closed) {
       return false;
     }
+  }
+
+  private static HealthCheckRequest healthOf(String service) {
+    return HealthCheckRequest.newBuilder().setService(service).build();
+  }
+
+  private HealthGrpc.HealthBlockingStub health() {
+    return HealthGrpc.newBlockingStub(channel).withDeadlineAfter(1, TimeUnit.MINUTES);
+  }
+
+  @Test
+  void the_standard_health_check_reports_readiness() {
+    assertThat(health().check(healthOf("")).getStatus()).isEqualTo(ServingStatus.SERVING);
+    assertThatThrownBy(() -> health().check(healthOf("other"))).hasMessageStartingWith("NOT_FOUND");
+
+    http.service().beginDrain();
+
+    assertThat(health().check(healthOf(Operations.SERVICE)).getStatus())
+        .isEqualTo(ServingStatus.NOT_SERVING);
+  }
+
+  @Test
+  void a_health_watch_sees_a_drain_and_does_not_delay_its_end() {
+    Iterator<HealthCheckResponse> watch = health().watch(healthOf(""));
+    assertThat(watch.next().getStatus()).isEqualTo(ServingStatus.SERVING);
+
+    http.service().beginDrain();
+    assertThat(watch.next().getStatus()).isEqualTo(ServingStatus.NOT_SERVING);
+    CompletableFuture<Void> drained = server.drain(Duration.ZERO);
+
+    watch.forEachRemaining(
+        last -> assertThat(last.getStatus()).isEqualTo(ServingStatus.NOT_SERVING));
+    assertThat(drained).succeedsWithin(MINUTE);
   }
 }
