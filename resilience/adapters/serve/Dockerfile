@@ -2,4 +2,6 @@ FROM eclipse-temurin:17-jre
 # glibc then returns the memory of closed models to the system.
 ENV MALLOC_MMAP_THRESHOLD_=131072 MALLOC_ARENA_MAX=2
 COPY resilience/adapters/serve/target/quorate-serve.jar consensus/adapters/cli/target/quorate-cli.jar /
+# The command line, for jobs that publish and release.
+RUN printf '#!/bin/sh\nexec java -jar /quorate-cli.jar "$@"\n' > /usr/local/bin/quorate && chmod 755 /usr/local/bin/quorate
 ENTRYPOINT ["java", "-Xms512m", "-Xmx512m", "-XX:+AlwaysPreTouch", "-jar", "/quorate-serve.jar"]

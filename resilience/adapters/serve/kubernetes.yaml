@@ -89,9 +89,11 @@ spec:
           readinessProbe:
             httpGet: { path: /v2/health/ready, port: 8000 }
             periodSeconds: 2
+            timeoutSeconds: 2
           livenessProbe:
             httpGet: { path: /v2/health/live, port: 8000 }
             initialDelaySeconds: 60
+            timeoutSeconds: 5
             failureThreshold: 6
           resources:
             requests: { cpu: "1", memory: 1Gi }
@@ -129,6 +131,13 @@ spec:
     spec:
       terminationGracePeriodSeconds: 90
       securityContext: { runAsUser: 1000, runAsNonRoot: true, fsGroup: 1000 }
+      # A preference, so that the autoscaler can still add replicas when a machine is full.
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: { app: quorate-replica }
       containers:
         - name: replica
           image: quorate-serve:1
@@ -152,12 +161,14 @@ spec:
           readinessProbe:
             httpGet: { path: /v2/health/ready, port: 8000 }
             periodSeconds: 2
+            timeoutSeconds: 2
           livenessProbe:
             httpGet: { path: /v2/health/live, port: 8000 }
             initialDelaySeconds: 60
+            timeoutSeconds: 5
             failureThreshold: 6
           resources:
-            requests: { cpu: "2", memory: 4Gi }
+            requests: { cpu: "2", memory: 4Gi, ephemeral-storage: 10Gi }
             limits: { cpu: "2", memory: 4Gi }
           volumeMounts:
             - { name: data, mountPath: /data }
@@ -165,7 +176,7 @@ spec:
             - { name: rights, mountPath: /rights, readOnly: true }
       volumes:
         - name: data
-          emptyDir: {}
+          emptyDir: { sizeLimit: 8Gi }
         - name: tls
           secret: { secretName: quorate-replica, defaultMode: 0440 }
         - name: rights
