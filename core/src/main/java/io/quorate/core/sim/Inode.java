@@ -38,6 +38,9 @@ final class Inode {
   private long durableSize;
   private final List<Change> pending = new ArrayList<>();
 
+  /** The last write that a full disk has cut short; null if there was none. */
+  private Change.Write lastAttempt;
+
   Inode(long number) {
     this.number = number;
   }
@@ -78,6 +81,22 @@ final class Inode {
     pending.add(new Change.Write(position, bytes.length, isZero ? null : bytes));
     visible.write(position, bytes, 0, bytes.length);
     visibleSize = Math.max(visibleSize, position + bytes.length);
+  }
+
+  /**
+   * Call this after a write that a full disk has cut short. If it covers the previous such write,
+   * that one is no longer kept, since retries would otherwise fill the heap.
+   */
+  void dropSupersededAttempt() {
+    Change.Write attempt = (Change.Write) pending.get(pending.size() - 1);
+    int index = lastAttempt == null ? -1 : pending.lastIndexOf(lastAttempt);
+    if (index >= 0
+        && index < pending.size() - 1
+        && attempt.position() == lastAttempt.position()
+        && attempt.length() >= lastAttempt.length()) {
+      pending.remove(index);
+    }
+    lastAttempt = attempt;
   }
 
   void truncate(long size) {

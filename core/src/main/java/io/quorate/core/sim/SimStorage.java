@@ -3,8 +3,8 @@ package io.quorate.core.sim;
 import io.quorate.core.sim.SimDisk.Call;
 import io.quorate.core.storage.NoSpaceException;
 import io.quorate.core.storage.Storage;
-import io.quorate.core.storage.StorageException.Problem;
 import io.quorate.core.storage.StorageException;
+import io.quorate.core.storage.StorageException.Problem;
 import io.quorate.core.storage.StorageFile;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -187,6 +187,7 @@ final class SimStorage implements Storage {
       disk.wrote(bytes);
       inode.write(position, bytes);
       if (isFull) {
+        inode.dropSupersededAttempt();
         throw new NoSpaceException(
             "write " + path + " at offset " + position + ": no space left on device");
       }
