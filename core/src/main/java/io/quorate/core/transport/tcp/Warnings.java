@@ -22,6 +22,11 @@ final class Warnings {
   private static final int MAX_REMEMBERED = 1_024;
   static final int MAX_PER_CAUSE = 20;
 
+  /** Longer than every reason of this library, whose remedy is at its end. */
+  private static final int MAX_REASON_LENGTH = 1_000;
+
+  private static final int PIECE_LENGTH = 50;
+
   /** The warnings of one cause since {@code startNanos}. */
   private static final class Period {
     final long startNanos;
@@ -52,16 +57,16 @@ final class Warnings {
   /** {@code peer} is a node or a host, and {@code detail} may be what the peer says. */
   void connectionEnded(CloseReason reason, String peer, String detail) {
     if (reason.isOrdinary()) {
-      log.debug("connection ended peer={} reason={} detail={}", peer, reason, Text.quote(detail));
+      log.debug("connection ended peer={} reason={} detail={}", peer, reason, quoteReason(detail));
     } else if (isDue(reason.name(), peer)) {
-      log.warn("connection ended peer={} reason={} detail={}", peer, reason, Text.quote(detail));
+      log.warn("connection ended peer={} reason={} detail={}", peer, reason, quoteReason(detail));
     }
   }
 
   /** Nothing can be sent to {@code peer}; {@code why} may be what the peer says. */
   void unreachable(NodeId peer, Address address, String why) {
     if (isDue("unreachable", peer.value())) {
-      log.warn("cannot reach peer={} address={} cause={}", peer, address, Text.quote(why));
+      log.warn("cannot reach peer={} address={} cause={}", peer, address, quoteReason(why));
     }
   }
 
@@ -82,6 +87,18 @@ final class Warnings {
     if (isDue("connection refused", limit + " " + host)) {
       log.warn("connection refused host={} limit={}", host, limit);
     }
+  }
+
+  /** As {@link Text#quote}, which would cut the remedy off. */
+  static String quoteReason(String reason) {
+    String shown = Text.excerpt(String.valueOf(reason), MAX_REASON_LENGTH);
+    StringBuilder out = new StringBuilder("\"");
+    for (int from = 0; from < shown.length(); from += PIECE_LENGTH) {
+      String piece =
+          Text.quote(shown.substring(from, Math.min(shown.length(), from + PIECE_LENGTH)));
+      out.append(piece, 1, piece.length() - 1);
+    }
+    return out.append('"').toString();
   }
 
   /** Returns whether a warning may be logged now, and counts it. */
