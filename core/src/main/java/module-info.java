@@ -12,6 +12,9 @@ module io.quorate.core {
 
   exports io.quorate.core;
   exports io.quorate.core.admin;
+  exports io.quorate.core.admin.checks to
+      io.quorate.consensus,
+      io.quorate.replication;
   exports io.quorate.core.admin.keys to
       io.quorate.consensus,
       io.quorate.replication;
@@ -49,6 +52,9 @@ module io.quorate.core {
   exports io.quorate.core.lsm to
       io.quorate.replication,
       io.quorate.consensus;
+  exports io.quorate.core.maintenance to
+      io.quorate.consensus,
+      io.quorate.replication;
   exports io.quorate.core.membership;
   exports io.quorate.core.pubsub;
   exports io.quorate.core.pubsub.bus to
@@ -66,6 +72,7 @@ module io.quorate.core {
   exports io.quorate.core.wal;
 
   uses io.quorate.core.launch.Launcher;
+  uses io.quorate.core.maintenance.StoreProvider;
 
   provides io.quorate.core.launch.Launcher with
       io.quorate.core.runtime.RealLauncher;

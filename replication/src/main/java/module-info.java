@@ -13,4 +13,7 @@ module io.quorate.replication {
   exports io.quorate.replication.parameters;
   exports io.quorate.replication.quorum;
   exports io.quorate.replication.training;
+
+  provides io.quorate.core.maintenance.StoreProvider with
+      io.quorate.replication.maintenance.ReplicatedStoreProvider;
 }

@@ -27,6 +27,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -112,6 +113,8 @@ public final class CatalogAgent {
     // A declaration imports its own entry, so it need not wait for the others.
     begun.complete(null);
     return insist(() -> imports.fromRecords().thenCompose(done -> store.enrol(self)))
+        // A node that is ready must know the stores that it has to maintain.
+        .thenCompose(enrolled -> insist(() -> store.read().thenAccept(first -> latest = first)))
         .thenRun(
             () -> {
               watch = store.watch(() -> scope.execute(this::refresh));
@@ -167,6 +170,15 @@ public final class CatalogAgent {
               }
               return refusal;
             });
+  }
+
+  /** Stores this node as a holder of one generation of {@code id}; false if that was dropped. */
+  public CompletableFuture<Boolean> hold(ComponentId id, long generation) {
+    Predicate<Entry> exists =
+        entry -> entry.generation() == generation && !entry.phase().isDropped();
+    return store
+        .change(id, entry -> exists.test(entry) ? Entries.held(entry, List.of(self)) : entry)
+        .thenApply(stored -> stored.filter(exists).isPresent());
   }
 
   /** Records that {@code id} has been ready. */

@@ -77,6 +77,11 @@ public final class CatalogRequests {
     return new Entry(1, Spec.of(Spec.Data.NONE), job.phase(), new TreeSet<>());
   }
 
+  /** Lets the unreachable {@code nodes} leave, even if the closed entry loses its majority. */
+  public CompletableFuture<?> acceptLoss(ComponentId id, List<NodeId> nodes) {
+    return store.acceptLoss(id, nodes);
+  }
+
   /** Stores a tombstone, and completes once all reachable members have deleted their files. */
   public CompletableFuture<Void> drop(ComponentId id, boolean evenIfOpen, Duration timeout) {
     long deadlineNanos = scope.nowNanos() + Spans.countable(timeout).toNanos();
@@ -120,12 +125,9 @@ public final class CatalogRequests {
               older.addAll(survey.withoutCatalog());
               if (!older.isEmpty()) {
                 throw new RefusedException("dropping " + id + " needs this release on " + older);
-              } else if (!evenIfOpen && !survey.openers(id).isEmpty()) {
+              } else if (!evenIfOpen && !survey.users(id).isEmpty()) {
                 throw new RefusedException(
-                    id
-                        + " is open on "
-                        + Words.names(survey.openers(id))
-                        + "; close it there first");
+                    id + " is open on " + Words.names(survey.users(id)) + "; close it there first");
               }
             });
   }

@@ -44,6 +44,7 @@ import java.util.function.UnaryOperator;
  * catalog/entry/KIND/NAME          an entry, or its tombstone
  * catalog/job/KIND/NAME            the record of a job
  * catalog/receipt/NODE/KIND/NAME   the outcome of a handoff
+ * catalog/accepted/KIND/NAME       the holders of a closed entry that an operator has given up
  * catalog/level/NODE               exists once the node declares its components
  * </pre>
  */
@@ -52,6 +53,7 @@ public final class CatalogStore {
   public static final String JOBS = PREFIX + "job/";
   private static final String ENTRIES = PREFIX + "entry/";
   private static final String RECEIPTS = PREFIX + "receipt/";
+  private static final String ACCEPTED = PREFIX + "accepted/";
   private static final String LEVELS = PREFIX + "level/";
   private static final String BEGUN = "begun/";
   private static final int MAX_ITEMS = 100_000;
@@ -66,6 +68,7 @@ public final class CatalogStore {
   private final ConsistentStore<String, Entry> entries;
   private final ConsistentStore<String, JobRecord> jobs;
   private final ConsistentStore<String, Receipt> receipts;
+  private final ConsistentStore<String, Listing> accepted;
   private final ConsistentStore<String, Long> levels;
   private final ConsistentStore<String, Listing> list;
 
@@ -80,6 +83,7 @@ public final class CatalogStore {
     this.entries = view(all, ENTRIES, CatalogCodec.ENTRY);
     this.jobs = view(all, JOBS, CatalogCodec.JOB);
     this.receipts = view(all, RECEIPTS, CatalogCodec.RECEIPT);
+    this.accepted = view(all, ACCEPTED, Listing.CODEC);
     this.levels = view(all, LEVELS, Codec.LONG);
     this.list = view(all, ListState.PREFIX, Listing.CODEC);
   }
@@ -287,6 +291,7 @@ public final class CatalogStore {
                   .delete(begunKey(id))
                   .delete("first/" + name)
                   .delete(JOBS + id)
+                  .delete(ACCEPTED + id)
                   .commit()
                   .thenRun(() -> {});
             });
@@ -336,10 +341,50 @@ public final class CatalogStore {
   /** Stores a receipt that was inferred from reports, unless the component has given one. */
   public CompletableFuture<?> recordIfAbsent(Receipt receipt) {
     return receipts
-        .transaction()
+        .get(keyOf(receipt))
+        .thenCompose(
+            found -> {
+              Transaction<String, Receipt> write = receipts.transaction().evenIfFull();
+              // A component that runs on only some nodes cannot tell that it is closed on the
+              // others.
+              found
+                  .filter(own -> receipt.isUnrepaired() && own.value().loss().isPresent())
+                  .ifPresentOrElse(
+                      own -> write.ifVersion(keyOf(receipt), own.version()),
+                      () -> write.ifAbsent(keyOf(receipt)));
+              return write.put(keyOf(receipt), receipt).commit();
+            });
+  }
+
+  /** Reads the facts that protect closed components. */
+  public CompletableFuture<ClosedMajority> closedMajority() {
+    return read()
+        .thenCombine(scan(accepted), (catalog, found) -> new ClosedMajority(catalog, byId(found)));
+  }
+
+  /** Lets {@code nodes} leave even if {@code id} loses its majority with them. */
+  CompletableFuture<?> acceptLoss(ComponentId id, Collection<NodeId> nodes) {
+    return accepted.transaction().evenIfFull().put(id.toString(), Listing.of(0, nodes)).commit();
+  }
+
+  /** The receipts of nodes whose replicas have not been rebuilt. */
+  public CompletableFuture<List<Receipt>> unrepaired() {
+    return scan(receipts)
+        .thenApply(
+            found ->
+                found.items().stream()
+                    .map(Scan.Item::value)
+                    .filter(Receipt::isUnrepaired)
+                    .toList());
+  }
+
+  /** Records that the replica of an {@link #unrepaired} receipt has been rebuilt. */
+  public CompletableFuture<?> markRepaired(Receipt receipt) {
+    return keys.transaction()
         .evenIfFull()
-        .ifAbsent(keyOf(receipt))
-        .put(keyOf(receipt), receipt)
+        .ifPresent(RECEIPTS + keyOf(receipt))
+        .put(RECEIPTS + keyOf(receipt), CatalogCodec.RECEIPT.encode(receipt.repaired()))
+        .delete(ACCEPTED + receipt.component())
         .commit();
   }
 

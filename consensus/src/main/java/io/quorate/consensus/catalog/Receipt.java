@@ -9,4 +9,17 @@ import java.util.Optional;
  *
  * @param loss the reason why writes may be lost; empty after a handoff
  */
-public record Receipt(NodeId node, ComponentId component, Optional<String> loss) {}
+public record Receipt(NodeId node, ComponentId component, Optional<String> loss) {
+  /** The stored reason for a replica that has not been rebuilt; part of the catalog's format. */
+  static final String CLOSED = "no reachable node had it open";
+
+  /** Returns whether the node has left a closed component, which still lacks that replica. */
+  public boolean isUnrepaired() {
+    return loss.equals(Optional.of(CLOSED));
+  }
+
+  /** This receipt after the component has been opened, and has rebuilt the replica. */
+  Receipt repaired() {
+    return new Receipt(node, component, Optional.of("the node left while it was closed"));
+  }
+}

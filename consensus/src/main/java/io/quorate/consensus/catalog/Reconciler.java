@@ -186,7 +186,7 @@ public final class Reconciler {
     Listing problem = list.get(Listing.PROBLEM);
     for (NodeId node : departing) {
       if (!seen.survey.isSilent(node.value())) {
-        held(entries, node)
+        held(entries, seen.survey, node)
             .filter(id -> !seen.components.contains(ReleasedLayout.nameOf(id)))
             .forEach(id -> obstacles.add("no node can move " + id + " yet"));
       } else if (problem.covers(list.wanted().number(), List.of(CATALOG))
@@ -198,9 +198,12 @@ public final class Reconciler {
   }
 
   private static Stream<ComponentId> held(
-      SortedMap<ComponentId, Catalog.Entry> entries, NodeId node) {
+      SortedMap<ComponentId, Catalog.Entry> entries, Survey survey, NodeId node) {
     return entries.entrySet().stream()
-        .filter(each -> each.getValue().holdsData() && each.getValue().holders().contains(node))
+        .filter(
+            each ->
+                survey.mayHaveData(each.getKey(), each.getValue())
+                    && each.getValue().holders().contains(node))
         .map(Map.Entry::getKey);
   }
 
@@ -208,20 +211,21 @@ public final class Reconciler {
       SortedMap<ComponentId, Catalog.Entry> entries, Observations seen, List<NodeId> departing) {
     List<Receipt> receipts = new ArrayList<>();
     for (NodeId node : departing) {
-      held(entries, node)
+      held(entries, seen.survey, node)
           .forEach(
-              id ->
-                  receipts.add(
-                      new Receipt(node, id, loss(id, entries.get(id).spec(), seen, node))));
+              id -> receipts.add(new Receipt(node, id, loss(id, entries.get(id), seen, node))));
     }
     return receipts;
   }
 
-  private static Optional<String> loss(ComponentId id, Spec spec, Observations seen, NodeId node) {
+  private static Optional<String> loss(
+      ComponentId id, Catalog.Entry entry, Observations seen, NodeId node) {
     if (!seen.components.contains(ReleasedLayout.nameOf(id))) {
-      return Optional.of("no reachable node had it open");
-    } else if (spec.data() == Spec.Data.CONSENSUS) {
+      return Optional.of(Receipt.CLOSED);
+    } else if (entry.spec().data() == Spec.Data.CONSENSUS) {
       return Optional.empty();
+    } else if (seen.survey.isSilent(node.value()) && seen.survey.isRetired(id)) {
+      return Optional.of(Receipt.CLOSED);
     }
     return seen.survey.isSilent(node.value())
         ? Optional.of("the node was unreachable")

@@ -125,8 +125,10 @@ public final class Cluster implements ClusterNode, Lifecycle {
         new ClusterContext(
             coordination, scope, identity, admin, observer, founding, entries, catalog);
     this.components = new OpenComponents(context);
-    this.operations = new ClusterOperations(context, components, start.founders());
+    StoreMaintainer maintainer = new StoreMaintainer(context, components, this);
+    this.operations = new ClusterOperations(context, components, maintainer, start.founders());
     this.end = new JointEnd(environment);
+    end.onFailure(operations::failed);
     end.failWith(coordination.ended());
     identity.join(new IdentityMember());
     AgreedIdentity agreedId =
@@ -138,7 +140,8 @@ public final class Cluster implements ClusterNode, Lifecycle {
             .thenCompose(
                 agreed ->
                     CompletableFuture.allOf(
-                        entries.begin(agreedId.hasOriginalFounders()), components.begin()));
+                        entries.begin(agreedId.hasOriginalFounders()),
+                        components.begin(maintainer)));
     components.await(
         Kinds.COORDINATION_GROUP, () -> joined.thenCompose(member -> coordination.ready()));
     Registration calls = FounderCalls.start(context, start);
@@ -353,9 +356,10 @@ public final class Cluster implements ClusterNode, Lifecycle {
       String name, Codec<K> keys, Codec<V> values, ShardOptions options) {
     Objects.requireNonNull(options, "options");
     ShardedStore<K, V> store = ShardedStore.open(raft, name, agreed(name), keys, values, stores);
-    end.await(store.ended());
     ClusterShards shards = new ClusterShards(store, name, options, context);
-    adopt("sharded", name, shards);
+    if (!adopt(new ComponentId("sharded", name), shards).isMaintained()) {
+      end.await(store.ended());
+    }
     components.activate(new ComponentId("sharded", name), shards.begin(components.declarations()));
     return store;
   }
@@ -516,10 +520,17 @@ public final class Cluster implements ClusterNode, Lifecycle {
   @Override
   public Registration adopt(String kind, String name, Component component) {
     Objects.requireNonNull(component, "component");
-    OpenComponents.Open open = components.adopt(new ComponentId(kind, name), component);
+    return adopt(new ComponentId(kind, name), component);
+  }
+
+  private OpenComponents.Open adopt(ComponentId id, Component component) {
+    OpenComponents.Open open = components.adopt(id, component);
     open.await(component::ready);
     open.own(closeInOrder(() -> component.shutdown().exceptionally(reportedByEnd -> null)));
-    end.failWith(component.ended().thenRun(open::close));
+    CompletableFuture<Void> released = component.ended().thenRun(open::close);
+    if (!open.isMaintained()) {
+      end.failWith(released);
+    }
     return open;
   }
 

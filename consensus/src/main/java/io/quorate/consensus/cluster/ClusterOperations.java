@@ -6,6 +6,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
+import io.quorate.core.admin.checks.ReadCheck;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Phase;
@@ -20,17 +21,19 @@ import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 
 /**
  * The status of a node as a part of its cluster, and the operators' actions on the catalog.
  * Thread-safe.
  */
-final class ClusterOperations implements Operable {
+final class ClusterOperations implements Operable, ReadCheck {
   /** An election must not take all nodes out of service. */
   private static final long LEADERLESS_NANOS = 6_000_000_000L;
 
@@ -42,6 +45,8 @@ final class ClusterOperations implements Operable {
   private final ClusterContext context;
   private final OpenComponents components;
   private final CatalogRequests requests;
+  private final StoreMaintainer maintainer;
+  private final ReadMonitor reads;
   private final SortedSet<NodeId> founders;
 
   /** The last time at which this node knew a leader of the coordination group. */
@@ -49,7 +54,16 @@ final class ClusterOperations implements Operable {
 
   private volatile boolean closing;
 
-  ClusterOperations(ClusterContext context, OpenComponents components, SortedSet<NodeId> founders) {
+  /** The error that has ended this node. */
+  private volatile Optional<String> failure = Optional.empty();
+
+  ClusterOperations(
+      ClusterContext context,
+      OpenComponents components,
+      StoreMaintainer maintainer,
+      SortedSet<NodeId> founders) {
+    this.maintainer = maintainer;
+    this.reads = new ReadMonitor(context, this::isMember, this::limitNanos);
     this.context = context;
     this.components = components;
     this.founders = founders;
@@ -58,7 +72,14 @@ final class ClusterOperations implements Operable {
         new CatalogRequests(
             context.catalog(), context.coordination().all(), context.observer(), context.scope());
     this.ledNanos = context.scope().nowNanos();
-    context.scope().every(TICK_NANOS, this::noteLeader);
+    context
+        .scope()
+        .every(
+            TICK_NANOS,
+            () -> {
+              noteLeader();
+              maintainer.round();
+            });
   }
 
   CatalogRequests requests() {
@@ -67,6 +88,27 @@ final class ClusterOperations implements Operable {
 
   void closing() {
     closing = true;
+    maintainer.stop();
+  }
+
+  /** Reports an error that has stopped a component, even if the component no longer reports. */
+  void failed(Throwable cause) {
+    // Every peer can read reports, and the message may have data of users.
+    failure =
+        Optional.of(
+            "a component has ended with "
+                + cause.getClass().getSimpleName()
+                + ", which Cluster.ended() has in full");
+  }
+
+  @Override
+  public CompletableFuture<?> tryRead(boolean forPeer) {
+    return reads.tryRead(forPeer);
+  }
+
+  private boolean isMember() {
+    Detail.Standing now = standing();
+    return now == Detail.Standing.MEMBER || now == Detail.Standing.CUT_OFF;
   }
 
   private void noteLeader() {
@@ -88,20 +130,28 @@ final class ClusterOperations implements Operable {
     } else if (listed.stream().noneMatch(node -> node.id().equals(self))) {
       return Detail.Standing.LEAVING;
     }
+    return context.scope().nowNanos() - ledNanos > limitNanos()
+        ? Detail.Standing.CUT_OFF
+        : Detail.Standing.MEMBER;
+  }
+
+  /** The time for which this node may be without a leader, or without a successful read. */
+  private long limitNanos() {
     boolean moving =
         context.catalog().latest().members().values().stream()
             .map(Catalog.Member::state)
             .anyMatch(
                 state ->
                     state == Catalog.Member.State.JOINING || state == Catalog.Member.State.LEAVING);
-    return context.scope().nowNanos() - ledNanos
-            > (moving ? LEADERLESS_WHILE_MOVING_NANOS : LEADERLESS_NANOS)
-        ? Detail.Standing.CUT_OFF
-        : Detail.Standing.MEMBER;
+    return moving ? LEADERLESS_WHILE_MOVING_NANOS : LEADERLESS_NANOS;
   }
 
   @Override
   public CompletableFuture<Report> report() {
+    return maintainer.describe().thenApply(this::report);
+  }
+
+  private Report report(Detail.Closed closed) {
     List<Startup> startups = components.startups();
     Map<ComponentId, String> awaited = new LinkedHashMap<>(components.refusals());
     startups.stream()
@@ -118,15 +168,18 @@ final class ClusterOperations implements Operable {
         new Detail.Cluster(
             standing(),
             Status.names(founders),
-            startups.stream().map(Startup::id).toList(),
+            Stream.concat(startups.stream().map(Startup::id), closed.maintained().stream())
+                .toList(),
             List.copyOf(awaited.keySet()),
             startups.stream().filter(Startup::isPending).map(Startup::id).toList(),
-            summary(context.catalog().latest()));
-    return CompletableFuture.completedFuture(
-        Report.from(
-            StatusCodec.encode(
-                Status.of(knownNodes(), detail)
-                    .with(Aspect.SERVING, Condition.of(reason.isEmpty(), reason)))));
+            summary(context.catalog().latest()),
+            reads.state(),
+            closed);
+    return Report.from(
+        StatusCodec.encode(
+            Status.of(knownNodes(), detail)
+                .withFailure(failure)
+                .with(Aspect.SERVING, Condition.of(reason.isEmpty(), reason))));
   }
 
   /**
@@ -152,6 +205,12 @@ final class ClusterOperations implements Operable {
     return switch (action) {
       case "catalog" ->
           requests.list().thenApply(StatusCodec::encodeCatalog).thenApply(Report::from);
+      case "accept-loss" ->
+          requests
+              .acceptLoss(
+                  ComponentId.parse(arguments.text("entry")),
+                  arguments.texts("nodes").stream().map(NodeId::of).toList())
+              .thenApply(done -> Report.EMPTY);
       case "drop" -> {
         ComponentId id = ComponentId.parse(arguments.text("entry"));
         boolean force =

@@ -3,6 +3,7 @@ package io.quorate.consensus.cluster;
 import io.quorate.consensus.catalog.Convergence;
 import io.quorate.consensus.coordination.NodeList;
 import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.replica.Ends;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.Registration;
 import io.quorate.core.admin.Operable;
@@ -11,10 +12,12 @@ import io.quorate.core.callback.Futures;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
+import io.quorate.core.maintenance.StoreClaims;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -47,14 +50,23 @@ final class OpenComponents {
   final class Open implements Registration {
     private final ComponentId id;
     private final Lifecycle component;
+
+    /** True if the node has opened the store by itself. Its trouble then stops no traffic. */
+    private final boolean maintained;
+
     private final Deque<Registration> registrations = new ConcurrentLinkedDeque<>();
 
     /** Completes when the entry is stored, or the component has been closed after a refusal. */
     private final CompletableFuture<Void> declared = new CompletableFuture<>();
 
-    private Open(ComponentId id, Lifecycle component) {
+    private Open(ComponentId id, Lifecycle component, boolean maintained) {
+      this.maintained = maintained;
       this.id = id;
       this.component = component;
+    }
+
+    boolean isMaintained() {
+      return maintained;
     }
 
     /** Closes {@code registration} when the component is released. */
@@ -67,7 +79,9 @@ final class OpenComponents {
 
     /** Makes the node's readiness wait for the entry, and then for {@code answers}. */
     void await(Supplier<CompletableFuture<?>> answers) {
-      own(OpenComponents.this.await(id, () -> declared.thenCompose(stored -> answers.get())));
+      if (!maintained) {
+        own(OpenComponents.this.await(id, () -> declared.thenCompose(stored -> answers.get())));
+      }
     }
 
     private void accepted(long generation) {
@@ -98,8 +112,41 @@ final class OpenComponents {
   }
 
   /** Begins to declare and await components. Call this once the node is a member. */
-  CompletableFuture<Void> begin() {
-    return context.catalog().begin(this::shutdown).thenRun(() -> joined.complete(null));
+  CompletableFuture<Void> begin(StoreMaintainer maintainer) {
+    return context
+        .catalog()
+        .begin(id -> maintainer.drop(id).thenCompose(closed -> shutdown(id)))
+        .thenRun(() -> joined.complete(null));
+  }
+
+  private OptionalLong openingForMaintenance(ComponentId id) {
+    return StoreClaims.of(context.environment()).openingForMaintenance(id);
+  }
+
+  boolean isOpen(ComponentId id) {
+    return open.containsKey(id);
+  }
+
+  /** Returns whether the application has {@code id} open. */
+  boolean isUsed(ComponentId id) {
+    return Optional.ofNullable(open.get(id)).filter(its -> !its.maintained).isPresent();
+  }
+
+  /** The stores that the node has opened by itself. */
+  List<ComponentId> maintained() {
+    return open.values().stream().filter(Open::isMaintained).map(each -> each.id).toList();
+  }
+
+  /** Completes when {@code id} has its data on this node, or has closed. */
+  CompletableFuture<Void> dataOf(ComponentId id) {
+    return context
+        .scope()
+        .repeat(
+            () ->
+                Optional.ofNullable(open.get(id))
+                    .map(its -> its.component.ready())
+                    .orElse(CompletableFuture.allOf()),
+            Startup.RULE.after(failure -> !Ends.isFinal(failure)));
   }
 
   /**
@@ -109,10 +156,16 @@ final class OpenComponents {
    */
   synchronized Open declare(ComponentId id, Spec spec, Lifecycle component) {
     release(id);
-    Open added = new Open(id, component);
+    OptionalLong generation = openingForMaintenance(id);
+    Open added = new Open(id, component, generation.isPresent());
     if (open.putIfAbsent(id, added) != null) {
       throw new IllegalStateException(
           id.kind() + " " + id.name() + " is already open on this node");
+    }
+    if (added.maintained) {
+      added.accepted(generation.getAsLong());
+      added.declared.complete(null);
+      return added;
     }
     refusals.remove(id);
     Futures.pipe(
@@ -170,7 +223,7 @@ final class OpenComponents {
   /** Adopts a store that was opened on the environment, as in {@code 4aa5a810}. */
   synchronized void offer(ComponentId id, Operable.Movable store) {
     release(id);
-    if (!open.containsKey(id)) {
+    if (!open.containsKey(id) && openingForMaintenance(id).isEmpty()) {
       Open added = adopt(id, new MovableComponent(id, store));
       // Cluster.sharded replaces this opening, and activates the entry once the store is formed.
       context
@@ -185,10 +238,10 @@ final class OpenComponents {
     }
   }
 
-  /** Releases a component that came from {@link #offer}. */
+  /** Releases a component that came from {@link #offer}, or that the node has maintained. */
   synchronized void release(ComponentId id) {
     Optional.ofNullable(open.get(id))
-        .filter(its -> its.component instanceof MovableComponent)
+        .filter(its -> its.maintained || its.component instanceof MovableComponent)
         .ifPresent(Open::close);
   }
 

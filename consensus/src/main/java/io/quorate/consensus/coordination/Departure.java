@@ -1,6 +1,7 @@
 package io.quorate.consensus.coordination;
 
 import io.quorate.consensus.catalog.CatalogStore;
+import io.quorate.consensus.catalog.ClosedMajority;
 import io.quorate.consensus.catalog.NodeObserver;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
@@ -61,30 +62,28 @@ final class Departure {
 
   /** Is refused if a reachable node among {@code listed} could not hand off an entry. */
   CompletableFuture<Void> requirePossible(SortedSet<NodeId> listed) {
+    List<NodeId> departing = leaving.stream().filter(listed::contains).toList();
     return catalog
-        .entries()
+        .closedMajority()
         .thenCompose(
-            entries ->
-                entries.isEmpty()
+            closed ->
+                closed.catalog().entries().isEmpty()
                     ? CompletableFuture.allOf()
                     : survey(staying)
-                        .thenAccept(
-                            survey -> {
-                              List<String> obstacles =
-                                  new ArrayList<>(
-                                      Judge.handoffObstacles(
-                                          entries,
-                                          survey,
-                                          leaving.stream().filter(listed::contains).toList(),
-                                          staying));
-                              reachable.stream()
-                                  .filter(node -> survey.isSilent(node.value()))
-                                  .forEach(node -> obstacles.add(node + " has stopped answering"));
-                              if (!obstacles.isEmpty()) {
-                                throw new RefusedException(
-                                    "the nodes have not changed: " + String.join(". ", obstacles));
-                              }
-                            }));
+                        .thenAccept(survey -> requirePossible(departing, closed, survey)));
+  }
+
+  private void requirePossible(List<NodeId> departing, ClosedMajority closed, Survey survey) {
+    List<String> obstacles =
+        new ArrayList<>(
+            Judge.handoffObstacles(closed.catalog().entries(), survey, departing, staying));
+    obstacles.addAll(closed.obstacles(survey, departing));
+    reachable.stream()
+        .filter(node -> survey.isSilent(node.value()))
+        .forEach(node -> obstacles.add(node + " has stopped answering"));
+    if (!obstacles.isEmpty()) {
+      throw new RefusedException("the nodes have not changed: " + String.join(". ", obstacles));
+    }
   }
 
   /** Completes with the failure of the call if a reachable node has missed a handoff. */

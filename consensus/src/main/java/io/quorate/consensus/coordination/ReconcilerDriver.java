@@ -1,9 +1,11 @@
 package io.quorate.consensus.coordination;
 
 import io.quorate.consensus.catalog.CatalogStore;
+import io.quorate.consensus.catalog.ClosedMajority;
 import io.quorate.consensus.catalog.ListState;
 import io.quorate.consensus.catalog.Listing;
 import io.quorate.consensus.catalog.NodeObserver;
+import io.quorate.consensus.catalog.Receipt;
 import io.quorate.consensus.catalog.Reconciler;
 import io.quorate.consensus.catalog.ReleasedLayout;
 import io.quorate.consensus.coordination.NodeList.Component;
@@ -26,9 +28,9 @@ import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.catalog.Catalog;
-import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.status.Judge;
+import io.quorate.core.status.Kinds;
 import io.quorate.core.status.Survey;
 import io.quorate.core.status.Words;
 import java.time.Duration;
@@ -38,11 +40,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.SortedMap;
+import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntUnaryOperator;
 import java.util.function.Supplier;
@@ -342,6 +345,9 @@ final class ReconcilerDriver {
 
     private final AtomicInteger step = new AtomicInteger();
 
+    /** The components that this attempt has changed. */
+    private final Set<String> converged = new ConcurrentSkipListSet<>();
+
     Attempt(ListState list, Map<String, Component> components) {
       this.list = list;
       this.components = components;
@@ -398,14 +404,15 @@ final class ReconcilerDriver {
     }
 
     CompletableFuture<Void> run() {
-      CompletableFuture<SortedMap<ComponentId, Catalog.Entry>> entries =
-          catalog
-              .filter(any -> !list.leaving().isEmpty())
-              .map(CatalogStore::entries)
-              .orElse(CompletableFuture.completedFuture(new TreeMap<>()));
-      return entries
+      return catalog
+          .filter(any -> !list.leaving().isEmpty())
+          .map(CatalogStore::closedMajority)
+          .orElse(
+              CompletableFuture.completedFuture(new ClosedMajority(Catalog.EMPTY, new TreeMap<>())))
           .thenCompose(
-              all -> observe(!all.isEmpty()).thenApply(seen -> Reconciler.plan(list, all, seen)))
+              closed ->
+                  observe(!closed.catalog().entries().isEmpty())
+                      .thenApply(seen -> plan(closed, seen)))
           .thenCompose(
               plan -> {
                 CompletableFuture<Void> steps = CompletableFuture.allOf();
@@ -413,6 +420,36 @@ final class ReconcilerDriver {
                   steps = steps.thenCompose(done -> perform(action));
                 }
                 return steps;
+              });
+    }
+
+    private List<Reconciler.Action> plan(ClosedMajority closed, Reconciler.Observations seen) {
+      List<String> obstacles = closed.obstacles(seen.survey(), list.leaving());
+      return obstacles.isEmpty()
+          ? Reconciler.plan(list, closed.catalog().entries(), seen)
+          : List.of(new Reconciler.Hold(obstacles.get(0)));
+    }
+
+    /** Records that components which were closed during a removal have rebuilt their replicas. */
+    private CompletableFuture<Void> markRepaired(CatalogStore own) {
+      return own.unrepaired()
+          .thenCompose(
+              all -> {
+                List<Receipt> moved =
+                    all.stream()
+                        .filter(each -> converged.contains(ReleasedLayout.nameOf(each.component())))
+                        .toList();
+                return moved.isEmpty()
+                    ? CompletableFuture.allOf()
+                    : observer
+                        .survey(list.wanted().nodes(), Kinds.CLUSTER.kind())
+                        .thenCompose(
+                            survey ->
+                                Futures.each(
+                                    moved.stream()
+                                        .filter(each -> !survey.isRetired(each.component()))
+                                        .toList(),
+                                    own::markRepaired));
               });
     }
 
@@ -471,7 +508,9 @@ final class ReconcilerDriver {
 
     private CompletableFuture<Void> perform(Reconciler.Action action) {
       if (action instanceof Reconciler.Converge converge) {
-        return confirm().thenCompose(done -> converge(converge));
+        return confirm()
+            .thenCompose(done -> converge(converge))
+            .thenRun(() -> converged.add(converge.component()));
       } else if (action instanceof Reconciler.Transfer transfer) {
         return scope.call(() -> transfer(transfer.nodes()));
       } else if (action instanceof Reconciler.Certify certify) {
@@ -482,7 +521,10 @@ final class ReconcilerDriver {
                         own.prune(), Futures.each(certify.receipts(), own::recordIfAbsent)))
             .orElse(CompletableFuture.allOf());
       } else if (action instanceof Reconciler.Write write) {
-        return write(list, write);
+        return catalog
+            .map(this::markRepaired)
+            .orElse(CompletableFuture.allOf())
+            .thenCompose(marked -> write(list, write));
       } else if (action instanceof Reconciler.Hold hold) {
         return fail(Reconciler.CATALOG, hold.obstacle());
       }

@@ -78,6 +78,9 @@ final class ShardHost implements AgreedLayout.Follower {
 
   /** The work that needs access to shards on other nodes. */
   interface Clients {
+    /** Completes when no other instance of the store has replicas open on this node. */
+    CompletableFuture<Void> filesFree();
+
     /** Reports a replica that this node has opened. */
     void opened(Lifecycle replica);
 
@@ -148,9 +151,13 @@ final class ShardHost implements AgreedLayout.Follower {
     return name + "." + shard;
   }
 
+  private CompletableFuture<SortedSet<String>> storedGroups() {
+    return clients.filesFree().thenCompose(free -> raft.stored());
+  }
+
   /** Returns whether this node has data of any shard. */
   CompletableFuture<Boolean> hasData() {
-    return raft.stored().thenApply(groups -> !stored(groups).isEmpty());
+    return storedGroups().thenApply(groups -> !stored(groups).isEmpty());
   }
 
   /** Opens the stored replicas soon even without a layout, since their groups need their votes. */
@@ -159,7 +166,7 @@ final class ShardHost implements AgreedLayout.Follower {
         LAYOUT_PATIENCE_NANOS,
         () -> {
           if (layout == null) {
-            loop.then(raft.stored(), this::openWithoutLayout);
+            loop.then(storedGroups(), this::openWithoutLayout);
           }
         });
   }
@@ -193,7 +200,7 @@ final class ShardHost implements AgreedLayout.Follower {
           replicas.remove(shard).close();
         }
       }
-      loop.then(raft.stored(), this::begin);
+      loop.then(storedGroups(), this::begin);
     }
   }
 

@@ -25,7 +25,9 @@ import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.JointEnd;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.maintenance.StoreClaims;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -67,6 +69,7 @@ public final class ShardedStore<K, V> implements Lifecycle {
   private final Transactions transactions;
   private final AgreedLayout layout;
   private final Registration operations;
+  private final Registration claimed;
 
   /** The replicas on this node; empty if it can have none. */
   private final Optional<ShardHost> host;
@@ -88,6 +91,7 @@ public final class ShardedStore<K, V> implements Lifecycle {
       throw new IllegalArgumentException(
           "name must have at most " + MAX_NAME_LENGTH + " characters, had " + name.length());
     }
+    Objects.requireNonNull(agreed, "agreed");
     this.codecs = new StoreCodecs<>(environment, keys, values, options.maxCommandBytes());
     this.scope = new Scope(environment.eventLoop(LOOP), environment.clock(), "store " + name);
     this.end = new JointEnd(environment);
@@ -98,15 +102,21 @@ public final class ShardedStore<K, V> implements Lifecycle {
     this.access = new ShardAccess(shards);
     this.transactions =
         new Transactions(shards, environment.random("transactions"), environment.clock());
+    Optional<StoreClaims.Claim> claim =
+        hosting.map(own -> StoreClaims.of(environment).claim(new ComponentId("sharded", name)));
+    this.claimed = () -> claim.ifPresent(its -> its.end().close());
     this.host =
         hosting.map(
-            own -> new ShardHost(own.raft(), name, shards, members, own.options(), new Work()));
+            own ->
+                new ShardHost(
+                    own.raft(),
+                    name,
+                    shards,
+                    members,
+                    own.options(),
+                    new Work(claim.orElseThrow().free())));
     this.layout =
-        new AgreedLayout(
-            name,
-            scope,
-            Objects.requireNonNull(agreed, "agreed"),
-            host.map(AgreedLayout.Follower.class::cast));
+        new AgreedLayout(name, scope, agreed, host.map(AgreedLayout.Follower.class::cast));
     host.ifPresent(ShardHost::start);
     ShardBackup backup = new ShardBackup(environment, name, shards, access, this::now);
     this.operations =
@@ -515,10 +525,22 @@ public final class ShardedStore<K, V> implements Lifecycle {
     host.ifPresent(replicas -> scope.execute(replicas::close));
     clients.close();
     scope.finish(end::closed);
+    claimed.close();
   }
 
   /** Performs the work of the replicas on this node. */
   private final class Work implements ShardHost.Clients {
+    private final CompletableFuture<Void> filesFree;
+
+    Work(CompletableFuture<Void> filesFree) {
+      this.filesFree = filesFree;
+    }
+
+    @Override
+    public CompletableFuture<Void> filesFree() {
+      return filesFree;
+    }
+
     @Override
     public void opened(Lifecycle replica) {
       end.await(replica.ended());

@@ -53,6 +53,7 @@ public final class Admin {
   private static final String SERVICE = "quorate.admin";
   private static final String EXPIRY = "transport_certificate_expiry_seconds";
   private static final String INVALID = "quorate.invalid";
+  private static final int HALF_REASON_LENGTH = 490;
   private static final Duration PATIENCE = Duration.ofMillis(1_500);
 
   private final Environment environment;
@@ -221,9 +222,10 @@ public final class Admin {
    * <ul>
    *   <li>{@code /live}: no error has stopped a component, so this node needs no restart.
    *   <li>{@code /ready}: this node may take traffic. In a cluster, it waits for its data until the
-   *       first positive answer; afterwards only its own trouble counts. {@code
-   *       /ready?exclude=quorum} ignores a lost contact with the coordination group.
-   *   <li>{@code /can-stop}: all data keeps its quorum without this node. Asks all nodes.
+   *       first positive answer; afterwards only its own trouble counts, such as reads that fail.
+   *       {@code /ready?exclude=quorum} ignores a lost contact with the coordination group.
+   *   <li>{@code /can-stop}: all data keeps its quorum without this node, and other nodes have its
+   *       writes. Asks all nodes.
    *   <li>{@code /health}: every component serves on this node, and every store has a quorum. Asks
    *       all nodes.
    *   <li>{@code /metrics} and {@code /report} describe this node, and {@code /cluster} all nodes.
@@ -296,7 +298,17 @@ public final class Admin {
   private CompletableFuture<Report> answer(NodeId from, Report request, BooleanSupplier cancelled) {
     String action = request.text("action");
     if (action.equals("report")) {
-      return components.report(request.text("kind"));
+      // Earlier releases ignore these fields, and send a plain report of their own.
+      if (request.has("of")) {
+        Report relayed = Report.of("handoff", request.flag("handoff"));
+        return send(
+            NodeId.of(request.text("of")), action, relayed, HandoffRounds.PATIENCE.multipliedBy(2));
+      } else if (request.flag("handoff")) {
+        return components.reportAfterHandoff();
+      }
+      return request.flag("read")
+          ? components.tryRead(true).thenCompose(tried -> components.report(request.text("kind")))
+          : components.report(request.text("kind"));
     } else if (action.equals("gather")) {
       long millis = request.has("millis") ? request.number("millis") : PATIENCE.toMillis();
       return gatherNow(Duration.ofMillis(Math.max(1, Math.min(60_000, millis))));
@@ -372,6 +384,15 @@ public final class Admin {
                 + " or with -Dquorate.operators=*");
   }
 
+  /** The transport cuts the end of a long reason, which has the remedy. */
+  private static String shortened(String reason) {
+    return reason.length() <= 2 * HALF_REASON_LENGTH
+        ? reason
+        : Text.excerpt(reason, HALF_REASON_LENGTH)
+            + " ... "
+            + reason.substring(reason.length() - HALF_REASON_LENGTH);
+  }
+
   private final class Requests implements ServesClients {
     @Override
     public void onRequest(Request request) {
@@ -386,11 +407,11 @@ public final class Admin {
 
     private void reply(Request request, Report result, Throwable failure) {
       if (failure instanceof RefusedException || failure instanceof MalformedException) {
-        request.refuse(Failures.reason(failure));
+        request.refuse(shortened(Failures.reason(failure)));
       } else if (failure instanceof IllegalArgumentException) {
         reply(request, Report.of(INVALID, Failures.reason(failure)), null);
       } else if (failure != null) {
-        request.fail(Failures.reason(failure));
+        request.fail(shortened(Failures.reason(failure)));
       } else {
         try {
           request.respond(ReportFormat.encode(result));

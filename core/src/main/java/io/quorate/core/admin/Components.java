@@ -5,6 +5,8 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
+import io.quorate.core.admin.checks.ReadCheck;
+import io.quorate.core.admin.checks.WriteHandoff;
 import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Futures;
@@ -28,6 +30,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -44,6 +47,7 @@ final class Components {
   private final Scope scope;
   private final Identity identity;
   private final Rights rights;
+  private final HandoffRounds handoffs;
   private final SortedMap<String, Entry> entries = new ConcurrentSkipListMap<>();
   private final List<Listener> listeners = new CopyOnWriteArrayList<>();
 
@@ -73,6 +77,7 @@ final class Components {
     this.rights = rights;
     this.environment = environment;
     this.scope = scope;
+    this.handoffs = new HandoffRounds(scope);
   }
 
   Registration register(String kind, String name, Operable component) {
@@ -129,6 +134,30 @@ final class Components {
   /** The report with only the components of {@code kind}, or with all if that is empty. */
   CompletableFuture<Report> report(String kind) {
     return scope.call(() -> collect(kind));
+  }
+
+  /** Lets the cluster try a read, whose outcome its next report shows. */
+  CompletableFuture<?> tryRead(boolean forPeer) {
+    Entry cluster = entries.get(Kinds.CLUSTER.toString());
+    return cluster != null && cluster.component instanceof ReadCheck check
+        ? check.tryRead(forPeer)
+        : CompletableFuture.allOf();
+  }
+
+  /** Passes on the writes that only this node may have, and reports the outcome. */
+  CompletableFuture<Report> reportAfterHandoff() {
+    SortedMap<String, WriteHandoff> able = new TreeMap<>();
+    entries.forEach(
+        (title, entry) -> {
+          if (entry.component instanceof WriteHandoff component) {
+            able.put(title, component);
+          }
+        });
+    // A store that opens during the handoff must not count as covered.
+    return report()
+        .thenCombine(
+            scope.call(() -> handoffs.run(able)),
+            (report, failures) -> report.with(Report.from(StatusCodec.encodeHandoff(failures))));
   }
 
   private CompletableFuture<Report> collect(String kind) {

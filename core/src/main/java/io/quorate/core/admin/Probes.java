@@ -60,11 +60,13 @@ final class Probes {
   }
 
   CompletableFuture<Optional<String>> live() {
-    return own().thenApply(node -> first(Judge.stopped(node), " has stopped"));
+    return own().thenApply(node -> first(node, Judge.stopped(node), " has stopped"));
   }
 
   CompletableFuture<Optional<String>> ready(Set<Judge.Check> excluded) {
-    return own()
+    return components
+        .tryRead(false)
+        .thenCompose(tried -> own())
         .thenApply(
             node -> {
               Set<Judge.Check> checks = components.checks();
@@ -75,12 +77,14 @@ final class Probes {
                   && node.membership().isPresent()) {
                 components.admit();
               }
-              return first(unready, " is not ready");
+              return first(node, unready, " is not ready");
             });
   }
 
-  private static Optional<String> first(List<ComponentId> ids, String predicate) {
-    return ids.stream().findFirst().map(id -> id.kind() + " " + id.name() + predicate);
+  private static Optional<String> first(NodeStatus node, List<ComponentId> ids, String predicate) {
+    return ids.stream()
+        .findFirst()
+        .map(id -> id.kind() + " " + id.name() + predicate + "\n" + Judge.reason(node, id));
   }
 
   CompletableFuture<Optional<String>> health() {
@@ -90,7 +94,7 @@ final class Probes {
   CompletableFuture<Optional<String>> canStop() {
     return surveys
         .apply(self)
-        .thenCompose(this::risks)
+        .thenCompose(survey -> risks(survey).thenCompose(found -> orHandoffRisks(found, survey)))
         .thenApply(risks -> risks.stream().reduce((some, more) -> some + "\n" + more));
   }
 
@@ -101,6 +105,14 @@ final class Probes {
         : Futures.values(
                 Judge.witnesses(survey, self.value()).stream().map(this::risksSeenBy).toList())
             .thenApply(all -> all.stream().flatMap(List::stream).toList());
+  }
+
+  private CompletableFuture<List<String>> orHandoffRisks(List<String> found, Survey survey) {
+    return found.isEmpty()
+        ? components
+            .reportAfterHandoff()
+            .thenApply(report -> Judge.handoffRisks(survey, StatusCodec.node(report.toMap())))
+        : CompletableFuture.completedFuture(found);
   }
 
   private CompletableFuture<List<String>> risksSeenBy(String witness) {

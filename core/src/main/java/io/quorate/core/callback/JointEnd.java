@@ -1,10 +1,12 @@
 package io.quorate.core.callback;
 
 import io.quorate.core.Environment;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 
 /**
  * The end of a component that consists of other components. It fails with the first part that
@@ -52,6 +54,11 @@ public final class JointEnd {
     if (ended.isCompletedExceptionally()) {
       ended.whenComplete((done, failure) -> future.completeExceptionally(failure));
     }
+  }
+
+  /** Passes the failure of the first part that fails to {@code listener}. */
+  public void onFailure(Consumer<Throwable> listener) {
+    ended.whenComplete((done, failure) -> Optional.ofNullable(failure).ifPresent(listener));
   }
 
   /** Records that the component has begun to close all its parts. */

@@ -48,7 +48,7 @@ final class ComponentRules {
     Finding finding =
         new Finding(
             "The " + id.kind() + " " + id.name() + " is not open on any node that answers.",
-            "The catalog has it, but its data can be neither moved nor saved while it is closed.",
+            "Only the application can open it, so its data can be neither moved nor saved.",
             "Open it on all nodes.");
     // An unreachable node may be using the component.
     findings.add(
@@ -84,6 +84,24 @@ final class ComponentRules {
     SortedMap<String, List<String>> byCluster = new TreeMap<>();
     now.foreign()
         .forEach((node, id) -> byCluster.computeIfAbsent(id, first -> new ArrayList<>()).add(node));
+    for (NodeStatus node : now.up()) {
+      // A node with this cluster's own id is refused as a copy.
+      List<String> copies =
+          node.cluster()
+              .flatMap(
+                  own -> byCluster.keySet().stream().filter(id -> id.startsWith(own)).findFirst())
+              .map(byCluster::remove)
+              .orElse(List.of());
+      if (!copies.isEmpty()) {
+        findings.add(
+            new Finding(
+                "Copies of this cluster's nodes are refused: " + Words.names(copies) + ".",
+                "Each runs on a copy of its directory, such as a snapshot at a new address, or in a"
+                    + " copy of the cluster that runs separately.",
+                "If the original is gone, stop the copy, delete its file cluster-lineage, and start"
+                    + " it again. To use copies as a cluster of their own, see quorate fork."));
+      }
+    }
     byCluster.forEach(
         (id, nodes) ->
             findings.add(
@@ -151,6 +169,11 @@ final class ComponentRules {
     }
     List<String> warnings = new ArrayList<>(openAccess());
     warnings.addAll(missingGrants());
+
+    now.group(Kinds.COORDINATION_GROUP.name())
+        .filter(group -> group.members().size() == 2)
+        .ifPresent(
+            group -> warnings.add("With two nodes, the cluster survives no failure. Add a third."));
     now.entries()
         .forEach(
             (id, entry) -> {

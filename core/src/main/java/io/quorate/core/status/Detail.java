@@ -111,8 +111,51 @@ public sealed interface Detail {
       List<ComponentId> opened,
       List<ComponentId> awaited,
       List<ComponentId> pending,
-      Catalog catalog)
-      implements Detail {}
+      Catalog catalog,
+      Reads reads,
+      Closed closed)
+      implements Detail {
+    /** Creates the details of a node whose reads succeed, and that has no closed entries. */
+    public Cluster(
+        Standing standing,
+        List<String> founders,
+        List<ComponentId> opened,
+        List<ComponentId> awaited,
+        List<ComponentId> pending,
+        Catalog catalog) {
+      this(standing, founders, opened, awaited, pending, catalog, Reads.ANSWERED, Closed.NONE);
+    }
+  }
+
+  /**
+   * The linearizable reads with which a node tries its own service.
+   *
+   * @param unanswered true if the last read has not succeeded yet
+   * @param failure present if reads have failed for some seconds while another node serves
+   */
+  record Reads(boolean unanswered, Optional<String> failure) {
+    public static final Reads ANSWERED = new Reads(false, Optional.empty());
+  }
+
+  /**
+   * The entries of the catalog that the application has not opened on a node.
+   *
+   * @param kinds the kinds of stores that the node can open without the application
+   * @param maintained the stores that the node has opened itself
+   * @param awaited the stores that the node is about to open, or has opened a short time ago; the
+   *     cluster itself stands for a catalog that the node has not read yet
+   * @param retired the entries that the node holds, and that have stayed closed for a while
+   * @param empty the closed stores of which the node has no write
+   */
+  record Closed(
+      List<String> kinds,
+      List<ComponentId> maintained,
+      List<ComponentId> awaited,
+      List<ComponentId> retired,
+      List<ComponentId> empty) {
+    public static final Closed NONE =
+        new Closed(List.of(), List.of(), List.of(), List.of(), List.of());
+  }
 
   /** The relation of a node to its cluster. */
   enum Standing {

@@ -6,6 +6,7 @@ import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Spec;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -50,9 +51,17 @@ public final class Judge {
   /** The components that only a restart of {@code node} can bring back. */
   public static List<ComponentId> stopped(NodeStatus node) {
     return node.parts().stream()
-        .filter(part -> part.status().isNot(Aspect.RUNNING))
+        .filter(part -> part.status().isNot(Aspect.RUNNING) && !node.maintains(part.id()))
         .map(Part::id)
+        .sorted(Comparator.comparing(Kinds.CLUSTER::equals))
         .toList();
+  }
+
+  /**
+   * The reason why {@code id} is {@linkplain #stopped stopped} or {@linkplain #unready unready}.
+   */
+  public static String reason(NodeStatus node, ComponentId id) {
+    return ProbeRules.reason(node, id);
   }
 
   /**
@@ -69,15 +78,39 @@ public final class Judge {
    */
   public static Optional<String> unhealthy(Survey survey, String node) {
     return survey.gaps().stream()
-        .filter(gap -> gap.outage() && !gap.pending())
+        .filter(gap -> gap.outage() && !gap.pending() && !isUnused(survey, gap.id()))
         .findFirst()
         .map(gap -> gap.id().kind() + " " + gap.id().name() + " has no quorum")
         .or(
             () ->
-                ProbeRules.notServing(survey.node(node)).stream()
+                ProbeRules.notServingRequests(survey.node(node)).stream()
                     .findFirst()
-                    .map(id -> id.kind() + " " + id.name() + " is not ready"))
+                    .map(
+                        id ->
+                            id.kind()
+                                + " "
+                                + id.name()
+                                + " is not ready\n"
+                                + reason(survey.node(node), id)))
         .or(() -> Optional.of(node + " has made no report").filter(any -> !survey.isUp(node)));
+  }
+
+  private static boolean isUnused(Survey survey, ComponentId id) {
+    return survey.users(id).isEmpty();
+  }
+
+  /**
+   * The reasons why {@code node} may have the only copy of some writes.
+   *
+   * @param answer the node's report after a request for a handoff
+   */
+  public static List<String> handoffRisks(Survey survey, NodeStatus answer) {
+    return new StopRules(answer.name()).handoffRisks(survey, answer);
+  }
+
+  /** The data for which a positive answer of {@code can-stop} does not vouch. */
+  public static List<String> stopWarnings(Survey survey, NodeStatus answer) {
+    return new StopRules(answer.name()).warnings(survey, answer);
   }
 
   /**
@@ -182,7 +215,7 @@ public final class Judge {
       List<NodeId> leaving,
       List<NodeId> staying) {
     List<NodeId> givers = leaving.stream().filter(entry.holders()::contains).toList();
-    if (!entry.holdsData() || givers.isEmpty()) {
+    if (!survey.mayHaveData(id, entry) || givers.isEmpty()) {
       return List.of();
     }
     Predicate<NodeId> isClosed = node -> !survey.node(node.value()).hasOpened(id);

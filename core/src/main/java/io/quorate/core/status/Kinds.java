@@ -17,6 +17,11 @@ public final class Kinds {
 
   private Kinds() {}
 
+  /** The sharded store to which {@code group} belongs if it is a shard. */
+  static ComponentId storeOfShard(ComponentId group) {
+    return new ComponentId("sharded", group.name().replaceFirst("\\.\\d+$", ""));
+  }
+
   /** Returns whether the readiness of this kind depends on other nodes. */
   static boolean isReplicated(String kind) {
     return WEAK.contains(kind) || ON_RAFT.contains(kind);

@@ -54,6 +54,19 @@ final class NodeRules {
             node + " does not answer.",
             "It is down, frozen or cut off: " + report.reason(),
             "Start " + node + ", or repair its links.");
+    Optional<String> predecessor = leavingNode();
+    if (predecessor.isPresent() && listed().contains(node)) {
+      findings.add(
+          new Finding(
+                  finding.problem(),
+                  finding.cause(),
+                  finding.remedy()
+                      + " If it is gone for good, keep "
+                      + predecessor.get()
+                      + ", which is leaving, in its place:")
+              .run("replace", node, predecessor.get()));
+      return;
+    }
     boolean removable =
         !now.ofKind("list").isEmpty() && now.groups().stream().allMatch(Group::hasQuorum);
     findings.add(
@@ -64,6 +77,28 @@ final class NodeRules {
                     finding.remedy() + " If it is gone for good, replace it, or remove it:")
                 .run("remove", node)
             : finding);
+  }
+
+  /** The listed nodes while the list is changing; otherwise none. */
+  private List<String> listed() {
+    return now.ofKind("list").stream()
+        .map(now::best)
+        .filter(
+            list ->
+                list.detail(Detail.Membership.class)
+                    .filter(Detail.Membership::changing)
+                    .isPresent())
+        .flatMap(list -> list.status().members().stream())
+        .toList();
+  }
+
+  /** A node that runs, and is still in the list's group although it is no longer listed. */
+  private Optional<String> leavingNode() {
+    List<String> listed = listed();
+    return now.group(Kinds.COORDINATION_GROUP.name()).stream()
+        .flatMap(group -> group.members().stream())
+        .filter(node -> !listed.isEmpty() && !listed.contains(node) && now.isUp(node))
+        .findFirst();
   }
 
   private void checkCertificate(NodeStatus node) {
@@ -112,7 +147,9 @@ final class NodeRules {
           new Finding(
               "A change of the nodes is not complete.",
               problem,
-              "The change continues by itself. If this persists, mend its cause or undo it."));
+              "The change continues by itself. If this persists, mend its cause, or undo it with"
+                  + " the opposite command: remove for add, add for remove, or replace with the"
+                  + " nodes swapped."));
     }
   }
 
@@ -213,13 +250,20 @@ final class NodeRules {
               "No writes reach " + where + ".",
               "Its disk is full, or has failed.",
               "Free space on " + part.node() + "; after a failure, restart it."));
-    } else if (!part.kind().equals("group") && part.status().failure().isPresent()) {
+    } else if (!part.kind().equals("group")
+        && part.status().failure().isPresent()
+        && !repeatsFailure(part)) {
       findings.add(
           new Finding(
               "The " + where + " has stopped.",
               part.status().failure().orElseThrow(),
               "Restart " + part.node() + "."));
     }
+  }
+
+  /** The cluster fails with any of its components, which then has the better report. */
+  private boolean repeatsFailure(Part part) {
+    return part.id().equals(Kinds.CLUSTER) && Judge.stopped(now.node(part.node())).size() > 1;
   }
 
   /** Returns whether both reports of a component on a node pass {@code test}. */

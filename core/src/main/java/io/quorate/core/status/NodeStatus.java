@@ -76,6 +76,18 @@ public record NodeStatus(
     return part(Kinds.CLUSTER).flatMap(part -> part.detail(Detail.Cluster.class));
   }
 
+  /** The entries that the application has not opened; none for an earlier release. */
+  public Detail.Closed closed() {
+    return membership().map(Detail.Cluster::closed).orElse(Detail.Closed.NONE);
+  }
+
+  /** Returns whether the node has opened {@code id}, or the store of this shard, by itself. */
+  public boolean maintains(ComponentId id) {
+    List<ComponentId> maintained = closed().maintained();
+    return maintained.contains(id)
+        || id.kind().equals("group") && maintained.contains(Kinds.storeOfShard(id));
+  }
+
   /**
    * Returns whether the node has opened {@code id}. An older node is assumed to open everything.
    */

@@ -101,7 +101,10 @@ public final class StatusCodec {
           .put("opened", texts(cluster.opened()))
           .put("awaited", texts(cluster.awaited()))
           .put("pending", texts(cluster.pending()))
-          .put("catalog", encodeCatalog(cluster.catalog()));
+          .put("catalog", encodeCatalog(cluster.catalog()))
+          .put("readUnanswered", ifSet(cluster.reads().unanswered()))
+          .put("readFailure", cluster.reads().failure())
+          .put("closed", write(cluster.closed()));
     } else if (detail instanceof Detail.None) {
       return out;
     }
@@ -128,6 +131,16 @@ public final class StatusCodec {
         .put("diskWaitMillis", driver.diskWaitMillis())
         .put("lastTerm", driver.lastTerm())
         .put("obstacle", driver.obstacle());
+  }
+
+  private static Map<String, Object> write(Detail.Closed closed) {
+    return new Fields()
+        .put("kinds", closed.kinds())
+        .put("maintained", texts(closed.maintained()))
+        .put("awaited", texts(closed.awaited()))
+        .put("retired", texts(closed.retired()))
+        .put("empty", texts(closed.empty()))
+        .map();
   }
 
   private static Map<String, Object> write(Detail.Run run) {
@@ -398,7 +411,32 @@ public final class StatusCodec {
         ids(in, "opened"),
         ids(in, "awaited"),
         ids(in, "pending"),
-        catalog(in.child("catalog").map()).orElse(Catalog.EMPTY));
+        catalog(in.child("catalog").map()).orElse(Catalog.EMPTY),
+        new Detail.Reads(in.isSet("readUnanswered"), in.text("readFailure")),
+        closed(in.child("closed")));
+  }
+
+  private static Detail.Closed closed(Fields in) {
+    return new Detail.Closed(
+        in.texts("kinds"),
+        ids(in, "maintained"),
+        ids(in, "awaited"),
+        ids(in, "retired"),
+        ids(in, "empty"));
+  }
+
+  /** The fields with the outcome of a handoff: the reason for each component that has failed. */
+  public static Map<String, Object> encodeHandoff(Map<String, String> failures) {
+    return new Fields().put("handoffFailures", failures).map();
+  }
+
+  /** Reads the outcome of a handoff; empty if the node's release has not made one. */
+  static Optional<SortedMap<String, String>> handoff(NodeStatus node) {
+    Map<String, Object> report = node.fields();
+    Fields in = new Fields(report).child("handoffFailures");
+    SortedMap<String, String> failures = new TreeMap<>();
+    in.map().keySet().forEach(title -> failures.put(title, in.text(title).orElse("")));
+    return Optional.of(failures).filter(any -> report.containsKey("handoffFailures"));
   }
 
   private static List<ComponentId> ids(Fields in, String name) {

@@ -1,37 +1,105 @@
 package io.quorate.core.status;
 
+import io.quorate.core.NodeId;
+import io.quorate.core.catalog.ComponentId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.SortedMap;
 import java.util.TreeMap;
 
 /** Finds the data that would lose its quorum if {@code node} stopped. */
 record StopRules(String node) {
   private static final int MAX_WITNESSES = 6;
 
+  /** The kinds that pass their writes on when asked. */
+  private static final List<String> HANDING_OFF =
+      List.of("quorum", "eventual", "merging", "checkpoints");
+
   List<String> risks(Survey survey) {
     List<String> reasons = new ArrayList<>(groupsAtRisk(survey));
-    for (List<Part> parts : survey.components(part -> !part.kind().equals("group"))) {
-      String kind = parts.get(0).kind();
-      if (matters(survey, parts) && kind.equals("quorum")) {
+    for (List<Part> parts : survey.ofKind("quorum")) {
+      if (matters(survey, parts)) {
         addKeysAtRisk(survey, parts, reasons);
-      } else if (matters(survey, parts) && !List.of("cluster", "sharded").contains(kind)) {
-        addCopiesAtRisk(survey, parts.get(0), reasons);
       }
     }
     addUnknown(survey, reasons);
     return reasons;
   }
 
-  /** A component loses nothing with a node that has not opened it, or before it has begun. */
+  /** See {@link Judge#handoffRisks}. */
+  List<String> handoffRisks(Survey survey, NodeStatus answer) {
+    List<String> reasons = new ArrayList<>();
+    Optional<SortedMap<String, String>> failures = StatusCodec.handoff(answer);
+    for (List<Part> parts :
+        survey.components(part -> !List.of("group", "cluster", "sharded").contains(part.kind()))) {
+      Part first = parts.get(0);
+      if (!matters(survey, parts)) {
+        continue;
+      } else if (answer.state() == NodeStatus.State.SILENT) {
+        if (Kinds.WEAK.contains(first.kind()) && first.status().members().contains(node)) {
+          reasons.add(node + " may have the only copy of writes to " + first.title() + ".");
+        }
+      } else if (failures.isPresent() && failures.get().containsKey(first.title())) {
+        reasons.add(
+            "Other nodes may lack writes to "
+                + first.title()
+                + ": "
+                + failures.get().get(first.title())
+                + ".");
+      } else if (!first.kind().equals("quorum")
+          && (failures.isEmpty() || !HANDING_OFF.contains(first.kind()))) {
+        addUnreadyMembers(survey, first, reasons);
+      }
+    }
+    answer.closed().awaited().stream()
+        .filter(id -> !answer.maintains(id))
+        .findFirst()
+        .ifPresent(id -> reasons.add(node + " is still opening its stores; try again."));
+    return reasons;
+  }
+
+  /** See {@link Judge#stopWarnings}. */
+  List<String> warnings(Survey survey, NodeStatus answer) {
+    List<String> warnings = new ArrayList<>();
+    List<ComponentId> closed =
+        survey.entries().entrySet().stream()
+            .filter(each -> each.getValue().holders().contains(NodeId.of(node)))
+            .filter(each -> survey.mayHaveData(each.getKey(), each.getValue()))
+            .map(Map.Entry::getKey)
+            .filter(id -> !answer.hasOpened(id) || survey.isRetired(id))
+            .toList();
+    if (answer.isUp() && !closed.isEmpty()) {
+      warnings.add(
+          "This does not cover "
+              + Words.names(closed)
+              + ", which the application leaves closed on some nodes. Keep the directory of "
+              + node
+              + " unless you drop that data.");
+    }
+    if (StatusCodec.handoff(answer).isEmpty()
+        && answer.parts().stream().anyMatch(part -> Kinds.WEAK.contains(part.kind()))) {
+      warnings.add(
+          node
+              + " runs an earlier release, and cannot prove that other nodes have its writes. Keep"
+              + " its directory.");
+    }
+    return warnings;
+  }
+
+  /**
+   * A component loses nothing with a node that has not opened it, or before it has begun. A
+   * deployment that closes a component can only end without its quorum.
+   */
   private boolean matters(Survey survey, List<Part> parts) {
     return !survey.isPending(parts.get(0).title())
+        && !survey.isRetired(parts.get(0).id())
         && (!survey.isUp(node) || parts.stream().anyMatch(part -> part.node().equals(node)));
   }
 
-  /** A member that is still fetching its data may need the copy on this node. */
-  private void addCopiesAtRisk(Survey survey, Part component, List<String> reasons) {
+  /** Without a handoff, a member that is still fetching its data may need this node's copy. */
+  private void addUnreadyMembers(Survey survey, Part component, List<String> reasons) {
     List<String> unready = survey.gap(component.id()).unready();
     if (!unready.isEmpty() && !unready.contains(node) && survey.isUp(node)) {
       reasons.add(

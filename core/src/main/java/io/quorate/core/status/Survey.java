@@ -1,5 +1,6 @@
 package io.quorate.core.status;
 
+import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.catalog.Catalog;
@@ -76,11 +77,28 @@ public final class Survey {
 
   /** The entries of the newest catalog among the reports. */
   public SortedMap<ComponentId, Catalog.Entry> entries() {
+    return catalog().entries();
+  }
+
+  /** The entries that may have lost writes with each removed node, and the reasons. */
+  public SortedMap<String, SortedMap<ComponentId, String>> losses() {
+    SortedMap<String, SortedMap<ComponentId, String>> losses = new TreeMap<>();
+    catalog()
+        .members()
+        .forEach(
+            (node, member) -> {
+              if (member.state() == Catalog.Member.State.REMOVED && !member.lost().isEmpty()) {
+                losses.put(node.value(), member.lost());
+              }
+            });
+    return losses;
+  }
+
+  private Catalog catalog() {
     return memberships()
         .map(Detail.Cluster::catalog)
         .max(Comparator.comparingLong(Catalog::revision))
-        .orElse(Catalog.EMPTY)
-        .entries();
+        .orElse(Catalog.EMPTY);
   }
 
   private Stream<Detail.Cluster> memberships() {
@@ -88,10 +106,35 @@ public final class Survey {
         .flatMap(part -> part.detail(Detail.Cluster.class).stream());
   }
 
+  /** Returns whether an entry may have writes, because some holder has not reported it as empty. */
+  public boolean mayHaveData(ComponentId id, Catalog.Entry entry) {
+    List<NodeStatus> holders =
+        entry.holders().stream().map(NodeId::value).filter(this::has).map(this::node).toList();
+    return entry.holdsData()
+        && (holders.isEmpty()
+            || !holders.stream().allMatch(node -> node.closed().empty().contains(id)));
+  }
+
+  /** Returns whether a node is about to open a store by itself, or is still reading its files. */
+  public boolean awaitsMaintenance() {
+    return nodes.values().stream().anyMatch(node -> !node.closed().awaited().isEmpty());
+  }
+
+  /** Returns whether some holder of {@code id} runs, and has left it closed for a while. */
+  public boolean isRetired(ComponentId id) {
+    return nodes.values().stream().anyMatch(node -> node.closed().retired().contains(id));
+  }
+
+  /** The reachable nodes whose application has {@code id} open. */
+  public List<String> users(ComponentId id) {
+    return openers(id).stream().filter(name -> !node(name).maintains(id)).toList();
+  }
+
   /** The entries with data that no reachable node has open. */
   public List<ComponentId> unopened() {
     return entries().entrySet().stream()
-        .filter(each -> each.getValue().holdsData() && openers(each.getKey()).isEmpty())
+        .filter(
+            each -> mayHaveData(each.getKey(), each.getValue()) && openers(each.getKey()).isEmpty())
         .map(Map.Entry::getKey)
         .toList();
   }
@@ -213,7 +256,8 @@ public final class Survey {
         .min(
             Comparator.<Part, Integer>comparing(
                     part -> group.map(known -> known.rank(part.node())).orElse(0))
-                .thenComparing(part -> !part.status().isReady()))
+                .thenComparing(part -> !part.status().isReady())
+                .thenComparing(part -> node(part.node()).maintains(part.id())))
         .orElseThrow();
   }
 

@@ -19,6 +19,7 @@ import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.checkpoint.SaveProgress;
 import io.quorate.replication.checkpoint.ShardSource;
 import io.quorate.replication.eventual.EventualStore;
+import io.quorate.replication.eventual.MergingStore;
 import io.quorate.replication.quorum.KeyValue;
 import io.quorate.replication.quorum.QuorumStore;
 import java.io.ByteArrayInputStream;
@@ -151,9 +152,9 @@ class CatalogTest {
     return fleet.await(Admin.of(fleet.node(node).environment()).page(path)).status();
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {"quorum/x", "eventual/x", "sharded/x", "group/x", "checkpoints/x"})
-  void an_unopened_store_blocks_a_removal_until_it_is_opened(String store) {
+  @Test
+  void a_closed_state_machine_blocks_a_removal_until_it_is_opened() {
+    String store = "group/x";
     start("a b c d", store);
     deploy();
 
@@ -522,19 +523,25 @@ class CatalogTest {
   @Test
   void a_handoff_fails_if_the_receivers_close_the_store_meanwhile() {
     start("a b c d");
-    Map<String, EventualStore<String, String>> stores = new TreeMap<>();
+    Map<String, MergingStore<String, String>> stores = new TreeMap<>();
     fleet
         .running()
         .forEach(
             node ->
                 stores.put(
                     node,
-                    EventualStore.open(fleet.cluster(node), "x", Codec.STRING, Codec.STRING)));
+                    MergingStore.open(
+                        fleet.cluster(node),
+                        "x",
+                        Codec.STRING,
+                        Codec.STRING,
+                        "",
+                        (one, other) -> one.isEmpty() ? other : one)));
     fleet.ready();
     fleet.cutOff("d");
     fleet.run(20);
     for (int i = 0; i < 600; i++) {
-      fleet.await(stores.get("d").put("k" + i, "x".repeat(30_000)));
+      fleet.await(stores.get("d").update("k" + i, (old, actor) -> "x".repeat(30_000)));
     }
     fleet.sim.network().bandwidth(NodeId.of("d"), 10_000_000).heal();
     CompletableFuture<Void> removal = fleet.remove("d");
@@ -542,6 +549,6 @@ class CatalogTest {
 
     Stream.of("a", "b", "c").forEach(node -> stores.get(node).close());
 
-    assertThat(failure(removal)).hasMessageContaining("eventual/x");
+    assertThat(failure(removal)).hasMessageContaining("merging/x");
   }
 }

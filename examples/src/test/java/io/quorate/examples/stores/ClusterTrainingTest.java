@@ -27,6 +27,7 @@ import io.quorate.replication.training.WorkerBuilder;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
@@ -160,6 +161,32 @@ class ClusterTrainingTest {
       TrainingReport report = reportOf(fleet, job -> job);
       assertThat(report.steps()).isEqualTo(STEPS);
       assertThat(report.parameters()).containsExactly(-STEPS);
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void a_finished_job_that_no_node_opens_blocks_no_replacement_and_keeps_its_rows() {
+    AtomicReference<Function<Cluster, Node>> version =
+        new AtomicReference<>(cluster -> withTables(cluster, true));
+    try (var fleet = new Fleet<>(2, "a b c", cluster -> version.get().apply(cluster))) {
+      reportOf(fleet, Node::job);
+      float[] expected = served(fleet, "a");
+      version.set(cluster -> new Node(null, null, null));
+      fleet.restartAll();
+      fleet.ready();
+      fleet.replace("a", "d");
+      fleet.replace("b", "e");
+      fleet.replace("c", "f");
+      List<Node> opened =
+          fleet.running().stream().map(name -> withTables(fleet.cluster(name), false)).toList();
+      fleet.await(opened.get(0).tables.serve(0, opened.get(0).checkpoints));
+      long[] keys = IntStream.range(0, KEYS).asLongStream().toArray();
+      assertThat(
+              fleet
+                  .await(opened.get(0).tables.lookup(ITEMS, keys, Duration.ofSeconds(20)))
+                  .values())
+          .containsExactly(expected);
     }
   }
 

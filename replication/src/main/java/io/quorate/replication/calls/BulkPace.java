@@ -3,7 +3,8 @@ package io.quorate.replication.calls;
 import io.quorate.core.Clock;
 import io.quorate.core.Environment;
 import io.quorate.core.MemoryBudget;
-import io.quorate.core.flow.AnswerSize;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Failures;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.function.IntConsumer;
@@ -29,7 +30,12 @@ public final class BulkPace {
   private final long timeoutNanos;
   private final int most;
   private final long maxBytes;
-  private final AnswerSize values = new AnswerSize();
+
+  /** The values read so far. A first guess keeps a few small ones from causing a flood. */
+  private long readValues = 8;
+
+  private long readBytes = MIN_BYTES;
+
   private long allowedBytes = MIN_BYTES;
   private long startedBytes;
   private long fastestNanos = Long.MAX_VALUE;
@@ -72,12 +78,33 @@ public final class BulkPace {
     return write(expectedBytes(), () -> operation.apply(this::saw));
   }
 
+  /**
+   * As {@link #read}, but repeats a read that has failed while other values kept arriving. No guess
+   * of their sizes can rule out that they have delayed it beyond its timeout.
+   */
+  public <T> CompletableFuture<T> readPatiently(
+      Function<IntConsumer, CompletableFuture<T>> operation) {
+    long beforeBytes = readBytes();
+    return read(operation)
+        .exceptionallyCompose(
+            failure ->
+                readBytes() - beforeBytes >= MIN_BYTES
+                        && Failures.cause(failure) instanceof RefusedException
+                    ? readPatiently(operation)
+                    : CompletableFuture.failedFuture(failure));
+  }
+
+  private synchronized long readBytes() {
+    return readBytes;
+  }
+
   private synchronized int expectedBytes() {
-    return values.bytes();
+    return (int) (readBytes / readValues);
   }
 
   private synchronized void saw(int bytes) {
-    values.saw(bytes);
+    readValues++;
+    readBytes += bytes;
   }
 
   private synchronized void started(int bytes) {

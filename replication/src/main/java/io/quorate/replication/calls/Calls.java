@@ -191,4 +191,9 @@ public final class Calls {
     }
     return drained;
   }
+
+  /** Completes after {@code nanos}, or fails when the component closes. */
+  public CompletableFuture<Void> pause(long nanos) {
+    return begin(NO_LIMIT, result -> scope.schedule(nanos, () -> result.complete(null)));
+  }
 }

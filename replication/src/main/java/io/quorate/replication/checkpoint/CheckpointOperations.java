@@ -7,6 +7,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
+import io.quorate.core.admin.checks.WriteHandoff;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.catalog.Spec;
@@ -17,6 +18,7 @@ import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.cluster.Gate;
 import io.quorate.replication.cluster.HandOver;
 import io.quorate.replication.cluster.NodeLists;
+import io.quorate.replication.cluster.SharedOptions;
 import io.quorate.replication.cluster.StoreComponent;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -31,7 +33,7 @@ import java.util.stream.Stream;
  * change of nodes. The methods of the interfaces may be called by any thread; the state belongs to
  * the event loop.
  */
-final class CheckpointOperations implements Operable.Movable {
+final class CheckpointOperations implements Operable.Movable, WriteHandoff {
   private static final Repetition INSISTING = Repetition.pausing(200_000_000L, 5_000_000_000L);
 
   private final NodeId self;
@@ -100,7 +102,10 @@ final class CheckpointOperations implements Operable.Movable {
 
   /** The store as its cluster drives it. */
   StoreComponent component(CheckpointOptions options) {
-    Spec spec = Spec.of(Spec.Data.LOCAL).withDirectories(options.directory());
+    Spec spec =
+        Spec.of(Spec.Data.LOCAL)
+            .withDirectories(options.directory())
+            .withValues(SharedOptions.valueName("checkpoint", options.name()));
     return new StoreComponent(
         store, spec, new StoreName(options.name()).service("checkpoint-nodes"), this) {
       @Override
@@ -198,6 +203,15 @@ final class CheckpointOperations implements Operable.Movable {
     hasLeft = !listed.isEmpty();
     int wanted = copies.keepers().copies();
     return store.whenSaved().thenCompose(saved -> upkeep().handOver(nodes, wanted));
+  }
+
+  @Override
+  public CompletableFuture<?> handOffWrites() {
+    return store.whenFormed(
+        () ->
+            copies.keepers().peers().isEmpty()
+                ? CompletableFuture.allOf()
+                : upkeep().handOver(copies.keepers().peers(), 1));
   }
 
   @Override

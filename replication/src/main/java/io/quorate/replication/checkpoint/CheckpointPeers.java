@@ -34,6 +34,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import java.util.function.IntSupplier;
 
 /**
  * Copies checkpoints to peers and back. A copy is verified by the node that receives it before it
@@ -54,6 +55,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   private final Scope scope;
   private final Executor disk;
   private final Consumer<CheckpointId> heard;
+  private final IntSupplier keepLast;
   private final Endpoint endpoint;
   /** As the options say, or as much as the transport takes. */
   private final int chunkBytes;
@@ -69,8 +71,8 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   /**
    * The copies of one node.
    *
-   * @param heard told, on the loop, of each checkpoint that a peer brings or lists: what is saved here
-   *     later is newer
+   * @param heard told, on the loop, of each checkpoint that a peer brings or lists: what is saved
+   *     here later is newer
    */
   CheckpointPeers(
       Environment environment,
@@ -78,7 +80,9 @@ final class CheckpointPeers implements Handler, AutoCloseable {
       CheckpointOptions options,
       EventLoop loop,
       Executor disk,
-      Consumer<CheckpointId> heard) {
+      Consumer<CheckpointId> heard,
+      IntSupplier keepLast) {
+    this.keepLast = keepLast;
     this.environment = environment;
     this.files = files;
     this.options = options;
@@ -246,7 +250,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
         files.unpin(unpin.id());
       }
     } else if (message instanceof CheckpointMessage.Collect) {
-      new Retention(files, options.keepLast()).collect(inUse);
+      new Retention(files, keepLast.getAsInt()).collect(inUse);
     } else if (message instanceof CheckpointMessage.Delete delete) {
       CheckpointId id = delete.info().id();
       if (files.isCommitted(id) && files.info(id).equals(delete.info())) {

@@ -49,6 +49,13 @@ final class Copies implements AutoCloseable {
 
   private Keepers keepers;
 
+  /**
+   * The options that a maintained store takes from other nodes. The first is read by any thread.
+   */
+  private volatile int keepLast;
+
+  private int wantedCopies;
+
   /** The list of the cluster, and the nodes of it that may keep copies. */
   private List<NodeId> listed = List.of();
 
@@ -83,6 +90,8 @@ final class Copies implements AutoCloseable {
       Consumer<CheckpointId> heardOf) {
     this.self = environment.self();
     this.options = options;
+    this.keepLast = options.keepLast();
+    this.wantedCopies = options.copies();
     this.loop = new Scope(loop, environment.clock(), "the checkpoint store");
     this.busy = files.busy();
     this.keepers =
@@ -95,11 +104,11 @@ final class Copies implements AutoCloseable {
       this.upkeep = null;
       return;
     }
-    this.peers = new CheckpointPeers(environment, files, options, loop, disk, heardOf);
+    this.peers =
+        new CheckpointPeers(environment, files, options, loop, disk, heardOf, () -> keepLast);
     String service = new StoreName(options.name()).service("checkpoint-zones");
     this.spread = new Spread(self, this::keepers, new Zones(environment, service, loop));
-    this.upkeep =
-        new Upkeep(self, this.loop, files, peers, spread, this::keepers, options.keepLast());
+    this.upkeep = new Upkeep(self, this.loop, files, peers, spread, this::keepers, () -> keepLast);
     if (!followsList) {
       loop.execute(upkeep::restoreSoon);
     }
@@ -118,6 +127,13 @@ final class Copies implements AutoCloseable {
   void follow(List<ListedNode> nodes) {
     spread.remember(NodeLists.zonesOf(nodes));
     listed = NodeLists.idsOf(nodes);
+    place();
+  }
+
+  /** Replaces the options {@code keepLast} and {@code copies}. */
+  void retain(int newest, int copies) {
+    keepLast = newest;
+    wantedCopies = copies;
     place();
   }
 
@@ -149,7 +165,7 @@ final class Copies implements AutoCloseable {
   private void place() {
     List<NodeId> former = keepers.peers();
     List<NodeId> some = listed.stream().filter(mayKeep.or(self::equals)).toList();
-    keepers = Keepers.among(some.size() > 1 ? some : listed, self, options.copies());
+    keepers = Keepers.among(some.size() > 1 ? some : listed, self, wantedCopies);
     if (!keepers.peers().equals(former)) {
       // Until the copies have moved, the witnesses of the new list may include no holder.
       surveyed = Holders.ask(peers, keepers.peers(), keepers.peers().size(), loop);

@@ -2,6 +2,7 @@ package io.quorate.replication.checkpoint;
 
 import static io.quorate.replication.calls.Values.required;
 
+import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
@@ -15,15 +16,18 @@ import io.quorate.core.admin.Operable;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.cluster.ClusterNode;
+import io.quorate.core.maintenance.StoreClaims;
 import io.quorate.core.storage.StorageException;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.cluster.Background;
 import io.quorate.replication.cluster.JobStores;
+import io.quorate.replication.cluster.SharedOptions;
 import java.io.OutputStream;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -38,6 +42,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -78,9 +83,11 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   private final boolean followsList;
 
   private final Registration environmentEnd;
+  private final StoreClaims.Claim claim;
   private long highestSequence;
   private final List<CompletableFuture<?>> saves = new ArrayList<>();
   private boolean released;
+  private final AtomicBoolean namesReleased = new AtomicBoolean();
 
   private ReplicatedCheckpointStore(
       Environment environment,
@@ -88,7 +95,9 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
       Optional<CheckpointArchive> archive,
       CheckpointFiles files,
       boolean readOnly,
-      boolean followsList) {
+      boolean followsList,
+      StoreClaims.Claim claim) {
+    this.claim = claim;
     this.followsList = followsList;
     this.environment = environment;
     this.options = options;
@@ -126,10 +135,20 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     ReplicatedCheckpointStore store = open(cluster.environment(), options, archive, true);
     String name = StoreName.forOperators(options.name(), options.directory());
     store.registrations.add(
-        cluster.adopt("checkpoints", name, store.operations.component(options)));
+        store.claim.during(
+            () -> cluster.adopt("checkpoints", name, store.operations.component(options))));
     store.registrations.add(cluster.watchNodes(store.operations::follow));
     ComponentId id = new ComponentId("checkpoints", name);
-    store.offerToJobs(new JobPlacement(store.copies, Optional.of(() -> cluster.holders(id))));
+    String shared = SharedOptions.valueName("checkpoint", options.name());
+    if (store.claim.isForMaintenance()) {
+      store.followOptions(cluster.agreed(shared));
+    } else {
+      SharedOptions.in(options.directory())
+          .with("keepLast", options.keepLast())
+          .with("copies", options.copies())
+          .publish(cluster, shared, store.copies.scope());
+      store.offerToJobs(new JobPlacement(store.copies, Optional.of(() -> cluster.holders(id))));
+    }
     return store;
   }
 
@@ -138,10 +157,41 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
       CheckpointOptions options,
       Optional<CheckpointArchive> archive,
       boolean followsList) {
-    CheckpointFiles files = new CheckpointFiles(environment.storage(), options.directory());
-    environment.storage().createDirectories(options.directory());
-    files.sweep(Set.of());
-    return new ReplicatedCheckpointStore(environment, options, archive, files, false, followsList);
+    String name = StoreName.forOperators(options.name(), options.directory());
+    StoreClaims.Claim claim =
+        StoreClaims.of(environment)
+            .claim(new ComponentId("checkpoints", name), options.directory());
+    return claim.during(
+        () -> {
+          CheckpointFiles files = new CheckpointFiles(environment.storage(), options.directory());
+          environment.storage().createDirectories(options.directory());
+          files.sweep(Set.of());
+          return new ReplicatedCheckpointStore(
+              environment, options, archive, files, false, followsList, claim);
+        });
+  }
+
+  /** Keeps as many checkpoints and copies as the application has last asked for on any node. */
+  private void followOptions(AgreedValue<byte[]> shared) {
+    Scope open = copies.scope();
+    // A watch may replay former values, by which this node would delete too much.
+    Runnable read =
+        () ->
+            Background.watch(
+                open,
+                "read the options",
+                open.repeat(shared::read, Repetition.pausing(200_000_000L, 5_000_000_000L))
+                    .thenAccept(
+                        found ->
+                            found
+                                .map(its -> SharedOptions.decode(its.value()))
+                                .ifPresent(
+                                    its ->
+                                        copies.retain(
+                                            (int) its.get("keepLast", Integer.MAX_VALUE),
+                                            (int) its.get("copies", 1)))));
+    registrations.add(shared.watch(unconfirmed -> read.run()));
+    read.run();
   }
 
   private void offerToJobs(JobPlacement placement) {
@@ -173,7 +223,8 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
             Optional.empty(),
             new CheckpointFiles(environment.storage(), options.directory()),
             true,
-            false);
+            false,
+            new StoreClaims.Claim(false, CompletableFuture.allOf(), () -> {}));
     store.operations.gate().open();
     return store;
   }
@@ -224,7 +275,10 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
       SaveProgress progress) {
     if (step < 0 || required("shards", shards).isEmpty()) {
       throw new IllegalArgumentException(
-          "step must be at least 0 and shards at least one, were " + step + " and " + shards.size());
+          "step must be at least 0 and shards at least one, were "
+              + step
+              + " and "
+              + shards.size());
     }
     shards.forEach((name, source) -> required("shard " + name, source));
     shards.keySet().forEach(ShardInfo::checkName);
@@ -584,6 +638,10 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
 
   /** Lets what is under way end, for a second at most; what is being written then leaves nothing. */
   private CompletableFuture<Void> stop() {
+    if (claim.isForMaintenance()) {
+      // The application's instance opens the same services as soon as this method has returned.
+      releaseNames();
+    }
     if (!scope.offer(() -> calls.close().thenRun(this::release))) {
       // The environment has closed, and ended this store with it.
       ended.complete(null);
@@ -591,17 +649,25 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     return ended;
   }
 
-  private void release() {
-    if (!released) {
-      released = true;
-      environmentEnd.close();
+  /** Closes the services, metrics and registrations, once. Any thread. */
+  private void releaseNames() {
+    if (!namesReleased.getAndSet(true)) {
       figures.close();
       registrations.forEach(Registration::close);
       operations.close();
       copies.close();
+    }
+  }
+
+  private void release() {
+    if (!released) {
+      released = true;
+      environmentEnd.close();
+      releaseNames();
       archiver.ifPresent(Archiver::close);
       Set<CheckpointId> unfinished = new TreeSet<>(writing);
-      scope.blocking(
+      scope
+          .blocking(
               directory,
               () -> {
                 files.close(unfinished);
@@ -612,6 +678,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
                 if (failure != null) {
                   log.warn("locks of unfinished saves remain", failure);
                 }
+                claim.end().close();
                 ended.complete(null);
               });
     }

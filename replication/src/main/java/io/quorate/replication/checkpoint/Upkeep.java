@@ -19,6 +19,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Function;
+import java.util.function.IntSupplier;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -40,7 +41,7 @@ final class Upkeep {
   private final CheckpointPeers peers;
   private final Spread spread;
   private final Supplier<Keepers> keepers;
-  private final int keepLast;
+  private final IntSupplier keepLast;
 
   /** The jobs of the checkpoints that some node still has. */
   private final Map<CheckpointId, String> jobs = new TreeMap<>();
@@ -61,7 +62,7 @@ final class Upkeep {
       CheckpointPeers peers,
       Spread spread,
       Supplier<Keepers> keepers,
-      int keepLast) {
+      IntSupplier keepLast) {
     this.self = self;
     this.scope = scope;
     this.files = files;
@@ -227,7 +228,8 @@ final class Upkeep {
               .thenCompose(
                   job -> {
                     boolean isCurrent =
-                        job.isPresent() && newer.merge(job.get(), 1, Integer::sum) <= keepLast;
+                        job.isPresent()
+                            && newer.merge(job.get(), 1, Integer::sum) <= keepLast.getAsInt();
                     boolean isKept = isCurrent || holders.pins().containsKey(id);
                     return isKept && wanted.contains(id) ? fetchWithPin(id, holders) : DONE;
                   });

@@ -15,6 +15,7 @@ import io.quorate.core.cluster.Handoff;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.status.NodeStatus;
 import io.quorate.core.status.StatusCodec;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
@@ -247,8 +248,9 @@ public final class HandOver implements Handler, AutoCloseable {
     }
 
     private static boolean isOpening(Report node) {
-      return StatusCodec.node(node.toMap()).parts().stream()
-          .anyMatch(part -> part.status().isOpening());
+      NodeStatus status = StatusCodec.node(node.toMap());
+      return status.parts().stream().anyMatch(part -> part.status().isOpening())
+          || !status.closed().maintained().containsAll(status.closed().awaited());
     }
 
     private void leaveOut(String reason) {

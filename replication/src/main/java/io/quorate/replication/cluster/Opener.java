@@ -9,6 +9,7 @@ import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.catalog.Spec;
+import io.quorate.core.maintenance.StoreClaims;
 import io.quorate.core.status.Aspect;
 import io.quorate.core.status.Condition;
 import io.quorate.core.status.Detail;
@@ -49,6 +50,7 @@ public final class Opener {
 
   private volatile Optional<String> stoppedBy = Optional.empty();
   private volatile long generation = 1;
+  private volatile Registration claimEnd = () -> {};
 
   /** Creates the life of a store that runs on the event loop called {@code loop}. */
   public Opener(Environment environment, String loop) {
@@ -96,7 +98,9 @@ public final class Opener {
                               + spec.directories()
                               + " belong to a store that was dropped; delete them, and start this"
                               + " node again"));
-              return shutdown();
+              // The store stays registered, so that probes and operators see the failure.
+              scope.close();
+              return node.shutdown();
             }));
   }
 
@@ -106,6 +110,11 @@ public final class Opener {
     if (scope.isClosed()) {
       release();
     }
+  }
+
+  /** Ends {@code claim} when the store has released its files. */
+  public void own(StoreClaims.Claim claim) {
+    claimEnd = claim.end();
   }
 
   /** Gives the node to {@code onOpen}, and then opens the gate. */
@@ -152,6 +161,7 @@ public final class Opener {
     if (isOpening) {
       Endings.of(environment).begun(done);
     }
+    scope.then(done, (closed, failure) -> claimEnd.close());
     return done;
   }
 

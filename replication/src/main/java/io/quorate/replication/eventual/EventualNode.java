@@ -370,6 +370,11 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
     return goOverTo(Everywhere.among(members)).thenCompose(done -> repair.handOff());
   }
 
+  /** Completes once other members have all writes of this one. */
+  CompletableFuture<Void> shareWrites() {
+    return calls.begin(Calls.NO_LIMIT, result -> Futures.pipe(repair.share(), result));
+  }
+
   /** Throws unless the other members will receive a write. */
   void requireMember() {
     if (hasLeft) {

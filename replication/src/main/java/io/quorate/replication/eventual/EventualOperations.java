@@ -4,12 +4,16 @@ import io.quorate.core.NodeId;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
+import io.quorate.core.admin.checks.WriteHandoff;
 import io.quorate.core.codec.Codec;
+import io.quorate.replication.Tag;
+import io.quorate.replication.local.Key;
 import io.quorate.replication.scan.KeyRecovery;
 import io.quorate.replication.scan.KeyValueActions;
 import io.quorate.replication.scan.Scan;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedSet;
@@ -21,12 +25,19 @@ final class EventualOperations {
   private EventualOperations() {}
 
   /** The operations of a store in which the last write wins. */
-  static final class LastWriter<K, V> extends KeyValueActions<K, V> implements Operable.Movable {
+  static final class LastWriter<K, V> extends KeyValueActions<K, V>
+      implements Operable.Movable, WriteHandoff {
     private final LastWriterStore<K, V> store;
 
     LastWriter(LastWriterStore<K, V> store, Codec<K> keys, Codec<V> values) {
       super(store, keys, values, store.callbacks());
       this.store = store;
+    }
+
+    @Override
+    protected CompletableFuture<Tag> overwrite(
+        Key key, byte[] value, Optional<Duration> timeToLive, boolean isRecent) {
+      return store.put(key, value, EventualNode.TIMEOUT, timeToLive);
     }
 
     @Override
@@ -37,6 +48,11 @@ final class EventualOperations {
     @Override
     public CompletableFuture<Report> report() {
       return store.report();
+    }
+
+    @Override
+    public CompletableFuture<?> handOffWrites() {
+      return store.handOffWrites();
     }
 
     @Override
@@ -57,11 +73,11 @@ final class EventualOperations {
 
   /** The operations of a store that merges values, which therefore cannot be overwritten. */
   record Merging<K, V>(JoiningStore<K, V> store, Codec<K> keys, Codec<V> values)
-      implements Operable.Movable {
+      implements Operable.Movable, WriteHandoff {
     @Override
     public Optional<Recoverable> recoverable() {
       return Optional.of(
-          new KeyRecovery<K, V>(store.callbacks(), this, keys, values) {
+          new KeyRecovery<K, V>(store.callbacks(), keys, values) {
             @Override
             protected CompletableFuture<Scan> scan(boolean complete) {
               return store.scanWhenOpen(complete);
@@ -78,8 +94,14 @@ final class EventualOperations {
             }
 
             @Override
-            protected CompletableFuture<?> delete(K key) {
+            protected CompletableFuture<?> delete(K key, boolean isRecent) {
               return store.delete(key);
+            }
+
+            @Override
+            protected CompletableFuture<Tag> overwrite(
+                Key key, byte[] value, Optional<Duration> timeToLive, boolean isRecent) {
+              return store.overwrite(key, value, timeToLive);
             }
 
             @Override
@@ -92,6 +114,11 @@ final class EventualOperations {
     @Override
     public CompletableFuture<Report> report() {
       return store.report();
+    }
+
+    @Override
+    public CompletableFuture<?> handOffWrites() {
+      return store.handOffWrites();
     }
 
     @Override

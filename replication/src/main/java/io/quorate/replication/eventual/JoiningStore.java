@@ -9,6 +9,8 @@ import io.quorate.core.callback.Futures;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.maintenance.StoreClaims;
+import io.quorate.replication.Tag;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.crdt.Actor;
 import io.quorate.replication.crdt.Merge;
@@ -82,12 +84,14 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
     required("values", values);
     required("empty", empty);
     required("merge", merge);
-    return EventualNode.open(environment, members, options, KIND)
+    StoreClaims.Claim claim = claim(environment, KIND, options);
+    return claim
+        .whenFree(() -> EventualNode.open(environment, members, options, KIND))
         .thenApply(
             node -> {
               JoiningStore<K, V> store =
                   new JoiningStore<>(environment, keys, values, empty, merge, options);
-              store.serve(node, new EventualOperations.Merging<>(store, keys, values));
+              store.serve(node, claim, new EventualOperations.Merging<>(store, keys, values));
               return store;
             });
   }
@@ -177,6 +181,37 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
         result ->
             whenUnderstood(
                 true, result, () -> inTurn(its, result, end -> writeTombstone(its, result, end))));
+  }
+
+  /** Writes a value that is not merged with the versions that this node has seen. */
+  CompletableFuture<Tag> overwrite(Key key, byte[] value, Optional<Duration> timeToLive) {
+    return begin(
+        EventualNode.TIMEOUT,
+        value.length,
+        result ->
+            whenUnderstood(
+                true,
+                result,
+                () ->
+                    inTurn(
+                        key,
+                        result,
+                        end -> {
+                          Futures.orFail(
+                              result,
+                              () -> {
+                                byte[] stored =
+                                    new Content(node.table().tagOf(key).time(), value).stored();
+                                values.requireCarried(key, stored);
+                                long expiryMillis =
+                                    timeToLive
+                                        .map(ttl -> node.clock().wallMillis() + Calls.millisOf(ttl))
+                                        .orElse(0L);
+                                Cell cell = Cell.value(node.newTag(key), expiryMillis, stored);
+                                write(key, cell, result, cell.tag());
+                              });
+                          end.run();
+                        })));
   }
 
   private void writeTombstone(Key key, CompletableFuture<Boolean> result, Runnable end) {

@@ -7,6 +7,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.maintenance.StoreClaims;
 import io.quorate.replication.Tag;
 import io.quorate.replication.Versioned;
 import io.quorate.replication.calls.Calls;
@@ -38,12 +39,14 @@ final class LastWriterStore<K, V> extends MemberStore<K, V> implements EventualS
       EventualOptions options) {
     required("keys", keys);
     required("values", values);
-    return EventualNode.open(environment, members, options, KIND)
+    StoreClaims.Claim claim = claim(environment, KIND, options);
+    return claim
+        .whenFree(() -> EventualNode.open(environment, members, options, KIND))
         .thenApply(
             node -> {
               LastWriterStore<K, V> store =
                   new LastWriterStore<>(environment, keys, values, options);
-              store.serve(node, new EventualOperations.LastWriter<>(store, keys, values));
+              store.serve(node, claim, new EventualOperations.LastWriter<>(store, keys, values));
               return store;
             });
   }
@@ -109,7 +112,7 @@ final class LastWriterStore<K, V> extends MemberStore<K, V> implements EventualS
     return put(values.keyOf(key), values.bytesOf(value), timeout, timeToLive);
   }
 
-  private CompletableFuture<Tag> put(
+  CompletableFuture<Tag> put(
       Key key, byte[] value, Duration timeout, Optional<Duration> timeToLive) {
     return begin(
         timeout,

@@ -11,11 +11,13 @@ import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.Handoff;
 import io.quorate.core.cluster.Reconfiguration;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.maintenance.StoreClaims;
 import io.quorate.core.status.Aspect;
 import io.quorate.core.status.Detail;
 import io.quorate.core.status.Status;
@@ -25,6 +27,7 @@ import io.quorate.replication.calls.Values;
 import io.quorate.replication.cluster.Gate;
 import io.quorate.replication.cluster.NodeLists;
 import io.quorate.replication.cluster.Opener;
+import io.quorate.replication.cluster.SharedOptions;
 import io.quorate.replication.cluster.StoreComponent;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
@@ -71,10 +74,23 @@ abstract class MemberStore<K, V> implements Lifecycle {
   }
 
   /** Begins to serve on {@code opened}, and lets the list of any cluster change the members. */
-  final void serve(EventualNode opened, Operable operations) {
+  final void serve(EventualNode opened, StoreClaims.Claim claim, Operable operations) {
+    opener.own(claim);
     opener.begin(CompletableFuture.completedFuture(opened), this::opened);
     standalone = true;
     opener.own(Admin.of(environment).register(kind, nameForOperators(), operations));
+  }
+
+  static StoreClaims.Claim claim(Environment environment, String kind, EventualOptions options) {
+    String name =
+        StoreName.forOperators(required("options", options).name(), options.local().directory());
+    return StoreClaims.of(required("environment", environment))
+        .claim(new ComponentId(kind, name), options.local().directory());
+  }
+
+  /** Completes once other nodes have all writes of this one. */
+  final CompletableFuture<?> handOffWrites() {
+    return whenOpen(() -> node.shareWrites());
   }
 
   /** Returns whether the store was opened without a cluster. */
@@ -86,7 +102,9 @@ abstract class MemberStore<K, V> implements Lifecycle {
   final void serve(ClusterNode cluster, Operable operations) {
     Supplier<CompletableFuture<List<NodeId>>> listed =
         () -> opener.scope().call(cluster::listedNodes).thenApply(NodeLists::idsOf);
-    Spec spec = Spec.of(Spec.Data.LOCAL).withDirectories(options.local().directory());
+    String shared = SharedOptions.valueName(kind, options.name());
+    Spec spec =
+        Spec.of(Spec.Data.LOCAL).withDirectories(options.local().directory()).withValues(shared);
     String record = new StoreName(options.name()).service(kind + "-nodes");
     StoreComponent component =
         new StoreComponent(this, spec, record, operations) {
@@ -105,11 +123,22 @@ abstract class MemberStore<K, V> implements Lifecycle {
             return whenOpen(() -> node.follow(NodeLists.idsOf(change.nodes()), change.former()));
           }
         };
+    StoreClaims.Claim claim = claim(environment, kind, options);
+    opener.own(claim);
     // The cluster refuses a second store of this name, so no file may be open yet.
-    opener.own(cluster.adopt(kind, nameForOperators(), component));
+    opener.own(claim.during(() -> cluster.adopt(kind, nameForOperators(), component)));
     opener.begin(
-        EventualNode.open(environment, List.of(), listed, opener::generation, options, kind),
+        claim.whenFree(
+            () ->
+                EventualNode.open(
+                    environment, List.of(), listed, opener::generation, options, kind)),
         this::opened);
+    if (!claim.isForMaintenance()) {
+      SharedOptions.in(options.local().directory())
+          .with("maxDriftNanos", Calls.nanosOf(options.maxDrift()))
+          .with("repairIntervalNanos", Calls.nanosOf(options.repairInterval()))
+          .publish(cluster, shared, opener.scope());
+    }
   }
 
   /** Receives the node before any operation begins. */

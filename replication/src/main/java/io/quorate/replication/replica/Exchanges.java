@@ -45,6 +45,9 @@ final class Exchanges {
   /** False once the peer has turned out to run a release that lists no sizes. */
   boolean listsSizes = true;
 
+  /** True if this node fetches nothing, so that it needs no room on its disk. */
+  boolean onlyOffers;
+
   private final boolean isOldCopy;
   private final Deque<List<NodeId>> sets = new ArrayDeque<>();
   private final CompletableFuture<RepairExchange.Result> result = new CompletableFuture<>();
@@ -123,6 +126,12 @@ final class Exchanges {
   /** Lets the comparison succeed even if the peer does not store the keys that it lacks. */
   Exchanges pushingIfPossible() {
     needsPushes = false;
+    return this;
+  }
+
+  /** Sets {@link #onlyOffers}. */
+  Exchanges onlyOffering() {
+    onlyOffers = true;
     return this;
   }
 

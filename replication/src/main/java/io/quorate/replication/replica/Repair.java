@@ -401,6 +401,11 @@ public final class Repair implements AutoCloseable {
             });
   }
 
+  /** As {@link #handOff}, for a node that stays: gives its own keys too, and keeps them. */
+  public CompletableFuture<Void> share() {
+    return table.isUsed() ? strays.share() : CompletableFuture.allOf();
+  }
+
   /** Why it does not receive keys; empty if it does. */
   public String problem() {
     return transfer.problem();

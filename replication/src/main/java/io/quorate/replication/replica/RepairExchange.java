@@ -267,7 +267,7 @@ final class RepairExchange {
   private CompletableFuture<Void> compare(
       Collection<Stored> ours, List<RepairMessage.Version> theirs) {
     requireCurrent();
-    if (!set.contains(tools.environment.self())) {
+    if (all.onlyOffers || !set.contains(tools.environment.self())) {
       offerStrays(ours, theirs);
       return DONE;
     }

@@ -15,6 +15,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
  * Gives the keys of which this node is no longer a replica to their present replicas, and takes
@@ -94,11 +95,32 @@ final class Strays implements AutoCloseable {
     return give(table.straySets());
   }
 
+  /** Completes once each key is durable on another replica, unless it has no other replica. */
+  CompletableFuture<Void> share() {
+    if (!table.isSummarized()) {
+      return CompletableFuture.failedFuture(new RefusedException(CellTable.NOT_SUMMARIZED));
+    }
+    return give(Stream.concat(table.sets().stream(), table.straySets().stream())
+            .filter(set -> !othersIn(set).isEmpty())
+            .toList())
+        .thenAccept(
+            complete -> {
+              if (!complete) {
+                throw new RefusedException("the other replicas have not opened the store");
+              }
+            });
+  }
+
+  private List<NodeId> othersIn(List<NodeId> set) {
+    return set.stream().filter(node -> !node.equals(replica.environment.self())).toList();
+  }
+
   private CompletableFuture<Boolean> give(List<List<NodeId>> sets) {
     List<List<NodeId>> left = new ArrayList<>(sets);
     Map<NodeId, Throwable> failures = new TreeMap<>();
     CompletableFuture<Void> all = CompletableFuture.completedFuture(null);
-    for (NodeId owner : List.copyOf(table.strayOwners())) {
+    for (NodeId owner :
+        sets.stream().flatMap(set -> othersIn(set).stream()).distinct().sorted().toList()) {
       all = all.thenComposeAsync(done -> giveTo(owner, left, failures), replica.loop);
     }
     return all.thenCompose(
@@ -107,7 +129,7 @@ final class Strays implements AutoCloseable {
             // One refused set fails all sets of that owner. Another owner may have taken it since.
             return give(left);
           }
-          left.forEach(set -> requireOlder(set, failures));
+          left.forEach(set -> requireOlder(othersIn(set), failures));
           return CompletableFuture.completedFuture(left.isEmpty());
         });
   }
@@ -116,6 +138,7 @@ final class Strays implements AutoCloseable {
       NodeId owner, List<List<NodeId>> left, Map<NodeId, Throwable> failures) {
     List<List<NodeId>> its = left.stream().filter(set -> set.contains(owner)).toList();
     return new Exchanges(tools, owner, pace, false)
+        .onlyOffering()
         .run(its, new RepairMessage.Standing(false, true, 0))
         .handle(
             (result, failure) -> {

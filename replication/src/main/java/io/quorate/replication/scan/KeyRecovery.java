@@ -1,27 +1,33 @@
 package io.quorate.replication.scan;
 
+import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
-import io.quorate.core.admin.Operable;
+import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Steps;
 import io.quorate.core.codec.Codec;
+import io.quorate.replication.Tag;
 import io.quorate.replication.local.Key;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 
 /**
  * Compares and replaces the keys of a store without a leader. Such a store has no snapshots, so its
@@ -31,17 +37,19 @@ public abstract class KeyRecovery<K, V> implements Recoverable {
   private static final int ITEMS_AT_ONCE = 256;
   private static final int BYTES_AT_ONCE = 1 << 20;
 
+  /** Clocks that are right differ by less. */
+  private static final long SKEW_NANOS = 3_000_000_000L;
+
+  private static final int MAX_RECENT_KEYS = 100_000;
+
   private final Executor executor;
-  private final Operable component;
   private final Codec<K> keys;
   private final Codec<V> values;
 
-  /**
-   * Creates the recovery of {@code component}; its codecs and streams are used on {@code executor}.
-   */
-  protected KeyRecovery(Executor executor, Operable component, Codec<K> keys, Codec<V> values) {
+  /** Creates the recovery of a store; its codecs and streams are used on {@code executor}. */
+  protected KeyRecovery(Executor executor, Codec<K> keys, Codec<V> values) {
     this.executor = executor;
-    this.component = component;
+
     this.keys = keys;
     this.values = values;
   }
@@ -54,7 +62,12 @@ public abstract class KeyRecovery<K, V> implements Recoverable {
 
   protected abstract CompletableFuture<Optional<V>> get(K key);
 
-  protected abstract CompletableFuture<?> delete(K key);
+  /** Deletes a key; if {@code isRecent}, a single replica may have a version from the future. */
+  protected abstract CompletableFuture<?> delete(K key, boolean isRecent);
+
+  /** Writes a value in place of all earlier ones; otherwise as {@link #delete}. */
+  protected abstract CompletableFuture<Tag> overwrite(
+      Key key, byte[] value, Optional<Duration> timeToLive, boolean isRecent);
 
   /** Returns false if a restore merges values, and so never takes one back. */
   protected boolean overwrites() {
@@ -120,18 +133,91 @@ public abstract class KeyRecovery<K, V> implements Recoverable {
 
   @Override
   public CompletableFuture<?> clear(Report arguments) {
-    return scan(true).thenCompose(scan -> scan.forEachPage(executor, this::deleteAll));
+    return deleteAll(found -> true, key -> true);
   }
 
-  private CompletableFuture<Void> deleteAll(List<Key> page) {
-    return Steps.each(
-        executor,
-        Steps.batches(page, ITEMS_AT_ONCE),
-        batch -> Futures.each(batch, key -> delete(keys.decode(key.bytes()))));
+  /** Completes once no node has a selected key. */
+  private CompletableFuture<?> deleteAll(Predicate<Page.Found> selected, Predicate<Key> isRecent) {
+    return scan(true)
+        .thenCompose(
+            scan ->
+                scan.forEachPage(
+                    executor,
+                    page ->
+                        Steps.each(
+                            executor,
+                            Steps.batches(
+                                scan.present(page).stream()
+                                    .filter(selected)
+                                    .map(Page.Found::key)
+                                    .toList(),
+                                ITEMS_AT_ONCE),
+                            batch ->
+                                Futures.each(
+                                    batch,
+                                    key -> delete(keys.decode(key.bytes()), isRecent.test(key))))))
+        .thenCompose(deleted -> scan(true));
   }
 
+  /** Writes first and deletes last, so that a failure leaves no key of the backup absent. */
   @Override
   public CompletableFuture<Long> replace(InputStream in, Report arguments) {
-    return clear(arguments).thenComposeAsync(empty -> component.restore(in, arguments), executor);
+    return scan(true).thenCompose(scan -> new Replacement(scan).run(in));
+  }
+
+  /**
+   * One call of {@link #replace}. It tells restored keys from others by their versions, so its
+   * memory does not grow with the store.
+   */
+  private final class Replacement {
+    private final Scan scan;
+
+    /** Restored versions have at least this time. */
+    private final long sinceTime;
+
+    /** The versions that had that time before the restore. */
+    private final Map<Key, Tag> recent = new ConcurrentSkipListMap<>();
+
+    Replacement(Scan scan) {
+      this.scan = scan;
+      this.sinceTime = Tag.timeOf(scan.wallMillis() + 1);
+    }
+
+    CompletableFuture<Long> run(InputStream in) {
+      return CompletableFuture.allOf(
+              scan.pause(SKEW_NANOS), scan.forEachPage(executor, this::noteRecent))
+          .thenCompose(noted -> scan.restore(in, this::write))
+          .thenCompose(
+              count ->
+                  deleteAll(this::isObsolete, recent::containsKey).thenApply(deleted -> count));
+    }
+
+    private CompletableFuture<Void> noteRecent(Page page) {
+      page.found().stream()
+          .filter(found -> found.cell().tag().time() >= sinceTime)
+          .forEach(found -> recent.put(found.key(), found.cell().tag()));
+      if (recent.size() > MAX_RECENT_KEYS) {
+        throw new RefusedException(
+            "over "
+                + MAX_RECENT_KEYS
+                + " keys are newer than the restore; stop the writers, and check the clocks");
+      }
+      return CompletableFuture.allOf();
+    }
+
+    private CompletableFuture<?> write(Key key, byte[] value, Optional<Duration> timeToLive) {
+      return overwrite(key, value, timeToLive, recent.containsKey(key))
+          .thenAccept(
+              tag -> {
+                if (tag.time() < sinceTime) {
+                  throw new IndeterminateException("the clock of a node is behind; synchronize it");
+                }
+              });
+    }
+
+    private boolean isObsolete(Page.Found found) {
+      Tag tag = found.cell().tag();
+      return tag.time() < sinceTime || tag.equals(recent.get(found.key()));
+    }
   }
 }

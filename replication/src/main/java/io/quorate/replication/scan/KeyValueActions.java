@@ -5,9 +5,12 @@ import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.admin.keys.KeyActions;
 import io.quorate.core.codec.Codec;
+import io.quorate.replication.Tag;
+import io.quorate.replication.local.Key;
 import io.quorate.replication.quorum.KeyValue;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -34,7 +37,7 @@ public abstract class KeyValueActions<K, V> extends KeyActions<K, V> {
   @Override
   public Optional<Recoverable> recoverable() {
     return Optional.of(
-        new KeyRecovery<K, V>(callbacks, this, keys, values) {
+        new KeyRecovery<K, V>(callbacks, keys, values) {
           @Override
           protected CompletableFuture<Scan> scan(boolean complete) {
             return KeyValueActions.this.scan(complete);
@@ -51,14 +54,29 @@ public abstract class KeyValueActions<K, V> extends KeyActions<K, V> {
           }
 
           @Override
-          protected CompletableFuture<?> delete(K key) {
-            return KeyValueActions.this.delete(key);
+          protected CompletableFuture<?> delete(K key, boolean isRecent) {
+            return KeyValueActions.this.delete(key, isRecent);
+          }
+
+          @Override
+          protected CompletableFuture<Tag> overwrite(
+              Key key, byte[] value, Optional<Duration> timeToLive, boolean isRecent) {
+            return KeyValueActions.this.overwrite(key, value, timeToLive, isRecent);
           }
         });
   }
 
   /** See {@link KeyRecovery#scan}. */
   protected abstract CompletableFuture<Scan> scan(boolean complete);
+
+  /** See {@link KeyRecovery#overwrite}. */
+  protected abstract CompletableFuture<Tag> overwrite(
+      Key key, byte[] value, Optional<Duration> timeToLive, boolean isRecent);
+
+  /** See {@link KeyRecovery#delete}. */
+  protected CompletableFuture<?> delete(K key, boolean isRecent) {
+    return store.delete(key);
+  }
 
   /** See {@link KeyRecovery#save}. */
   protected abstract CompletableFuture<Long> save(OutputStream out, Consumer<NodeId> unread);

@@ -7,6 +7,7 @@ import io.quorate.core.callback.Steps;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.merkle.MerkleTree;
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.util.ArrayList;
 import java.util.List;
@@ -144,7 +145,20 @@ public final class Scan {
         result -> new Walk(found -> () -> writer.write(found), end, result).from(0));
   }
 
-  private List<Page.Found> present(Page page) {
+  long wallMillis() {
+    return clock.wallMillis();
+  }
+
+  CompletableFuture<Void> pause(long nanos) {
+    return calls.pause(nanos);
+  }
+
+  /** Writes a backup to the scanned store. */
+  CompletableFuture<Long> restore(InputStream in, Restore.Target target) {
+    return new Restore(calls, clock, target).from(in);
+  }
+
+  List<Page.Found> present(Page page) {
     long nowMillis = clock.wallMillis();
     List<Page.Found> present = new ArrayList<>();
     for (Page.Found found : page.found()) {
@@ -155,9 +169,11 @@ public final class Scan {
     return present;
   }
 
-  /** Passes the keys of each page to {@code visitor}, and waits for it before the next page. */
+  /**
+   * Passes each page, without values, to {@code visitor}, and waits for it before the next page.
+   */
   CompletableFuture<Void> forEachPage(
-      Executor executor, Function<List<Key>, CompletableFuture<Void>> visitor) {
+      Executor executor, Function<Page, CompletableFuture<Void>> visitor) {
     return Steps.repeat(
         executor,
         0,
@@ -167,7 +183,7 @@ public final class Scan {
                 .thenCompose(
                     page ->
                         visitor
-                            .apply(present(page).stream().map(Page.Found::key).toList())
+                            .apply(page)
                             .thenApply(
                                 done ->
                                     Optional.of(page.nextLeaf())

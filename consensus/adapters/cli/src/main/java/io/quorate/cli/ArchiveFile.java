@@ -21,12 +21,23 @@ import java.util.function.BiFunction;
  */
 record ArchiveFile(
     Path path, Archive.Header header, Tally contents, Optional<Archive.Trailer> trailer) {
-  /** Reads the whole archive into {@code contents}. */
-  static ArchiveFile check(Path path, Tally contents) throws IOException {
-    try (InputStream in = new BufferedInputStream(Files.newInputStream(path))) {
+  /** Reads the whole archive. Needs no cluster. */
+  static ArchiveFile check(Path path, Terminal out) throws IOException {
+    try (InputStream in = Files.newInputStream(path)) {
+      return check(path, in, out);
+    }
+  }
+
+  /** As {@link #check(Path, Terminal)}, with the bytes from {@code source}. */
+  static ArchiveFile check(Path path, InputStream source, Terminal out) throws IOException {
+    // Without a session there is no clock, so progress counts 100 MB as a second.
+    long[] bytes = {0};
+    Tally contents = new Tally(out, () -> 10 * bytes[0], "checking");
+    try (InputStream in = new BufferedInputStream(source)) {
       Archive.Reader archive = new Archive.Reader(in);
       for (var title = archive.nextSection(); title.isPresent(); title = archive.nextSection()) {
         for (var chunk = archive.nextChunk(); chunk.isPresent(); chunk = archive.nextChunk()) {
+          bytes[0] += chunk.get().length;
           contents.add(title.get(), 0, chunk.get().length);
         }
         contents.add(title.get(), archive.items(), 0);

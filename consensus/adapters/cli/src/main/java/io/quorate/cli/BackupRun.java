@@ -63,7 +63,7 @@ final class BackupRun implements AutoCloseable {
     this.session = session;
     this.out = out;
     this.partial = partial;
-    this.survey = session.survey();
+    this.survey = session.settledSurvey();
     this.inventory = new Inventory(survey);
     this.tally = new Tally(out, session, "saving");
   }

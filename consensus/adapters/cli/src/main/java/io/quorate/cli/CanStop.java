@@ -1,7 +1,10 @@
 package io.quorate.cli;
 
 import io.quorate.core.OperationException;
+import io.quorate.core.admin.Report;
 import io.quorate.core.status.Judge;
+import io.quorate.core.status.NodeStatus;
+import io.quorate.core.status.StatusCodec;
 import io.quorate.core.status.Survey;
 import java.util.ArrayList;
 import java.util.List;
@@ -9,7 +12,9 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
 /** Says whether a node may stop now. */
-@Command(name = "can-stop", description = "Say whether all data keeps its quorum without a node.")
+@Command(
+    name = "can-stop",
+    description = "Say whether all data keeps its quorum and its writes without a node.")
 final class CanStop extends Operation {
 
   @Parameters(paramLabel = "NODE", description = "The name of the node.")
@@ -29,13 +34,30 @@ final class CanStop extends Operation {
         reasons.addAll(risksSeenBy(other));
       }
     }
+    NodeStatus answer = survey.node(node);
+    if (reasons.isEmpty()) {
+      answer = answer.isUp() ? handOff() : answer;
+      reasons.addAll(Judge.handoffRisks(survey, answer));
+    }
     out.field("canStop", reasons.isEmpty());
-    if (!survey.isUp(node) && !survey.isOlder(node) && !reasons.isEmpty()) {
+    if (answer.state() == NodeStatus.State.SILENT && !reasons.isEmpty()) {
       reasons.add(node + " does not answer, but may be running behind a broken link.");
     }
     out.say(reasons.isEmpty() ? "Yes: all data keeps its quorum without " + node + "." : "No.");
     reasons.forEach(out::say);
+    if (reasons.isEmpty()) {
+      Judge.stopWarnings(survey, answer).forEach(warning -> out.say("Warning: " + warning));
+    }
     return reasons.isEmpty() ? Main.DONE : Main.NO;
+  }
+
+  /** The report of the node after it has passed on its writes. */
+  private NodeStatus handOff() {
+    try {
+      return session().reportOf(node, Report.of("handoff", true));
+    } catch (OperationException e) {
+      return StatusCodec.missing(node, NodeStatus.State.SILENT, e.getMessage());
+    }
   }
 
   private List<String> risksSeenBy(String witness) {

@@ -51,7 +51,7 @@ final class CatalogCommands {
                   row.getKey(),
                   word(row.getValue().phase()),
                   row.getValue().generation(),
-                  names(survey.openers(row.getKey()))));
+                  names(survey.users(row.getKey()))));
       out.line("");
       out.table(
           "nodes",
@@ -102,11 +102,11 @@ final class CatalogCommands {
                 + ", was "
                 + Text.quote(name));
       }
-      if (!survey.openers(id).isEmpty() && !evenIfOpen) {
+      if (!survey.users(id).isEmpty() && !evenIfOpen) {
         throw new RefusedException(
             id
                 + " is open on "
-                + names(survey.openers(id))
+                + names(survey.users(id))
                 + "; close it there, or add --even-if-open");
       }
       describe(entry.spec(), survey);

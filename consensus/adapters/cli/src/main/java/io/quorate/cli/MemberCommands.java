@@ -57,7 +57,7 @@ final class MemberCommands {
               .filter(node -> node.contains("="))
               .map(node -> Address.parse(node.split("=", 2)[1]))
               .findFirst();
-      Survey survey = session().survey();
+      Survey survey = session().settledSurvey();
       Part part = group.isEmpty() ? list(survey) : replica(survey.requireGroup(group));
       List<String> present = part.status().members();
       if (present.isEmpty()) {
@@ -132,6 +132,13 @@ final class MemberCommands {
                   + " cannot hand over "
                   + Words.names(weak)
                   + ": writes that have reached no other node will be lost.");
+          List<ComponentId> closed = weak.stream().filter(survey.unopened()::contains).toList();
+          if (!closed.isEmpty()) {
+            out.say(
+                "These are closed, and have one replica fewer until the application opens them: "
+                    + Words.names(closed)
+                    + ".");
+          }
         }
       }
     }

@@ -1,14 +1,17 @@
 package io.quorate.cli;
 
 import io.quorate.consensus.raft.node.StoppedNode;
+import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
+import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.status.Aspect;
 import io.quorate.core.status.Part;
 import io.quorate.core.status.Survey;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.ToIntBiFunction;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -157,9 +160,11 @@ final class RecoveryCommands {
     }
   }
 
-  @Command(name = "accept-loss", description = "Let a quorum store serve after losing disks.")
+  @Command(name = "accept-loss", description = "Let a store go on without its lost disks or nodes.")
   static final class AcceptLoss extends Operation.Planned {
-    @Parameters(paramLabel = "STORE", description = "The name of the quorum store.")
+    @Parameters(
+        paramLabel = "STORE",
+        description = "The name of a quorum store, or KIND/NAME of a closed component.")
     private String store;
 
     AcceptLoss(Context context) {
@@ -169,6 +174,17 @@ final class RecoveryCommands {
     @Override
     public Integer call() {
       Survey survey = session().survey();
+      Optional<ComponentId> closed =
+          survey.entries().keySet().stream()
+              .filter(
+                  id ->
+                      id.toString().equals(store)
+                          && (survey.openers(id).isEmpty() || survey.isRetired(id)))
+              .findFirst();
+      if (closed.isPresent()) {
+        acceptForClosed(survey, closed.get());
+        return Main.DONE;
+      }
       String title = survey.find("quorum store", List.of("quorum"), store).title();
       List<Part> parts = survey.components(part -> part.title().equals(title)).get(0);
       List<String> silent = survey.silentMembers(parts);
@@ -192,6 +208,28 @@ final class RecoveryCommands {
         out.say("Done.");
       }
       return Main.DONE;
+    }
+
+    private void acceptForClosed(Survey survey, ComponentId id) {
+      List<String> silent =
+          survey.silent().stream()
+              .filter(node -> survey.entries().get(id).holders().contains(NodeId.of(node)))
+              .toList();
+      if (silent.isEmpty()) {
+        out.say("All nodes with data of " + id + " answer.");
+      } else if (confirm(
+          "Let "
+              + Units.names(silent)
+              + " be removed although "
+              + id
+              + " is closed. It may lose any or all of its data.")) {
+        session()
+            .act(
+                Session.catalogHolder(survey),
+                "accept-loss",
+                Report.of("entry", id.toString()).with("nodes", silent));
+        out.say("Done.");
+      }
     }
   }
 }

@@ -93,7 +93,7 @@ final class Restore extends Operation.Planned {
               + Units.names(archive.end().failed())
               + ". To restore the other components, add --partial");
     }
-    Survey survey = session().survey();
+    Survey survey = session().settledSurvey();
     RestoreTargets targets = new RestoreTargets(survey, archive.contents(), only);
     RestoreChecks checks = new RestoreChecks(session(), out, archive, targets);
     requireOrigin(header, survey, checks);
@@ -144,7 +144,7 @@ final class Restore extends Operation.Planned {
 
   private ArchiveFile check(Path source) {
     try {
-      return ArchiveFile.check(source, new Tally(out, session(), "checking"));
+      return ArchiveFile.check(source, out);
     } catch (IOException e) {
       throw new RefusedException(file + ": " + Main.reason(e) + "; nothing was restored", e);
     }

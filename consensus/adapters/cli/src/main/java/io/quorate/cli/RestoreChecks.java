@@ -3,6 +3,8 @@ package io.quorate.cli;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Recoverable.Comparison;
 import io.quorate.core.admin.Report;
+import io.quorate.core.status.Kinds;
+import io.quorate.core.status.NodeStatus;
 import io.quorate.core.status.Part;
 import io.quorate.core.status.Survey;
 import java.io.IOException;
@@ -19,14 +21,13 @@ final class RestoreChecks {
       ". Add --replace for exactly the archive's state, or --merge to overwrite the archive's keys"
           + " and keep all others";
 
-  /** The kinds of components of which a returning node would bring newer data back. */
-  private static final List<String> NEED_ALL_NODES =
-      List.of("eventual", "merging", "checkpoints", "tables");
-
   /** The kinds that are not recoverable only on a node with an older release. */
   private static final List<String> LEADERLESS = List.of("quorum", "eventual", "merging");
 
   private static final long MAX_FRAMING_BYTES = 1 << 20;
+
+  /** With this much room, a store frees the space of overwritten values as it goes. */
+  private static final long COMPACTION_BYTES = 260 << 20;
 
   private final Session session;
   private final Terminal out;
@@ -216,9 +217,42 @@ final class RestoreChecks {
               + ", whose data would stay. Drop that data, or choose the components with --only");
     }
     Stream.concat(targets.parts().stream(), others.stream()).forEach(this::requireReplaceable);
+    targets.parts().forEach(this::requireRoom);
     // Fails if the archive lacks a chosen topic, which must not be deleted then.
     compare(targets.isWhole() ? List.of() : targets.in(Layer.TOPICS));
     return others;
+  }
+
+  /** The bytes that each node needs for a component whose restore must not stop halfway. */
+  private long roomFor(Part component) {
+    long bytes = archive.contents().bytes(component.title());
+    long nodes = targets.replicasOf(component).size();
+    return switch (component.kind()) {
+      // These are emptied before they are written.
+      case "topics" -> targets.isWhole() ? bytes : 0;
+      case "tables" -> bytes / nodes;
+      // A key whose write waits for room cannot be read.
+      case "eventual", "merging" -> Math.min(bytes, COMPACTION_BYTES);
+      default -> 0;
+    };
+  }
+
+  private void requireRoom(Part component) {
+    long bytes = roomFor(component);
+    for (Part part : targets.replicasOf(component)) {
+      Optional<Long> usable = survey.node(part.node()).host().flatMap(NodeStatus.Host::usableBytes);
+      if (usable.filter(free -> free < bytes).isPresent()) {
+        throw new RefusedException(
+            component.title()
+                + " needs "
+                + Units.bytes(bytes)
+                + " on "
+                + part.node()
+                + ", which has "
+                + Units.bytes(usable.get())
+                + " free. Free space, or choose other components with --only");
+      }
+    }
   }
 
   private void requireReplaceable(Part part) {
@@ -233,7 +267,7 @@ final class RestoreChecks {
         part.status().members().stream()
             .filter(node -> survey.node(node).part(part.id()).isEmpty())
             .toList();
-    if (NEED_ALL_NODES.contains(part.kind()) && !absent.isEmpty()) {
+    if (Kinds.WEAK.contains(part.kind()) && !absent.isEmpty()) {
       throw new RefusedException(
           Units.names(absent)
               + " would bring newer data of "

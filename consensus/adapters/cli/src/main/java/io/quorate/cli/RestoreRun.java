@@ -139,8 +139,11 @@ final class RestoreRun {
         targets.in(Layer.TOPICS).forEach(this::clear);
         targets.in(Layer.TABLES).forEach(tables -> targets.replicasOf(tables).forEach(this::clear));
       }
-      emptied.forEach(this::clear);
       for (Layer layer : Layer.values()) {
+        if (layer == Layer.TOPICS) {
+          // As late as possible, but before consumers can write again.
+          emptied.forEach(this::clear);
+        }
         if (!targets.in(layer).isEmpty()) {
           archive.send(
               (title, section) ->

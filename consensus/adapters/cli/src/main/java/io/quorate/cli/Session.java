@@ -7,6 +7,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.rights.Rights;
@@ -32,6 +33,8 @@ import java.util.stream.Stream;
 final class Session implements AutoCloseable {
   static final Duration TIMEOUT = Duration.ofMinutes(1);
 
+  private static final int MAX_SETTLING_SECONDS = 15;
+
   private final Environment environment;
   private final String cluster;
   private final Duration silence;
@@ -44,6 +47,9 @@ final class Session implements AutoCloseable {
 
   private final Map<String, String> advertised = new TreeMap<>();
   private List<String> lastUp = List.of();
+
+  /** Completes when all given addresses have been tried. */
+  private CompletableFuture<?> visited = CompletableFuture.allOf();
 
   Session(
       Environment environment,
@@ -94,7 +100,7 @@ final class Session implements AutoCloseable {
               + (reasons.isEmpty() ? ". Check the address" : ": " + reasons));
     }
     Session session = new Session(environment, cluster, found, silence, waiter);
-    visits.forEach(visit -> visit.thenAccept(session::addContacts));
+    session.visited = Futures.each(visits, visit -> visit.thenAccept(session::addContacts));
     return session;
   }
 
@@ -127,8 +133,71 @@ final class Session implements AutoCloseable {
         await(send(node, "gather", arguments, silence.multipliedBy(8))).toMap(), node);
   }
 
+  /** The report of one node, which another node fetches if this command cannot reach it. */
+  NodeStatus reportOf(String node, Report arguments) {
+    try {
+      return StatusCodec.node(await(send(node, "report", arguments, TIMEOUT)).toMap());
+    } catch (RefusedException unreachable) {
+      for (String contact : contacts) {
+        NodeStatus relayed =
+            StatusCodec.node(
+                await(send(contact, "report", arguments.with("of", node), TIMEOUT)).toMap());
+        // Earlier releases answer with their own report.
+        if (relayed.name().equals(node)) {
+          return relayed;
+        }
+      }
+      throw unreachable;
+    }
+  }
+
+  /** Lets {@code via} fetch the report of {@code node}. Earlier releases send their own. */
+  CompletableFuture<Report> relay(String via, String node) {
+    return send(via, "report", Report.of("of", node), TIMEOUT);
+  }
+
+  /**
+   * As {@link #survey}, once the nodes have opened the stores that the application leaves closed.
+   */
+  Survey settledSurvey() {
+    Survey survey = survey();
+    for (int left = MAX_SETTLING_SECONDS; left > 0 && survey.awaitsMaintenance(); left--) {
+      pause(Duration.ofSeconds(1));
+      survey = survey();
+    }
+    return survey;
+  }
+
   /** The reports of all nodes. If no contact answers, asks the nodes of the last survey. */
   Survey survey() {
+    Survey first = firstSurvey();
+    if (!knowsNoCluster(first)) {
+      return first;
+    }
+    // A node that waits to be added knows only the initial members, which may all be gone.
+    awaitFor(visited, silence);
+    for (String contact : contacts) {
+      try {
+        Survey other = first.isUp(contact) ? first : surveyFrom(contact);
+        if (!other.isEmpty() && !knowsNoCluster(other)) {
+          return learn(other);
+        }
+      } catch (OperationException unreachable) {
+        // The first survey is the answer if no other contact knows more.
+        continue;
+      }
+    }
+    return first;
+  }
+
+  private static boolean knowsNoCluster(Survey survey) {
+    return survey
+        .group(Kinds.COORDINATION_GROUP.name())
+        .filter(group -> !group.hasLog())
+        .isPresent();
+  }
+
+  private Survey firstSurvey() {
     RuntimeException last = null;
     for (String contact : Stream.concat(contacts.stream(), lastUp.stream()).distinct().toList()) {
       try {

@@ -1,10 +1,10 @@
 package io.quorate.cli;
 
-import io.quorate.core.Clock;
 import io.quorate.core.admin.Report;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.LongSupplier;
 
 /** The items and bytes of each component in an archive. */
 final class Tally {
@@ -13,12 +13,16 @@ final class Tally {
   private final Terminal out;
   private final String verb;
   private final Map<String, Report> rows = new LinkedHashMap<>();
-  private final Clock clock;
+  private final LongSupplier nowNanos;
   private long shownNanos;
 
   Tally(Terminal out, Session session, String verb) {
-    this.clock = session.environment().clock();
-    this.shownNanos = clock.monotonicNanos();
+    this(out, session.environment().clock()::monotonicNanos, verb);
+  }
+
+  Tally(Terminal out, LongSupplier nowNanos, String verb) {
+    this.nowNanos = nowNanos;
+    this.shownNanos = nowNanos.getAsLong();
     this.out = out;
     this.verb = verb;
   }
@@ -28,15 +32,19 @@ final class Tally {
     Report before = rows.getOrDefault(title, Report.of("component", title));
     long total = before.number("bytes") + bytes;
     rows.put(title, before.with("items", before.number("items") + items).with("bytes", total));
-    if (clock.monotonicNanos() - shownNanos < PROGRESS_NANOS) {
+    if (nowNanos.getAsLong() - shownNanos < PROGRESS_NANOS) {
       return;
     }
-    shownNanos = clock.monotonicNanos();
+    shownNanos = nowNanos.getAsLong();
     out.progress(verb + " " + title + ": " + Units.bytes(total));
   }
 
   void remove(String title) {
     rows.remove(title);
+  }
+
+  long bytes(String title) {
+    return rows.get(title).number("bytes");
   }
 
   boolean isEmpty(String title) {

@@ -6,27 +6,42 @@ import io.quorate.core.admin.Report;
 import io.quorate.core.status.Group;
 import io.quorate.core.status.Part;
 import io.quorate.core.status.Survey;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 
 /**
  * Compares the replicas of each group at one log index. The index lies ahead of all replicas, and
  * the leader appends empty entries if the writes do not reach it.
  */
-@Command(name = "verify", description = "Compare the state of all replicas at one log index.")
+@Command(
+    name = "verify",
+    description = "Compare the state of all replicas at one log index, or check an archive.")
 final class Verify extends Operation {
   private static final long MAX_LEAD = 1 << 20;
   private static final Duration CHECKSUM_TIMEOUT = Duration.ofMinutes(30);
 
   @Option(names = "--group", paramLabel = "NAME", description = "Default: all groups and shards.")
   private String name = "";
+
+  @Parameters(
+      arity = "0..1",
+      paramLabel = "FILE",
+      description = "Check this archive instead, without a cluster; - for the standard input.")
+  private Optional<Path> file = Optional.empty();
 
   /** The distance ahead of the log that has sufficed so far; an idle group needs none. */
   private long lead;
@@ -37,6 +52,9 @@ final class Verify extends Operation {
 
   @Override
   public Integer call() {
+    if (file.isPresent()) {
+      return checkArchive(file.get());
+    }
     Survey survey = session().survey();
     List<Group> groups = name.isEmpty() ? survey.groups() : List.of(survey.requireGroup(name));
     List<Report> rows = new ArrayList<>();
@@ -62,6 +80,35 @@ final class Verify extends Operation {
       return Main.FAILED;
     }
     return rows.stream().allMatch(row -> row.flag("complete")) ? Main.DONE : Main.NO;
+  }
+
+  private int checkArchive(Path path) {
+    if (!name.isEmpty()) {
+      throw new IllegalArgumentException("only one of FILE and --group may be given");
+    } else if (!Archive.isStream(path) && !Files.isReadable(path) || Files.isDirectory(path)) {
+      throw new IllegalArgumentException("FILE must be a readable file, was " + path);
+    }
+    ArchiveFile archive;
+    try {
+      archive =
+          Archive.isStream(path)
+              ? ArchiveFile.check(path, host().in(), out)
+              : ArchiveFile.check(path, out);
+    } catch (IOException e) {
+      out.say(path + " cannot be restored: " + Main.reason(e) + ".");
+      return Main.NO;
+    }
+    archive.contents().print(archive.contents().titles());
+    archive.header().omissions().forEach(out::say);
+    archive.end().sentences().forEach(out::say);
+    boolean whole = archive.end().failed().isEmpty();
+    out.say(
+        "The backup of "
+            + archive.header().origin()
+            + " of "
+            + Instant.ofEpochMilli(archive.header().millis()).truncatedTo(ChronoUnit.SECONDS)
+            + (whole ? " is intact." : " is intact, but partial."));
+    return whole ? Main.DONE : Main.NO;
   }
 
   private Report compare(Group group) {

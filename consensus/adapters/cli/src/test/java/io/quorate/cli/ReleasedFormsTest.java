@@ -52,7 +52,8 @@ class ReleasedFormsTest {
     Admin admin = Admin.of(cluster.node(1).environment());
     for (String path : List.of("/ready", "/health", "/report", "/cluster", "/other")) {
       Admin.Page page = cluster.await(admin.page(path));
-      String body = page.contentType().contains("json") ? "" : page.body();
+      String body =
+          page.contentType().contains("json") ? "" : page.body().lines().findFirst().orElseThrow();
       // The component that a route names first depends on the order of the checks.
       add(
           state + " " + path + " " + page.status(),

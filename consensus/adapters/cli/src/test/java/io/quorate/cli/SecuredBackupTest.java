@@ -14,7 +14,7 @@ import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicStatus;
-import io.quorate.replication.eventual.EventualStore;
+import io.quorate.replication.eventual.MergingStore;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Path;
@@ -130,21 +130,24 @@ class SecuredBackupTest {
 
   @Test
   void a_partial_backup_saves_the_healthy_stores_and_names_the_others() {
-    List<EventualStore<String, Long>> invoices = new ArrayList<>();
+    List<MergingStore<String, Long>> invoices = new ArrayList<>();
     try (Simulated cluster =
         new Simulated(
             1,
             3,
-            node -> invoices.add(EventualStore.open(node, "invoices", Codec.STRING, Codec.LONG)))) {
-      cluster.await(invoices.get(0).put("first", 1L));
+            node ->
+                invoices.add(
+                    MergingStore.open(
+                        node, "invoices", Codec.STRING, Codec.LONG, 0L, Math::max)))) {
+      cluster.await(invoices.get(0).update("first", (old, actor) -> 1L));
       invoices.forEach(store -> cluster.await(store.shutdown()));
       cluster.run(2);
       assertThat(cluster.quorate("backup " + archive()).text(Main.FAILED))
-          .contains("eventual/invoices", "--partial");
+          .contains("merging/invoices", "--partial");
 
       register(cluster, out -> CompletableFuture.failedFuture(new IOException("disk error")));
       assertThat(cluster.quorate("backup --partial " + archive()).text(Main.NO))
-          .contains("lacks eventual/invoices", "lacks files/large", "disk error");
+          .contains("lacks merging/invoices", "lacks files/large", "disk error");
 
       cluster.await(cluster.on(1).prices().put("mug", 0L));
       assertThat(cluster.quorate("restore " + archive() + " --execute").text(Main.FAILED))

@@ -40,11 +40,12 @@ class WeakWritesBackupTest {
       clicks.get(cluster.node(3).id()).close();
       cluster.await(cluster.on(3).profiles()).close();
       cluster.run(10);
-      List<String> warnings =
-          List.of("quorum/profiles was saved without n3", "eventual/clicks was saved without n3");
+      List<String> warnings = List.of("quorum/profiles was saved without n3");
 
       assertThat(cluster.quorate("backup " + directory.resolve("lacking")).text())
-          .contains(warnings);
+          .contains(warnings)
+          .as("n3 maintains the store that was opened on the cluster")
+          .doesNotContain("eventual/clicks was saved without");
 
       cluster.node(3).restart();
       cluster.run(20);

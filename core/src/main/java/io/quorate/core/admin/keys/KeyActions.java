@@ -6,6 +6,8 @@ import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.argument.Bounds;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -23,6 +25,30 @@ import java.util.function.BiConsumer;
 public abstract class KeyActions<K, V> implements Operable {
   private static final int MAX_ITEMS = 10_000;
   private static final int MAX_BYTES = 1 << 20;
+
+  /** Passes bytes through, in a store that was opened without the application's codecs. */
+  public static final Codec<byte[]> UNKNOWN_CODEC =
+      new Codec<>() {
+        @Override
+        public void write(ByteWriter out, byte[] value) {
+          out.block(value);
+        }
+
+        @Override
+        public byte[] read(ByteReader in) {
+          return in.block();
+        }
+
+        @Override
+        public byte[] encode(byte[] value) {
+          return value;
+        }
+
+        @Override
+        public byte[] decode(byte[] bytes) {
+          return bytes;
+        }
+      };
 
   private final Codec<K> keys;
   private final Codec<V> values;
@@ -46,6 +72,10 @@ public abstract class KeyActions<K, V> implements Operable {
 
   @Override
   public CompletableFuture<Report> act(String action, Report arguments) {
+    if (keys.equals(UNKNOWN_CODEC)) {
+      throw new RefusedException(
+          "the application has not opened this store, so its codecs are unknown");
+    }
     return switch (action) {
       case "get" ->
           get(parse(keys, arguments, "key"))

@@ -1,5 +1,6 @@
 package io.quorate.replication.parameters.node;
 
+import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Lifecycle;
@@ -10,16 +11,20 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.argument.Bounds;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
+import io.quorate.core.maintenance.StoreClaims;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.replication.callback.LeaderLookup;
 import io.quorate.replication.checkpoint.CheckpointStore;
+import io.quorate.replication.cluster.Background;
 import io.quorate.replication.parameters.Lookup;
 import io.quorate.replication.parameters.ParameterOptions;
 import io.quorate.replication.parameters.ParameterStore;
@@ -46,6 +51,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -65,6 +71,8 @@ public final class ParameterNode {
 
   private final Environment environment;
   private final TrainingOptions training;
+  private final StoreClaims.Claim claim;
+  private final AtomicBoolean namesReleased = new AtomicBoolean();
   private final ParameterOptions options;
   private final Job job;
   private final Scope loop;
@@ -91,7 +99,9 @@ public final class ParameterNode {
       Environment environment,
       TrainingOptions training,
       ParameterOptions options,
-      Supplier<Optional<NodeId>> leader) {
+      Supplier<Optional<NodeId>> leader,
+      StoreClaims.Claim claim) {
+    this.claim = claim;
     this.environment = environment;
     this.training = training;
     this.options = options;
@@ -126,9 +136,40 @@ public final class ParameterNode {
       ClusterNode cluster, TrainingOptions training, ParameterOptions options) {
     AgreedLeader leader = new AgreedLeader(cluster.agreed("tables-leader." + training.job()));
     ParameterNode node = open(cluster.environment(), training, options, leader);
-    node.registrations.add(leader.follow(node.loop));
+    if (node.claim.isForMaintenance()) {
+      node.closeWhenLed(cluster);
+    } else {
+      node.registrations.add(leader.follow(node.loop));
+      new TableShape(options.directory(), node.job.layout())
+          .shared()
+          .publish(cluster, TableShape.valueName(training.job()), node.loop);
+    }
     node.registrations.add(cluster.watchNodes(node.operations::follow));
     return node;
+  }
+
+  /** Ends the maintenance once an application leads the tables again, on any node. */
+  private void closeWhenLed(ClusterNode cluster) {
+    AgreedValue<byte[]> leader = cluster.agreed("tables-leader." + job.name);
+    Supplier<CompletableFuture<Long>> version =
+        () ->
+            loop.repeat(leader::read, Repetition.pausing(PLAN_NANOS, 50 * PLAN_NANOS))
+                .thenApply(found -> found.map(AgreedValue.Version::version).orElse(0L));
+    CompletableFuture<Long> first = version.get();
+    registrations.add(
+        leader.watch(
+            unconfirmed ->
+                Background.watch(
+                    loop,
+                    "read the leader",
+                    first
+                        .thenCombine(version.get(), (before, now) -> now > before)
+                        .thenCompose(
+                            led ->
+                                led && !namesReleased.get()
+                                    ? StoreClaims.of(environment)
+                                        .endMaintenance(new ComponentId("tables", job.name))
+                                    : CompletableFuture.allOf()))));
   }
 
   /** Hands the tables over to {@code cluster}, which closes them through {@code store}. */
@@ -136,7 +177,7 @@ public final class ParameterNode {
     Spec spec =
         Spec.of(Spec.Data.LOCAL)
             .withDirectories(RowServer.directoryOf(options.directory(), job))
-            .withValues("tables-leader." + job.name);
+            .withValues("tables-leader." + job.name, TableShape.valueName(job.name));
     registrations.add(
         cluster.adopt(
             "tables", job.name, operations.component(store, spec, "tables-nodes." + job.name)));
@@ -148,18 +189,27 @@ public final class ParameterNode {
       TrainingOptions training,
       ParameterOptions options,
       Supplier<Optional<NodeId>> leader) {
-    ParameterNode node = new ParameterNode(environment, training, options, leader);
+    StoreClaims.Claim claim =
+        StoreClaims.of(environment).claim(new ComponentId("tables", training.job()));
+    ParameterNode node =
+        claim.during(() -> new ParameterNode(environment, training, options, leader, claim));
     node.loop.execute(
         () ->
-            node.host.ifPresent(
-                host -> {
-                  node.exchange.serve(host);
-                  host.begin();
-                }));
+            node.host
+                .filter(any -> !claim.isForMaintenance())
+                .ifPresent(
+                    host -> {
+                      node.exchange.serve(host);
+                      host.begin();
+                    }));
     Registration ending = ClosingStage.COMPONENTS.add(environment, node::close);
     node.registrations.add(
         Admin.of(environment).register("tables", node.job.name, node.operations));
-    node.ended.whenComplete((done, never) -> ending.close());
+    node.ended.whenComplete(
+        (done, never) -> {
+          ending.close();
+          claim.end().close();
+        });
     return node;
   }
 
@@ -422,6 +472,10 @@ public final class ParameterNode {
    * Stops holding, fetching and leading; completes once the rows' threads are idle. Thread-safe.
    */
   public CompletableFuture<Void> close() {
+    if (claim.isForMaintenance()) {
+      // The application's instance opens the same services as soon as this method has returned.
+      releaseNames();
+    }
     loop.execute(
         () -> {
           if (loop.isClosed()) {
@@ -429,13 +483,19 @@ public final class ParameterNode {
           }
           leaders.forEach(Leader::close);
           host.ifPresent(RowHost::close);
-          exchange.close();
-          operations.close();
-          registrations.forEach(Registration::close);
+          releaseNames();
           loop.close();
           host.ifPresentOrElse(
               rows -> rows.whenIdle(() -> ended.complete(null)), () -> ended.complete(null));
         });
     return ended;
+  }
+
+  private void releaseNames() {
+    if (!namesReleased.getAndSet(true)) {
+      exchange.close();
+      operations.close();
+      registrations.forEach(Registration::close);
+    }
   }
 }

@@ -3,27 +3,35 @@ package io.quorate.replication.quorum.node;
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
+import io.quorate.core.admin.checks.WriteHandoff;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.status.Aspect;
 import io.quorate.core.status.Condition;
 import io.quorate.core.status.Detail;
 import io.quorate.core.status.Status;
+import io.quorate.replication.Tag;
+import io.quorate.replication.local.Key;
+import io.quorate.replication.quorum.Consistency;
 import io.quorate.replication.quorum.Placement;
 import io.quorate.replication.quorum.PlacementState;
 import io.quorate.replication.quorum.ReplicaStatus;
+import io.quorate.replication.quorum.WriteOptions;
 import io.quorate.replication.quorum.core.QuorumSizes;
 import io.quorate.replication.scan.KeyValueActions;
 import io.quorate.replication.scan.Scan;
 import java.io.OutputStream;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /** The report and the actions of a quorum store. */
-final class QuorumOperations<K, V> extends KeyValueActions<K, V> implements Operable.Movable {
+final class QuorumOperations<K, V> extends KeyValueActions<K, V>
+    implements Operable.Movable, WriteHandoff {
   /** The source of a store's nodes. */
   enum Nodes {
     FIXED,
@@ -47,6 +55,11 @@ final class QuorumOperations<K, V> extends KeyValueActions<K, V> implements Oper
   @Override
   public CompletableFuture<Report> report() {
     return store.report(this::describe);
+  }
+
+  @Override
+  public CompletableFuture<?> handOffWrites() {
+    return store.handOffWrites();
   }
 
   @Override
@@ -106,6 +119,21 @@ final class QuorumOperations<K, V> extends KeyValueActions<K, V> implements Oper
   @Override
   protected CompletableFuture<Scan> scan(boolean complete) {
     return store.scanWhenOpen(complete);
+  }
+
+  @Override
+  protected CompletableFuture<Tag> overwrite(
+      Key key, byte[] value, Optional<Duration> timeToLive, boolean isRecent) {
+    return store.restore(key, value, timeToLive, levelFor(isRecent));
+  }
+
+  @Override
+  protected CompletableFuture<?> delete(K key, boolean isRecent) {
+    return store.delete(key, WriteOptions.at(levelFor(isRecent)));
+  }
+
+  private static Consistency levelFor(boolean isRecent) {
+    return isRecent ? Consistency.ALL : Consistency.QUORUM;
   }
 
   @Override

@@ -11,12 +11,15 @@ import io.quorate.core.admin.Report;
 import io.quorate.core.argument.Bounds;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Spec;
+import io.quorate.core.checksum.SplitMix;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.Handoff;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.cluster.Reconfiguration;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.maintenance.StoreClaims;
 import io.quorate.core.status.Status;
 import io.quorate.replication.Tag;
 import io.quorate.replication.Versioned;
@@ -29,6 +32,7 @@ import io.quorate.replication.calls.Values;
 import io.quorate.replication.cluster.Gate;
 import io.quorate.replication.cluster.NodeLists;
 import io.quorate.replication.cluster.Opener;
+import io.quorate.replication.cluster.SharedOptions;
 import io.quorate.replication.cluster.StoreComponent;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
@@ -56,6 +60,7 @@ import java.util.AbstractMap.SimpleImmutableEntry;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -76,6 +81,8 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
 
   private final Environment environment;
   private final QuorumOptions options;
+  private final Codec<K> keyCodec;
+  private final Codec<V> valueCodec;
   private final Opener opener;
   private final Gate gate;
 
@@ -93,6 +100,8 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     this.environment = environment;
     this.options = options;
     this.values = new Values<>(keys, values, options.limits().maxValueBytes(), Integer.MAX_VALUE);
+    this.keyCodec = keys;
+    this.valueCodec = values;
     this.opener = new Opener(environment, "quorum");
     this.gate = opener.gate();
   }
@@ -110,9 +119,14 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     }
     required("keys", keys);
     required("values", values);
+    StoreClaims.Claim claim = claim(environment, options);
     return Endings.untilClosed(
-            environment, () -> new Opening(environment, options).fixed(placement))
-        .thenApply(node -> over(environment, node, keys, values, options, false));
+            environment,
+            () -> claim.whenFree(() -> new Opening(environment, options).fixed(placement)))
+        .thenApply(
+            node ->
+                new TypedQuorumStore<>(environment, keys, values, options)
+                    .over(node, claim, QuorumOperations.Nodes.FIXED));
   }
 
   public static <K, V> CompletableFuture<QuorumStore<K, V>> open(
@@ -126,9 +140,31 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     required("keys", keys);
     required("values", values);
     required("options", options);
+    StoreClaims.Claim claim = claim(environment, options);
     return Endings.untilClosed(
-            environment, () -> new Opening(environment, options).following(register))
-        .thenApply(node -> over(environment, node, keys, values, options, true));
+            environment,
+            () -> claim.whenFree(() -> new Opening(environment, options).following(register)))
+        .thenApply(
+            node ->
+                new TypedQuorumStore<>(environment, keys, values, options)
+                    .over(node, claim, QuorumOperations.Nodes.REGISTER));
+  }
+
+  private static StoreClaims.Claim claim(Environment environment, QuorumOptions options) {
+    String name = StoreName.forOperators(options.name(), options.local().directory());
+    return StoreClaims.of(environment)
+        .claim(new ComponentId("quorum", name), options.local().directory());
+  }
+
+  private SharedOptions shared(boolean hasOwnRegister) {
+    return SharedOptions.in(options.local().directory())
+        .with("ownRegister", hasOwnRegister ? 1 : 0)
+        .with("onDisk", options.local().onDisk() ? 1 : 0)
+        .with("readReplicas", options.readReplicas())
+        .with("writeReplicas", options.writeReplicas())
+        .with("maxDriftNanos", Calls.nanosOf(options.maxDrift()))
+        .with("repairIntervalNanos", Calls.nanosOf(options.repairInterval()))
+        .with("moveBytesPerSecond", options.moves().bytesPerSecond());
   }
 
   /** Opens a store on a cluster; {@code register} is empty unless the application has its own. */
@@ -143,35 +179,37 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     StoreName name = new StoreName(options.name());
     Forming forming = new Forming(cluster, store.opener, name, register);
     String directory = options.local().directory();
+    String shared = SharedOptions.valueName("quorum", options.name());
     Spec spec =
         Spec.of(Spec.Data.LOCAL)
             .withDirectories(directory, directory + "-hints")
-            .withValues(name.service("quorum-placement"));
+            .withValues(name.service("quorum-placement"), shared);
     Operable operations =
         new QuorumOperations<>(store, keys, values, QuorumOperations.Nodes.CLUSTER);
     ClusterNode.Component component = store.new Adopted(spec, operations);
+    StoreClaims.Claim claim = claim(environment, options);
+    store.opener.own(claim);
     // The cluster refuses a second store of this name, so no file may be open yet.
-    store.opener.own(cluster.adopt("quorum", store.nameForOperators(), component));
+    store.opener.own(
+        claim.during(() -> cluster.adopt("quorum", store.nameForOperators(), component)));
     store.begin(
-        Endings.untilClosed(environment, () -> new Opening(environment, options).forming(forming)));
+        Endings.untilClosed(
+            environment,
+            () -> claim.whenFree(() -> new Opening(environment, options).forming(forming))));
+    if (!claim.isForMaintenance()) {
+      store.shared(register.isPresent()).publish(cluster, shared, store.opener.scope());
+    }
     store.opener.own(cluster.watchNodes(store::rememberZones));
     forming.excuseAbsent(store.nameForOperators(), () -> Optional.ofNullable(store.node));
     return store;
   }
 
-  private static <K, V> QuorumStore<K, V> over(
-      Environment environment,
-      QuorumNode node,
-      Codec<K> keys,
-      Codec<V> values,
-      QuorumOptions options,
-      boolean movable) {
-    TypedQuorumStore<K, V> store = new TypedQuorumStore<>(environment, keys, values, options);
-    store.begin(CompletableFuture.completedFuture(node));
-    QuorumOperations.Nodes nodes =
-        movable ? QuorumOperations.Nodes.REGISTER : QuorumOperations.Nodes.FIXED;
-    store.register(new QuorumOperations<>(store, keys, values, nodes));
-    return store;
+  private QuorumStore<K, V> over(
+      QuorumNode opened, StoreClaims.Claim claim, QuorumOperations.Nodes nodes) {
+    opener.own(claim);
+    begin(CompletableFuture.completedFuture(opened));
+    register(new QuorumOperations<>(this, keyCodec, valueCodec, nodes));
+    return this;
   }
 
   private void begin(CompletableFuture<QuorumNode> opening) {
@@ -243,6 +281,11 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
         () -> onLoop(() -> CompletableFuture.completedFuture(description.apply(node))));
   }
 
+  /** Completes once other nodes have all writes of this one. */
+  CompletableFuture<?> handOffWrites() {
+    return onLoop(() -> node.repair().share());
+  }
+
   NodeId self() {
     return environment.self();
   }
@@ -279,12 +322,22 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
         environment,
         () ->
             Bulk.each(
-                    new ArrayList<>(found.keySet()).iterator(),
+                    shuffled(new ArrayList<>(found.keySet())),
                     pace,
                     (K key) ->
-                        pace.read(size -> get(values.keyOf(key), options, true, size))
+                        pace.readPatiently(size -> get(values.keyOf(key), options, true, size))
                             .thenAccept(its -> found.put(key, its)))
                 .thenApply(read -> found));
+  }
+
+  /**
+   * Neighbours in a caller's list have similar sizes. In this order, the mean predicts the rest.
+   */
+  private static <T> Iterator<T> shuffled(List<T> keys) {
+    for (int i = keys.size() - 1; i > 0; i--) {
+      Collections.swap(keys, i, Math.floorMod(SplitMix.mix(i), i + 1));
+    }
+    return keys.iterator();
   }
 
   @Override
@@ -420,7 +473,19 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   }
 
   private Scan scan(boolean complete) {
-    return scan(complete, unread -> {});
+    return scan(
+        complete,
+        unread -> {
+          if (complete) {
+            throw new RefusedException("node " + unread + " has not listed its keys");
+          }
+        });
+  }
+
+  /** Writes one key of a backup, once the store is open. */
+  CompletableFuture<Tag> restore(
+      Key key, byte[] value, Optional<Duration> timeToLive, Consistency level) {
+    return put(key, value, level, timeToLive, TIMEOUT, true);
   }
 
   private Scan scan(boolean complete, Consumer<NodeId> unread) {
@@ -463,7 +528,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   public CompletableFuture<Long> restore(InputStream in) {
     required("in", in);
     Restore.Target target =
-        (key, value, timeToLive) -> put(key, value, Consistency.QUORUM, timeToLive, TIMEOUT, true);
+        (key, value, timeToLive) -> restore(key, value, timeToLive, Consistency.QUORUM);
     return gate.pass(TIMEOUT, left -> new Restore(node.calls(), node.clock(), target).from(in));
   }
 

@@ -1,0 +1,93 @@
+package io.quorate.replication.cluster;
+
+import io.quorate.core.AgreedValue;
+import io.quorate.core.callback.Repetition;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.cluster.ClusterNode;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import io.quorate.replication.calls.StoreName;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+
+/**
+ * The options with which an application has last opened a store. They are an agreed value, so that
+ * nodes can maintain the store without the application.
+ *
+ * <pre>
+ * int8 version 1 | text directory | varint count | (text name | int64 value)*
+ * </pre>
+ *
+ * @param numbers the options by name; a reader ignores names that it does not know
+ */
+public record SharedOptions(String directory, SortedMap<String, Long> numbers) {
+  private static final int VERSION = 1;
+  private static final Repetition INSISTING = Repetition.pausing(200_000_000L, 30_000_000_000L);
+
+  public SharedOptions {
+    numbers = Collections.unmodifiableSortedMap(new TreeMap<>(numbers));
+  }
+
+  /** Options that state only a directory. */
+  public static SharedOptions in(String directory) {
+    return new SharedOptions(directory, new TreeMap<>());
+  }
+
+  /** The name of the agreed value of a store. */
+  public static String valueName(String kind, String store) {
+    return new StoreName(store).service(kind + "-options");
+  }
+
+  public SharedOptions with(String name, long value) {
+    SortedMap<String, Long> next = new TreeMap<>(numbers);
+    next.put(name, value);
+    return new SharedOptions(directory, next);
+  }
+
+  public long get(String name, long otherwise) {
+    return numbers.getOrDefault(name, otherwise);
+  }
+
+  public byte[] encode() {
+    ByteWriter out = new ByteWriter().int8(VERSION).text(directory).varint(numbers.size());
+    numbers.forEach((name, value) -> out.text(name).int64(value));
+    return out.toByteArray();
+  }
+
+  public static SharedOptions decode(byte[] bytes) {
+    ByteReader in = new ByteReader(bytes);
+    in.expectVersion(VERSION, "options of a store");
+    String directory = in.text();
+    SortedMap<String, Long> numbers = new TreeMap<>();
+    for (int left = in.count(9, "options"); left > 0; left--) {
+      numbers.put(in.text(), in.int64());
+    }
+    return new SharedOptions(directory, numbers);
+  }
+
+  /** Stores these options in the background, until that succeeds or {@code scope} closes. */
+  public void publish(ClusterNode cluster, String valueName, Scope scope) {
+    AgreedValue<byte[]> value = cluster.agreed(valueName);
+    byte[] bytes = encode();
+    Supplier<CompletableFuture<Boolean>> attempt =
+        () ->
+            cluster
+                .listedNodes()
+                .thenCompose(declared -> value.read())
+                .thenCompose(
+                    // A lost race leaves the options of another node, which are as recent.
+                    found ->
+                        scope.isClosed()
+                                || found
+                                    .filter(its -> Arrays.equals(its.value(), bytes))
+                                    .isPresent()
+                            ? CompletableFuture.completedFuture(true)
+                            : value.compareAndSet(
+                                found.map(AgreedValue.Version::version).orElse(0L), bytes));
+    Background.watch(scope, "share the options", scope.repeat(attempt, INSISTING));
+  }
+}
