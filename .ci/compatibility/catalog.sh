@@ -1,22 +1,27 @@
-# Upgrades a cluster with unopened stores from the last release without a catalog. Read by run.
+# Upgrades clusters with closed stores, from the last release without a catalog and from the last one that left
+# closed stores alone. Read by run.
 
 check_catalog() {
-  local old
+  local old unmaintained
   old=$("$here/released" "$(grep ^0f55ed9 .ci/released)")
+  unmaintained=$("$here/released" "$(grep ^3244aec .ci/released)")
   javac --release 17 -d "$work/catalog" -cp "$old/jars/*:$old/lib/*" "$here"/catalog/io/quorate/compatibility/*.java
-  gets_catalog upgrade "$old" "$work" || { tail -40 "$work/catalog-upgrade.log"; fail "an upgrade with unopened stores"; }
-  say "nodes: $(grep '^catalog imported' "$work/catalog-upgrade.log")"
-  if gets_catalog control "$old" "$old" ||
-    ! grep -q 'the removal ignored an unopened store' "$work/catalog-control.log"; then
-    fail "control: a removal without a catalog was not noticed"
+  gets_catalog import import "$old" "$work" || { tail -40 "$work/catalog-import.log"; fail "an upgrade to a catalog"; }
+  say "nodes: $(grep '^catalog imported' "$work/catalog-import.log")"
+  gets_catalog renew renew "$unmaintained" "$work" ||
+    { tail -40 "$work/catalog-renew.log"; fail "an upgrade with closed stores, and the replacement of all nodes"; }
+  say "nodes: $(grep '^all nodes replaced' "$work/catalog-renew.log")"
+  if gets_catalog control renew "$unmaintained" "$unmaintained" ||
+    ! grep -q 'closed stores are not maintained' "$work/catalog-control.log"; then
+    fail "control: closed stores without maintenance were not noticed"
   fi
 }
 
-gets_catalog() { # gets_catalog NAME OLD NEW
+gets_catalog() { # gets_catalog NAME import|renew OLD NEW
   local version paths=()
-  for version in "$2" "$3"; do
+  for version in "$3" "$4"; do
     paths+=("$(printf '%s:' "$version"/{jars,lib}/*.jar)$work/catalog")
   done
   timeout 900 "${java_small[@]}" -cp "$work/catalog" io.quorate.compatibility.CatalogUpgrade \
-    "$work/catalog-$1" "${paths[@]}" >"$work/catalog-$1.log" 2>&1
+    "$work/catalog-$1" "${paths[@]}" "$2" >"$work/catalog-$1.log" 2>&1
 }

@@ -66,6 +66,21 @@ public final class CatalogMember implements UnaryOperator<String> {
       case "ready" -> cluster.ready().join();
       case "put" -> put(stores.get(words[1]), words[2]);
       case "remove" -> cluster.nodes().remove(NodeId.of(words[1]), TIMEOUT).join();
+      case "replace" -> {
+        Report arguments =
+            Report.of("kind", "list")
+                .with("name", "coordination")
+                .with("node", words[1])
+                .with("successor", words[2].split("=")[0])
+                .with("address", words[2].split("=")[1])
+                .with("millis", TIMEOUT.toMillis());
+        Admin.of(cluster.environment())
+            .ask(cluster.environment().self(), "replace", arguments, TIMEOUT.multipliedBy(2))
+            .join();
+      }
+      case "can-stop" -> {
+        return String.valueOf(Admin.of(cluster.environment()).page("/can-stop").join().status());
+      }
       case "close" -> cluster.close();
       case "release" -> {
         models.publish("ranker", words[1], files.resolve(words[1])).join();

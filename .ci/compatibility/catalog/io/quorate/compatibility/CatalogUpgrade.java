@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -23,18 +24,26 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
- * Upgrades four nodes of {@code 0f55ed9e} under load while some stores are not open: {@code
- * DIRECTORY OLD NEW}, the last two as class paths. The cluster must get its catalog, protect these
- * stores, and keep every acknowledged write and its models. The exit code is 1 otherwise.
+ * Upgrades four nodes under load while some stores are not open: {@code DIRECTORY OLD NEW CHECK},
+ * with the versions as class paths. With {@code import}, the old release has no catalog, and the
+ * cluster must get one and keep its models. With {@code renew}, all nodes are replaced after the
+ * upgrade. The exit code is 1 unless every acknowledged write is kept.
  */
 public final class CatalogUpgrade {
   private static final List<String> NAMES = List.of("a", "b", "c", "d");
+  private static final List<String> SUCCESSORS = List.of("e", "f", "g", "h");
   private static final int WRITES = 30;
 
   private final Path directory;
   private final String founders;
+
+  /** The form {@code NAME=HOST:PORT} of each node. */
+  private final Map<String, String> entries = new TreeMap<>();
+
   private final Map<String, UnaryOperator<String>> nodes = new ConcurrentHashMap<>();
 
   /** Each element has the form {@code STORES KEY}. */
@@ -43,23 +52,30 @@ public final class CatalogUpgrade {
   private final Set<String> answers = new ConcurrentSkipListSet<>();
   private final AtomicInteger failed = new AtomicInteger();
   private volatile boolean loading = true;
+  private volatile boolean predicting = true;
 
   private CatalogUpgrade(Path directory) throws IOException {
     this.directory = directory;
-    List<String> all = new ArrayList<>();
-    for (int port = 27_100; all.size() < NAMES.size(); port++) {
+    List<String> all = Stream.concat(NAMES.stream(), SUCCESSORS.stream()).toList();
+    for (int port = 27_100; entries.size() < all.size(); port++) {
       try (ServerSocket free = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
-        all.add(NAMES.get(all.size()) + "=127.0.0.1:" + free.getLocalPort());
+        String name = all.get(entries.size());
+        entries.put(name, name + "=127.0.0.1:" + free.getLocalPort());
       } catch (BindException taken) {
         System.out.println("port " + port + " is taken");
       }
     }
-    this.founders = String.join(",", all);
+    this.founders = String.join(",", NAMES.stream().map(entries::get).toList());
   }
 
   public static void main(String[] arguments) {
     try {
-      new CatalogUpgrade(Path.of(arguments[0])).run(loader(arguments[1]), loader(arguments[2]));
+      CatalogUpgrade upgrade = new CatalogUpgrade(Path.of(arguments[0]));
+      if (arguments[3].equals("renew")) {
+        upgrade.renew(loader(arguments[1]), loader(arguments[2]));
+      } else {
+        upgrade.run(loader(arguments[1]), loader(arguments[2]));
+      }
     } catch (Exception e) {
       System.out.print("BROKEN ");
       e.printStackTrace(System.out);
@@ -107,7 +123,7 @@ public final class CatalogUpgrade {
     }
     release("a", "last");
     awaitServing("last");
-    expect("the removal ignored an unopened store", "remove d", "quorum/monthly-q is not open");
+    awaitMaintenance();
     expect("the catalog is incomplete", "catalog", "eventual/monthly-e", "sharded/monthly-s");
 
     restart("c", old);
@@ -129,6 +145,60 @@ public final class CatalogUpgrade {
             Files.notExists(directory.resolve("b/obsolete-q/cells"))
                 && Files.notExists(directory.resolve("b/obsolete-e")));
 
+    requireAllWrites(writer);
+    System.out.println("catalog imported; " + summary() + "; models " + answers);
+  }
+
+  private void renew(ClassLoader old, ClassLoader now) throws Exception {
+    for (String name : NAMES) {
+      start(name, old);
+    }
+    everywhere("open monthly", "ready");
+    for (int i = 0; i < WRITES; i++) {
+      put("a", "monthly k" + i);
+    }
+    predicting = false;
+    Thread writer = new Thread(this::write);
+    writer.start();
+    for (ClassLoader version : List.of(old, now)) {
+      for (String name : NAMES) {
+        restart(name, version);
+      }
+    }
+    awaitMaintenance();
+    for (int i = 0; i < NAMES.size(); i++) {
+      UnaryOperator<String> leaving = nodes.remove(NAMES.get(i));
+      UnaryOperator<String> caller = nodes.values().iterator().next();
+      // Every second node stops before it is replaced, once repair has spread its weak writes.
+      if (i % 2 == 0) {
+        await("can-stop does not agree", () -> leaving.apply("can-stop").equals("200"));
+        leaving.apply("close");
+      }
+      UnaryOperator<String> successor = open(SUCCESSORS.get(i), now);
+      caller.apply("replace " + NAMES.get(i) + " " + entries.get(SUCCESSORS.get(i)));
+      successor.apply("ready");
+      nodes.put(SUCCESSORS.get(i), successor);
+      leaving.apply("close");
+    }
+    requireAllWrites(writer);
+    System.out.println("all nodes replaced; " + summary());
+  }
+
+  private void awaitMaintenance() {
+    Pattern maintained =
+        Pattern.compile(
+            "\"maintained\":\\[[^]]*eventual/monthly-e[^]]*quorum/monthly-q[^]]*sharded/monthly-s");
+    if (!nodes.get("a").apply("report").contains("\"maintained\"")) {
+      throw new IllegalStateException("closed stores are not maintained");
+    }
+    await(
+        "closed stores are not maintained",
+        () ->
+            nodes.values().stream()
+                .allMatch(node -> maintained.matcher(node.apply("report")).find()));
+  }
+
+  private void requireAllWrites(Thread writer) throws InterruptedException {
     loading = false;
     writer.join();
     everywhere("open monthly", "ready");
@@ -137,25 +207,27 @@ public final class CatalogUpgrade {
           key + " is lost",
           () -> nodes.values().stream().allMatch(node -> node.apply("has " + key).equals("true")));
     }
-    System.out.println(
-        "catalog imported; all "
-            + acknowledged.size()
-            + " acknowledged keys are kept; "
-            + failed
-            + " failed; models "
-            + answers);
+  }
+
+  private String summary() {
+    return "all " + acknowledged.size() + " acknowledged keys are kept; " + failed + " failed";
+  }
+
+  private void start(String name, ClassLoader version) throws ReflectiveOperationException {
+    nodes.put(name, open(name, version));
   }
 
   @SuppressWarnings("unchecked") // The member's own class differs with each class loader.
-  private void start(String name, ClassLoader version) throws ReflectiveOperationException {
+  private UnaryOperator<String> open(String name, ClassLoader version)
+      throws ReflectiveOperationException {
     var node =
         (UnaryOperator<String>)
             version
                 .loadClass("io.quorate.compatibility.CatalogMember")
                 .getConstructors()[0]
-                .newInstance(name, founders, directory.resolve(name));
+                .newInstance(entries.get(name), founders, directory.resolve(name));
     node.apply("open live");
-    nodes.put(name, node);
+    return node;
   }
 
   private void restart(String name, ClassLoader version) throws ReflectiveOperationException {
@@ -206,9 +278,12 @@ public final class CatalogUpgrade {
   private void write() {
     for (int number = 0; loading; number++) {
       try {
-        put(NAMES.get(number % NAMES.size()), "live k" + number);
+        List<String> names = List.copyOf(nodes.keySet());
+        put(names.get(number % names.size()), "live k" + number);
         String call = "predict user" + number;
-        nodes.values().stream().map(node -> node.apply(call)).forEach(answers::add);
+        if (predicting) {
+          nodes.values().stream().map(node -> node.apply(call)).forEach(answers::add);
+        }
       } catch (RuntimeException unacknowledged) {
         failed.incrementAndGet();
       }
