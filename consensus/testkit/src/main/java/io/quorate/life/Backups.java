@@ -62,6 +62,7 @@ final class Backups<S> {
       } else if (attempt == 3) {
         throw Check.PROGRESS.violated("a healthy cluster is not saved: " + result.text());
       }
+      site.openStoresNamedBy(result.text());
       operator.treatment.cure();
     }
   }
@@ -124,7 +125,6 @@ final class Backups<S> {
     } else {
       site.story.tell("the operator restores the archive into the running cluster");
 
-      site.openOptionalStores();
       site.loaded = false;
       site.within(120, () -> site.members.stream().allMatch(member -> member.openRequests() == 0));
       load(archive.beganNanos());
@@ -182,6 +182,7 @@ final class Backups<S> {
       } else if (attempt == 3) {
         throw Check.PROGRESS.violated("a healthy cluster is not restored: " + result.text());
       }
+      site.openStoresNamedBy(result.text());
       operator.treatment.cure();
       // A restore needs stopped writers, and consumers may still handle the probes.
       site.run(3_000);

@@ -3,6 +3,7 @@ package io.quorate.life;
 import io.quorate.core.sim.SimNetwork;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.random.RandomGenerator;
 
@@ -14,6 +15,7 @@ final class Conditions<S> {
   private static final long SLOW_BITS_PER_SECOND = 10_000_000;
   private static final long FAST_BITS_PER_SECOND = 100_000_000_000L;
   private static final int FREE_BYTES = 6 << 20;
+  private static final Duration HANG = Duration.ofMinutes(1);
 
   private final Site<S> site;
   private final Faults<S> faults;
@@ -67,6 +69,36 @@ final class Conditions<S> {
       bytes += write.join();
     }
     return bytes;
+  }
+
+  /** Lets a disk hang. Its node must answer requests, or stop asking for them. */
+  void hangDisk(RandomGenerator random) {
+    Machine<S> any = Site.pick(site.living(), random);
+    Machine<S> victim =
+        Optional.of(any)
+            .filter(Machine::runs)
+            .flatMap(asked -> asked.cluster().coordination().node().status().leader())
+            .filter(leader -> random.nextBoolean())
+            .map(leader -> site.named(leader.value()))
+            .orElse(any);
+    long endNanos = site.simulation.nowNanos() + HANG.toNanos();
+    site.story.tell("the disk of " + victim + " hangs for " + HANG.toSeconds() + " s");
+    victim.node.disk().stall(HANG);
+    Runnable end = faults.hold(Step.HUNG_DISK, List.of(victim), () -> {});
+    site.run(25_000);
+    List<Machine<S>> others = site.serving().stream().filter(other -> other != victim).toList();
+    if (site.plan.options().availabilityChecked() && victim.takesTraffic() && !others.isEmpty()) {
+      Optional<String> outage = site.outage(List.of(victim), 8);
+      if (outage.isPresent()
+          && victim.takesTraffic()
+          && site.outage(others, 8).isEmpty()
+          && site.simulation.nowNanos() < endNanos) {
+        throw Check.AVAILABILITY.violated(
+            "a node with a hung disk keeps its traffic, while others serve: " + outage.get());
+      }
+    }
+    site.run(Math.max(0, endNanos - site.simulation.nowNanos()) / 1_000_000 + 1_000);
+    end.run();
   }
 
   /** Returns the machine whose disk has failed. */

@@ -137,7 +137,7 @@ final class Faults<S> {
   }
 
   /** Separates the victims from the other machines, or from each other if there are no others. */
-  private Runnable cut(Machine<S> victim, List<Machine<S>> side, boolean oneWay) {
+  Runnable cut(Machine<S> victim, List<Machine<S>> side, boolean oneWay) {
     boolean all = side.containsAll(site.living());
     List<Machine<S>> others =
         site.machines.stream()

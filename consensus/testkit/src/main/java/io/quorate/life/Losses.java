@@ -25,8 +25,12 @@ final class Losses {
   private int fewestMembers;
 
   private long healthyNanos;
+
+  /** The time before which repair has brought even weak writes to all their replicas. */
+  private long repairedNanos;
+
   private int era;
-  private final List<Consumer<List<SimDisk>>> listeners = new ArrayList<>();
+  private final List<ObjLongConsumer<List<SimDisk>>> listeners = new ArrayList<>();
   private final List<ObjLongConsumer<SimDisk>> recoveryListeners = new ArrayList<>();
   private final List<Consumer<List<SimDisk>>> backupListeners = new ArrayList<>();
 
@@ -63,7 +67,7 @@ final class Losses {
     return overlap(periods, level, beganNanos, acknowledgedNanos);
   }
 
-  /** Returns whether a strong write must be gone. A forced recovery may undo a restore. */
+  /** Returns whether a write must be gone. A forced recovery may undo a restore. */
   boolean isReverted(long beganNanos, long acknowledgedNanos) {
     return !wereForced()
         && reverted.stream()
@@ -86,8 +90,11 @@ final class Losses {
                     && beganNanos <= period.toNanos);
   }
 
-  /** Passes the surviving disks to {@code listener} whenever sole copies may have been lost. */
-  void listen(Consumer<List<SimDisk>> listener) {
+  /**
+   * Passes the surviving disks to {@code listener} whenever sole copies may have been lost, and the
+   * time from which on their writes were acknowledged.
+   */
+  void listen(ObjLongConsumer<List<SimDisk>> listener) {
     listeners.add(listener);
   }
 
@@ -109,7 +116,8 @@ final class Losses {
   /** A fault has destroyed a disk, or a command has given one up. */
   void diskDestroyed(List<SimDisk> surviving) {
     destroyed++;
-    soleCopiesLost(surviving);
+    listeners.forEach(listener -> listener.accept(surviving, 0));
+    periods.add(ended(Durability.ONE_DISK, repairedNanos, simulation.nowNanos()));
     if (exceedTolerance()) {
       periods.add(new Period(Durability.TWO_DISKS, 0));
     }
@@ -117,8 +125,25 @@ final class Losses {
 
   /** The writes so far that were promised only one disk may be gone. */
   void soleCopiesLost(List<SimDisk> surviving) {
-    listeners.forEach(listener -> listener.accept(surviving));
-    periods.add(ended(Durability.ONE_DISK, 0, simulation.nowNanos()));
+    diskReplaced(surviving, 0);
+  }
+
+  /** A disk is gone whose writes before {@code askedNanos} were promised to be on other disks. */
+  void diskReplaced(List<SimDisk> surviving, long askedNanos) {
+    listeners.forEach(listener -> listener.accept(surviving, askedNanos));
+    periods.add(ended(Durability.ONE_DISK, askedNanos, simulation.nowNanos()));
+  }
+
+  /** A command has rebuilt the replicas of a disk that it had given up. */
+  void diskRebuilt() {
+    destroyed = Math.max(0, destroyed - 1);
+  }
+
+  /** Repair has spread the weak writes before {@code nanos}. */
+  void repaired(long nanos) {
+    if (!exceedTolerance() && era % 2 == 0) {
+      repairedNanos = Math.max(repairedNanos, nanos);
+    }
   }
 
   /** Returns whether data with three copies may have lost its majority. */
@@ -135,6 +160,7 @@ final class Losses {
 
   /** A command gives up all writes from {@code fromNanos} until the cluster is healthy again. */
   void named(long fromNanos) {
+    repairedNanos = Math.min(repairedNanos, fromNanos);
     periods.add(new Period(Durability.MAJORITY, fromNanos));
     era |= 1;
   }
@@ -165,6 +191,7 @@ final class Losses {
    */
   void rolledBack(long nanos) {
     healthyNanos = Math.min(healthyNanos, nanos);
+    repairedNanos = Math.min(repairedNanos, nanos);
   }
 
   /** Odd while a command replaces data. */

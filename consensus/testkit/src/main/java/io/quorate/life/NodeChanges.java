@@ -20,8 +20,9 @@ final class NodeChanges<S> {
   private static final int USAGE = 2;
   private static final Duration JAVA_TIMEOUT = Duration.ofMinutes(2);
 
-  /** The words with which a command names a loss. */
-  private static final Pattern LOSS = Pattern.compile("\\b(lost|loses?)\\b");
+  /** The words with which a command names the stores that lose writes with a node. */
+  private static final Pattern LOSS =
+      Pattern.compile("(cannot hand over|has not handed off) \\S+/");
 
   private final Site<S> site;
   private final Faults<S> faults;
@@ -137,21 +138,29 @@ final class NodeChanges<S> {
    */
   private void insist(String command, Optional<Machine<S>> old) {
     old.ifPresent(site.leaving::add);
+    boolean givenUp = false;
     for (int attempt = 1; ; attempt++) {
       int seconds = faults.include(Step.LARGE_DATA) ? 300 : 30 * attempt;
       Result result = console.change(command + " --patience=" + seconds + "s --execute");
       if (old.isPresent() && !old.get().dead && LOSS.matcher(result.text()).find()) {
+        if (givenUp) {
+          site.life.losses.diskRebuilt();
+        }
+        givenUp = true;
         site.life.losses.diskDestroyed(site.disks());
       }
       // An earlier attempt has gone on by itself, and the node is no longer listed.
       boolean gone =
           attempt > 1 && result.code() == USAGE && result.text().contains("must be one of");
       if (result.code() == 0 || gone) {
+        if (givenUp) {
+          site.life.losses.diskRebuilt();
+        }
         return;
       } else if (attempt == 4) {
         throw Check.PROGRESS.violated("quorate " + command + " keeps failing: " + result.text());
       } else if (result.code() != Console.CANCELLED) {
-        site.openOptionalStores();
+        site.openStoresNamedBy(result.text());
         // Only a removal needs room on the nodes that stay, and it must say so.
         boolean needsRoom = command.startsWith("remove") && result.text().contains("full");
         if (site.life.losses.exceedTolerance() || needsRoom) {

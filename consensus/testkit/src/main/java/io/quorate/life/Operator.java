@@ -12,6 +12,9 @@ final class Operator<S> {
   private static final List<Step> COMMANDS =
       List.of(Step.ADD, Step.REPLACE, Step.REMOVE, Step.BACKUP, Step.RESTORE);
 
+  /** The time in which repair compares every pair of replicas. */
+  private static final long REPAIR_NANOS = 10_000_000_000L;
+
   final Treatment<S> treatment;
   final NodeChanges<S> changes;
   final Backups<S> backups;
@@ -67,6 +70,9 @@ final class Operator<S> {
     long sinceNanos = site.simulation.nowNanos() - 3_000_000_000L;
     if (faults.areAbsent() && faults.areSteadySince(sinceNanos) && !site.isOverloaded()) {
       site.life.losses.replicated(sinceNanos);
+      if (faults.areSteadySince(sinceNanos - REPAIR_NANOS)) {
+        site.life.losses.repaired(sinceNanos - REPAIR_NANOS);
+      }
     }
   }
 
@@ -113,12 +119,41 @@ final class Operator<S> {
       case UNOPENED_STORES -> restarts.omitStores(random);
       case STAGING_COPY -> mishaps.stagingCopy(random);
       case DROP -> drop(random);
+      case HUNG_DISK -> hangDisk(random);
+      case RENEWED_MACHINES -> renewMachines(random);
+      case NEW_DISK_AFTER_PARTITION -> restarts.replaceDiskAfterPartition(random);
       case NEXT_DAY -> false; // Performed by start.
       default -> {
         begin(step, random);
         yield false;
       }
     };
+  }
+
+  private boolean hangDisk(RandomGenerator random) {
+    treatment.cure();
+    conditions.hangDisk(random);
+    return true;
+  }
+
+  /** Returns whether the cluster is large enough to do without a node. */
+  private boolean renewMachines(RandomGenerator random) {
+    treatment.cure();
+    if (site.members.size() < 3) {
+      return false;
+    }
+    if (!site.omitsStores) {
+      restarts.omitStores(random);
+    }
+    for (Machine<S> old : Site.pick(site.members, 3, random)) {
+      if (site.members.contains(old)) {
+        site.story.tell("the operator stops " + old + " for good");
+        faults.disturb();
+        old.stop();
+        changes.replace(old);
+      }
+    }
+    return true;
   }
 
   /** Drops a store during a fault. Returns whether the service has one that it does not need. */
@@ -178,6 +213,10 @@ final class Operator<S> {
       site.within(40, () -> site.simulation.nowNanos() > 40_000_000_000L);
     }
     treatment.cure();
+    // The application's checks read all stores.
+    if (site.openOptionalStores()) {
+      treatment.cure();
+    }
     changes.checkList();
     availability.requireAnswers();
   }

@@ -1,12 +1,15 @@
 package io.quorate.life;
 
+import io.quorate.cli.SimulatedCommandLine.Result;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 
 /** The operator's restarts, which rely on {@code can-stop} and {@code /ready}. */
 final class Restarts<S> {
   private static final int OUTAGE_SECONDS = 20;
+  private static final long ASKING_NANOS = 20_000_000_000L;
 
   private final Site<S> site;
   private final Faults<S> faults;
@@ -119,26 +122,59 @@ final class Restarts<S> {
   }
 
   /**
-   * Gives each node an empty disk, as soon as the one before is ready. Returns whether it could.
+   * Gives each node an empty disk, as soon as {@code can-stop} agrees. Returns whether it could.
    */
   boolean replaceDisks() {
     treatment.cure();
-    if (!site.members.stream().allMatch(this::mayStop)) {
-      return false;
-    }
-    site.run(5_000);
-    long beganNanos = site.simulation.nowNanos();
-    for (Machine<S> machine : site.members) {
-      site.story.tell("all nodes are ready, so the operator gives " + machine + " an empty disk");
-      machine.stop();
-      machine.node.wipe();
-      site.life.losses.soleCopiesLost(site.disks());
-      List<Machine<S>> others = site.members.stream().filter(other -> other != machine).toList();
-      requireService(others, beganNanos, "all nodes were ready before " + machine + " stopped");
-      machine.start();
-      awaitReady(machine);
+    for (Machine<S> machine : List.copyOf(site.members)) {
+      if (!replaceDisk(machine, Machine::stop)) {
+        return false;
+      }
     }
     return true;
+  }
+
+  /** Returns whether {@code can-stop} has agreed. */
+  boolean replaceDiskAfterPartition(RandomGenerator random) {
+    treatment.cure();
+    if (site.members.size() < 3) {
+      return false;
+    }
+    Machine<S> victim = Site.pick(site.living(), random);
+    site.story.tell(victim + " is cut off, and keeps getting requests");
+    Runnable heal =
+        faults.hold(Step.PARTITION, List.of(victim), faults.cut(victim, List.of(victim), false));
+    for (int i = 0; i < 30; i++) {
+      site.request(victim);
+      site.run(100);
+    }
+    site.run(random.nextLong(10_000, 20_000));
+    heal.run();
+    return replaceDisk(victim, Machine::switchOff);
+  }
+
+  /** An allowed stop excuses only the writes that were acknowledged after the question. */
+  private boolean replaceDisk(Machine<S> machine, Consumer<Machine<S>> stop) {
+    long endNanos = site.simulation.nowNanos() + (site.members.size() < 3 ? 0 : ASKING_NANOS);
+    while (true) {
+      long askedNanos = site.simulation.nowNanos();
+      Result answer = console.ask("can-stop " + machine);
+      if (answer.code() == 0 && !answer.text().contains("Keep the directory")) {
+        site.story.tell("the operator gives " + machine + " an empty disk");
+        stop.accept(machine);
+        machine.node.wipe();
+        machine.blank = true;
+        site.life.losses.diskReplaced(site.disks(), askedNanos);
+        List<Machine<S>> others = site.members.stream().filter(other -> other != machine).toList();
+        requireService(others, askedNanos, "can-stop allowed to stop " + machine);
+        machine.start();
+        awaitReady(machine);
+        return true;
+      } else if (site.simulation.nowNanos() >= endNanos) {
+        return false;
+      }
+      site.run(200);
+    }
   }
 
   void restartAll() {

@@ -19,11 +19,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.random.RandomGenerator;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
 /** The machines of one simulation, the load on them, and the members that the operator knows. */
 final class Site<S> implements AutoCloseable {
   private static final int PROBE_SECONDS = 8;
+  private static final Pattern ASKS_FOR_OPENING =
+      Pattern.compile("[Oo]pen (it|the same components)|application has not opened");
 
   /** Far more than any life takes; ends a loop that takes no time. */
   private static final long MAX_EVENTS = 20_000_000;
@@ -202,6 +205,11 @@ final class Site<S> implements AutoCloseable {
     machines.forEach(Machine::openOptional);
     run(2_000);
     return true;
+  }
+
+  /** Opens the optional stores if a command has asked for that; returns whether it has. */
+  boolean openStoresNamedBy(String output) {
+    return ASKS_FOR_OPENING.matcher(output).find() && openOptionalStores();
   }
 
   /** The number of requests that one node may have open. */

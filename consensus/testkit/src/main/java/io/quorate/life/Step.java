@@ -25,7 +25,7 @@ public enum Step {
   REMOVE(2),
   REPLACE_FOUNDERS(1),
   ROLLING_RESTART(1),
-  /** A rolling restart that waits only for {@code /ready}, and gives each node an empty disk. */
+  /** A rolling restart that gives each node an empty disk, as soon as {@code can-stop} agrees. */
   NEW_DISKS(1),
   /** A rolling restart with the next {@linkplain Life#version version} of the application. */
   UPDATE(1),
@@ -73,7 +73,26 @@ public enum Step {
    */
   STAGING_COPY(0, 10),
   /** An {@linkplain Application#abandonOptional optional store} is dropped, and opened again. */
-  DROP(0, 10);
+  DROP(0, 10),
+  /**
+   * One call to a disk does not return for a minute.
+   *
+   * @since 0.2.0
+   */
+  HUNG_DISK(0, 10),
+  /**
+   * While the optional stores are closed, up to three machines are stopped and replaced in turn.
+   *
+   * @since 0.2.0
+   */
+  RENEWED_MACHINES(0, 10),
+  /**
+   * A node takes writes while it is cut off, and gets an empty disk as soon as {@code can-stop}
+   * agrees.
+   *
+   * @since 0.2.0
+   */
+  NEW_DISK_AFTER_PARTITION(0, 10);
 
   /** The relative frequency. */
   final int weight;

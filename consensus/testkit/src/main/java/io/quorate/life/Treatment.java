@@ -54,7 +54,6 @@ final class Treatment<S> {
 
   /** Ends all faults, and follows {@code doctor} until the cluster is healthy. */
   void cure() {
-    site.openOptionalStores();
     faults.endAll();
     follow(true);
   }
@@ -86,6 +85,10 @@ final class Treatment<S> {
           findings.stream()
               .filter(finding -> nowNanos - seenNanos.get(finding.problem()) >= PERSISTENCE_NANOS)
               .toList();
+      if (fully && lasting.stream().anyMatch(finding -> site.openStoresNamedBy(finding.remedy()))) {
+        seenNanos.clear();
+        continue;
+      }
       boolean urgent = findings.stream().anyMatch(this::comesFirst);
       if (lasting.stream().anyMatch(this::repair)
           || fully && !urgent && lasting.stream().anyMatch(this::tidy)) {
@@ -163,9 +166,12 @@ final class Treatment<S> {
       site.story.count("restart of a failed job");
       operator.restarts.restartAll();
       return true;
-    } else if (command.isEmpty() || givesUpData(finding)) {
+    } else if (command.isEmpty()
+        || givesUpData(finding)
+        || command.startsWith("drop ")
+        || command.startsWith("add ")) {
       return false;
-    } else if (!command.startsWith("remove ")) {
+    } else if (!command.startsWith("remove ") && !command.startsWith("replace ")) {
       console.change(command);
       return true;
     }

@@ -6,6 +6,7 @@ import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.scale.Scale;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.SaveProgress;
 import io.quorate.replication.checkpoint.ShardSource;
@@ -15,6 +16,8 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
@@ -25,13 +28,26 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 /** Lives of the library's own service, and controls for the simulation itself. */
 class ClusterLifeTest {
-  /** The number of lives that CI runs. */
-  static final int SEEDS = 20;
+
+  /** A small run repeats only one seed of each small service. */
+  private static final SortedMap<String, List<Integer>> FAILED_ONCE =
+      new TreeMap<>(
+          Map.of(
+              "shop",
+              List.of(
+                  1, 9, 16, 30, 34, 44, 54, 55, 71, 75, 1004, 1093, 1140, 1187, 1199, 1219, 1232,
+                  1313, 1337, 1372, 1386, 1452, 1801, 2029, 3074, 3115, 3266, 3301, 3388, 3444,
+                  4004, 4277, 5133, 5234, 5302, 5346, 5413, 5441, 7256, 7295, 8252, 9224, 9245,
+                  9339, 9490),
+              "payments",
+              List.of(9, 14, 289),
+              "counter",
+              List.of(14),
+              "report",
+              List.of(14)));
 
   private final ClusterLife<Shop> lives = ShopApplication.lives();
 
@@ -166,16 +182,13 @@ class ClusterLifeTest {
     assertThat(leaking.run(plan(1)).violated()).contains(Check.REST);
   }
 
-  /** {@code -Dlife.first} is the first seed, and {@code -Dlife.seeds} their number. */
   @Test
   @Tag("campaign")
-  @Timeout(value = 2, unit = TimeUnit.HOURS)
+  @Timeout(value = 4, unit = TimeUnit.HOURS)
   void further_lives_keep_all_promises_and_are_demanding() {
     List<Map<String, Integer>> batch = new ArrayList<>();
-    long first = Long.getLong("life.first", 1);
-    for (long seed = first; seed < first + Integer.getInteger("life.seeds", SEEDS); seed++) {
-      batch.add(passed(lives.run(seed)));
-    }
+    LongStream.concat(Scale.seeds(4, 20), Scale.fresh(500))
+        .forEach(each -> Scale.run(each, seed -> batch.add(passed(lives.run(seed)))));
     for (String store : List.of("settings", "accounts", "profiles", "clicks")) {
       int[] writes =
           batch.stream()
@@ -205,62 +218,15 @@ class ClusterLifeTest {
     return outcome.occurrences();
   }
 
-  @ParameterizedTest
+  @Test
   @Tag("campaign")
-  @CsvSource({
-    "shop, 1",
-    "shop, 9",
-    "shop, 16",
-    "shop, 30",
-    "shop, 34",
-    "shop, 44",
-    "shop, 54",
-    "shop, 55",
-    "shop, 71",
-    "shop, 75",
-    "shop, 1004",
-    "shop, 1093",
-    "shop, 1140",
-    "shop, 1187",
-    "shop, 1199",
-    "shop, 1219",
-    "shop, 1232",
-    "shop, 1313",
-    "shop, 1337",
-    "shop, 1372",
-    "shop, 1386",
-    "shop, 1452",
-    "shop, 1801",
-    "shop, 2029",
-    "shop, 3074",
-    "shop, 3115",
-    "shop, 3266",
-    "shop, 3301",
-    "shop, 3388",
-    "shop, 3444",
-    "shop, 4004",
-    "shop, 4277",
-    "shop, 5133",
-    "shop, 5234",
-    "shop, 5302",
-    "shop, 5346",
-    "shop, 5413",
-    "shop, 5441",
-    "shop, 7256",
-    "shop, 7295",
-    "shop, 8252",
-    "shop, 9224",
-    "shop, 9245",
-    "shop, 9339",
-    "shop, 9490",
-    "payments, 9",
-    "counter, 14",
-    "payments, 14",
-    "payments, 289",
-    "report, 14"
-  })
-  void a_seed_that_once_failed_passes(String service, long seed) {
-    passed(Lives.of(service).run(seed));
+  @Timeout(value = 1, unit = TimeUnit.HOURS)
+  void seeds_that_once_failed_pass() {
+    FAILED_ONCE.forEach(
+        (service, seeds) ->
+            seeds.stream()
+                .limit(Scale.of(service.equals("shop") ? 0 : 1, seeds.size()))
+                .forEach(each -> Scale.run(each, seed -> passed(Lives.of(service).run(seed)))));
   }
 
   @Test

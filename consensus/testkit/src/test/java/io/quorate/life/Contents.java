@@ -78,8 +78,7 @@ final class Contents {
     }
 
     boolean isVoid() {
-      return refused
-          || level == Durability.MAJORITY && life.losses.isReverted(beganNanos, acknowledgedNanos);
+      return refused || life.losses.isReverted(beganNanos, acknowledgedNanos);
     }
 
     boolean replaces(Write other) {
@@ -151,8 +150,13 @@ final class Contents {
   }
 
   /** Excuses exactly those writes to one disk whose values are on none of {@code disks}. */
-  private void keepOnly(List<SimDisk> disks) {
-    List<Write> weak = all().filter(write -> write.isTraced(Durability.ONE_DISK)).toList();
+  private void keepOnly(List<SimDisk> disks, long sinceNanos) {
+    List<Write> weak =
+        all()
+            .filter(
+                write ->
+                    write.isTraced(Durability.ONE_DISK) && write.acknowledgedNanos >= sinceNanos)
+            .toList();
     trace(weak, disks, path -> path.contains(store));
   }
 

@@ -12,6 +12,8 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** The model of a store rejects each kind of wrong content. */
 class ContentsTest {
@@ -60,14 +62,30 @@ class ContentsTest {
     assertRejected(Map::clear);
   }
 
-  @Test
-  void a_write_that_a_restore_has_reverted_must_be_gone() {
+  @ParameterizedTest
+  @EnumSource
+  void a_write_that_a_restore_has_reverted_must_be_gone(Durability level) {
     simulation.run(Duration.ofSeconds(1));
-    write(Durability.MAJORITY);
+    write(level);
     life.losses.named(0);
     life.losses.reverted(0, simulation.nowNanos());
     contents.require(Map.of());
     assertRejected(found -> {});
+  }
+
+  @Test
+  void an_allowed_change_of_a_disk_excuses_no_earlier_write() {
+    write(Durability.ONE_DISK);
+    life.losses.diskReplaced(List.of(), simulation.nowNanos());
+    assertRejected(Map::clear);
+  }
+
+  @Test
+  void a_lost_disk_excuses_no_delete_that_repair_has_spread() {
+    write(Durability.ONE_DISK);
+    life.losses.repaired(simulation.nowNanos());
+    life.losses.diskDestroyed(List.of());
+    assertRejected(found -> firstValues.forEach(found::putIfAbsent));
   }
 
   @Test

@@ -6,18 +6,25 @@ import io.quorate.core.mutation.InjectedBugs;
 import io.quorate.core.mutation.Mutant;
 import io.quorate.core.mutation.MutantLab;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Named;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
-/** Each check must find a bug in the library, within the lives that CI runs. */
+/** Lives must find a bug for each check, and each severe fault that was once released. */
 class LifeMutantsTest {
-  /** Passes the first seed to the copy of this class that is loaded with the bug. */
-  private static final String FIRST_SEED = "life.mutant.first";
+  private static final int SEEDS = 100;
 
-  /** The search begins at {@code firstSeed} to save time, and wraps around. */
-  private record Bug(String module, Mutant mutant, String complaint, int firstSeed) {
+  private record Bug(String module, List<Mutant> edits, String complaint) {
+    Bug(String module, Mutant mutant, String complaint) {
+      this(module, List.of(mutant), complaint);
+    }
+
     Path sources() {
       return Path.of("../..", module, "src/main/java");
     }
@@ -33,8 +40,7 @@ class LifeMutantsTest {
                   "io.quorate.consensus.store.ConsistentStore",
                   "single(List.of(), new Change(encode(key), null, 0))",
                   "single(List.of(), new Change(encode(key), new byte[0], 0))"),
-              "data: the store settings is wrong",
-              7);
+              "data: the store settings is wrong");
       case ORDER ->
           new Bug(
               "consensus",
@@ -43,8 +49,7 @@ class LifeMutantsTest {
                   "io.quorate.consensus.election.DistributedLock",
                   "return kept.fencingToken();",
                   "return kept.fencingToken() % 256;"),
-              "order: the token of lock",
-              6);
+              "order: the token of lock");
       case WORK ->
           new Bug(
               "core",
@@ -54,8 +59,7 @@ class LifeMutantsTest {
                   "void bring(HeldDelivery delivery) {",
                   "void bring(HeldDelivery delivery) { if (delivery.sequence() % 8 == 7) {"
                       + " delivery.settleIfOpen(Verdict.ACK, 0, \"\"); return; }"),
-              "work: the consumer of orders lacks",
-              7);
+              "work: the consumer of orders lacks");
       case HONESTY ->
           new Bug(
               "core",
@@ -64,8 +68,7 @@ class LifeMutantsTest {
                   "io.quorate.core.status.Judge",
                   "problems.isEmpty() ? components.unready() : problems",
                   "List.of()"),
-              "honesty: doctor found no problem",
-              14);
+              "honesty: doctor found no problem");
       case PROGRESS ->
           new Bug(
               "replication",
@@ -74,8 +77,7 @@ class LifeMutantsTest {
                   "io.quorate.replication.cluster.HandOver",
                   "case WORKING -> scope.later(POLL_NANOS, this::run);",
                   "case WORKING -> {}"),
-              "progress: quorate",
-              6);
+              "progress: quorate");
       case REST ->
           new Bug(
               "replication",
@@ -84,8 +86,7 @@ class LifeMutantsTest {
                   "io.quorate.replication.cluster.HandOver",
                   "case FINISHED -> {",
                   "case FINISHED -> { scope.later(POLL_NANOS / 100, this::run);"),
-              "rest: the idle cluster uses",
-              11);
+              "rest: the idle cluster uses");
       case AVAILABILITY ->
           new Bug(
               "core",
@@ -94,37 +95,69 @@ class LifeMutantsTest {
                   "io.quorate.core.status.Judge",
                   "return ProbeRules.unready(node, checks);",
                   "return ProbeRules.notServing(node);"),
-              "availability: a majority has run",
-              17);
+              "availability: a majority has run");
     };
   }
 
+  private static Stream<Bug> severeFaults() {
+    return Stream.of(
+        new Bug(
+            "consensus",
+            List.of(
+                new Mutant(
+                    "replacements lose a closed store",
+                    "io.quorate.consensus.cluster.StoreMaintainer",
+                    "opening.isPresent() ?",
+                    "false ?"),
+                new Mutant(
+                    "removals ignore closed stores",
+                    "io.quorate.consensus.catalog.ClosedMajority",
+                    "2L * lost.size() >=",
+                    "-1 >=")),
+            "the store invoices is wrong"),
+        new Bug(
+            "core",
+            new Mutant(
+                "a hung disk keeps its traffic",
+                "io.quorate.core.status.ProbeRules",
+                "cluster.reads().failure().isPresent()",
+                "false"),
+            "a node with a hung disk keeps its traffic"),
+        new Bug(
+            "replication",
+            new Mutant(
+                "can-stop gives up the only copy",
+                "io.quorate.replication.replica.Repair",
+                "table.isUsed() ? strays.share()",
+                "false ? strays.share()"),
+            " ONE_DISK at "));
+  }
+
+  static Stream<Named<Bug>> bugs() {
+    return Stream.concat(Stream.of(Check.values()).map(LifeMutantsTest::bugFor), severeFaults())
+        .map(bug -> Named.of(bug.edits().get(0).name(), bug));
+  }
+
   @ParameterizedTest
-  @EnumSource
+  @MethodSource("bugs")
   @Tag("campaign")
-  void a_check_finds_its_bug(Check check) {
-    Bug bug = bugFor(check);
-    System.setProperty(FIRST_SEED, "" + bug.firstSeed());
+  @Timeout(value = 30, unit = TimeUnit.MINUTES)
+  void a_life_finds_the_bug(Bug bug) {
     Optional<String> failure =
-        new MutantLab(bug.mutant(), bug.sources(), "io.quorate.")
+        new MutantLab(bug.edits(), bug.sources(), "io.quorate.")
             .firstFailureOf(
-                LifeMutantsTest.class,
-                "live",
-                ClusterLifeTest.SEEDS,
-                text -> text.contains(bug.complaint()));
-    System.out.println(bug.mutant().name() + ": " + failure.orElse("not found"));
+                LifeMutantsTest.class, "live", SEEDS, text -> text.contains(bug.complaint()));
     assertThat(failure).get().asString().contains(bug.complaint());
   }
 
   @ParameterizedTest
-  @EnumSource
-  void the_text_of_a_bug_occurs_exactly_once(Check check) {
-    Bug bug = bugFor(check);
-    assertThat(InjectedBugs.problemOf(bug.mutant(), bug.sources())).isEmpty();
+  @MethodSource("bugs")
+  void the_text_of_a_bug_occurs_exactly_once(Bug bug) {
+    assertThat(bug.edits())
+        .allSatisfy(edit -> assertThat(InjectedBugs.problemOf(edit, bug.sources())).isEmpty());
   }
 
-  static void live(long attempt) {
-    long seed = (Long.getLong(FIRST_SEED) + attempt - 2) % ClusterLifeTest.SEEDS + 1;
+  static void live(long seed) {
     String verdict = Lives.verdict(ShopApplication.lives().run(seed));
     if (!verdict.isEmpty()) {
       throw new AssertionError("life " + seed + verdict);

@@ -2,27 +2,38 @@ package io.quorate.life;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.scale.Scale;
+import java.util.Map;
 import java.util.OptionalLong;
+import java.util.TreeMap;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Calibrates the simulation: correct services pass, and their typical bugs are found. */
 class ServicesCampaignTest {
-  private static final int SEEDS = Integer.getInteger("services.seeds", 300);
+  /** Runs the seeds of this scale, and returns the occurrences of all. */
+  private static Map<String, Integer> passed(ClusterLife<?> lives) {
+    Map<String, Integer> all = new TreeMap<>();
+    Scale.forEachSeed(
+        5,
+        300,
+        seed ->
+            lives.check(seed, 1).forEach((kind, times) -> all.merge(kind, times, Integer::sum)));
+    return all;
+  }
 
   @Test
   @Tag("campaign")
   void a_counter_that_compares_passes() {
-    assertThat(CounterService.lives(true).check(1, SEEDS)).containsKey(Coverage.CHECKED);
+    assertThat(passed(CounterService.lives(true))).containsKey(Coverage.CHECKED);
   }
 
   @Test
   @Tag("campaign")
   void an_idempotent_consumer_passes() {
     assertThat(
-            PaymentService.lives(PaymentService.Bug.NONE)
-                .check(1, SEEDS)
+            passed(PaymentService.lives(PaymentService.Bug.NONE))
                 .get("subscriber \"payments\" returned"))
         .isPositive();
   }
@@ -30,19 +41,20 @@ class ServicesCampaignTest {
   @Test
   @Tag("campaign")
   void a_lock_with_fencing_passes() {
-    assertThat(ReportService.lives(true).check(1, SEEDS)).containsKey("paused holder");
+    assertThat(passed(ReportService.lives(true))).containsKey("paused holder");
   }
 
   @Test
   @Tag("slow")
   void an_update_without_compare_is_found() {
-    assertFound(CounterService.lives(false), "the total is too low");
+    assertFound(CounterService.lives(false), 1, "the total is too low");
   }
 
   @Test
   @Tag("slow")
   void a_consumer_that_is_not_idempotent_is_found() {
-    assertFound(PaymentService.lives(PaymentService.Bug.NOT_IDEMPOTENT), "the total is too high");
+    assertFound(
+        PaymentService.lives(PaymentService.Bug.NOT_IDEMPOTENT), 10, "the total is too high");
   }
 
   @Test
@@ -50,18 +62,20 @@ class ServicesCampaignTest {
   void an_acknowledgement_before_the_write_is_found() {
     assertFound(
         PaymentService.lives(PaymentService.Bug.EARLY_ACKNOWLEDGEMENT),
+        2,
         "the consumer of payments lacks");
   }
 
   @Test
   @Tag("slow")
   void a_lock_without_fencing_is_found() {
-    assertFound(ReportService.lives(false), "an update of the report is lost");
+    assertFound(ReportService.lives(false), 1, "an update of the report is lost");
   }
 
-  private static void assertFound(ClusterLife<?> lives, String complaint) {
+  /** Searches only if {@code storedSeed} no longer finds the bug. */
+  private static void assertFound(ClusterLife<?> lives, long storedSeed, String complaint) {
     OptionalLong first =
-        LongStream.rangeClosed(1, 100)
+        LongStream.concat(LongStream.of(storedSeed), LongStream.rangeClosed(1, 100))
             .filter(seed -> Lives.verdict(lives.run(seed)).contains(complaint))
             .findFirst();
     assertThat(first).as("the first seed that reports '%s'", complaint).isPresent();

@@ -1,6 +1,7 @@
 package io.quorate.life;
 
 import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.consensus.sharded.ShardedStore;
 import io.quorate.consensus.store.ConsistentStore;
@@ -33,6 +34,9 @@ final class Shop {
   /** Present in one of four lives. */
   final Optional<ModelRegistry<String, String>> models;
 
+  /** A user's state machine, in every second life. In half of these, it is optional. */
+  Optional<RaftNode<String, String, StockMachine>> stock = Optional.empty();
+
   /** The stores that not every version opens, by name. */
   final SortedMap<String, ShardedStore<String, String>> furtherSharded = new TreeMap<>();
 
@@ -51,6 +55,9 @@ final class Shop {
             cluster, "views", Codec.STRING, GCounter.CODEC, GCounter.ZERO, GCounter::merge);
     this.checkpoints = CheckpointStore.open(cluster, "ranker");
     this.models = seed % 4 == 2 ? Optional.of(ModelsWorkload.open(cluster)) : Optional.empty();
+    if (seed % 4 == 3) {
+      openStock();
+    }
     for (int update = 1; update <= version; update++) {
       if ((seed / 2 + update) % 2 == 0) {
         furtherSharded.put("added" + update, sharded("added" + update));
@@ -58,6 +65,10 @@ final class Shop {
         openQuorum("added" + update);
       }
     }
+  }
+
+  void openStock() {
+    stock = Optional.of(StockMachine.open(cluster, "stock"));
   }
 
   void openQuorum(String name) {

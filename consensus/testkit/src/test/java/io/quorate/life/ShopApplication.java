@@ -55,6 +55,9 @@ final class ShopApplication implements Application<Shop> {
   @Override
   public boolean openOptional(Shop shop) {
     shop.openQuorum(Shop.OPTIONAL);
+    if (life.seed() % 4 == 0) {
+      shop.openStock();
+    }
     return true;
   }
 

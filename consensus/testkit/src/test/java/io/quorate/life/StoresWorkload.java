@@ -13,6 +13,7 @@ import io.quorate.replication.quorum.WriteOptions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -42,6 +43,9 @@ final class StoresWorkload {
   private final Ledger views;
   private final Ledger checkpoints;
   private final Registers registers;
+  private final List<Saved> saved = new ArrayList<>();
+
+  private record Saved(CheckpointInfo info, long beganNanos, long acknowledgedNanos) {}
 
   StoresWorkload(Life life) {
     this.life = life;
@@ -126,6 +130,15 @@ final class StoresWorkload {
 
   private CompletableFuture<?> changeFurtherStores(Shop shop, RandomGenerator random) {
     List<CompletableFuture<?>> writes = new ArrayList<>();
+    shop.stock.ifPresent(
+        machine ->
+            writes.add(
+                model("stock")
+                    .change(
+                        Durability.MAJORITY,
+                        random,
+                        (key, value) -> machine.submit(key + "=" + value),
+                        key -> machine.submit(key).thenApply(Optional::of))));
     shop.furtherSharded.forEach((name, store) -> writes.add(change(name, store, random)));
     shop.furtherQuorum.forEach(
         (name, store) ->
@@ -162,14 +175,40 @@ final class StoresWorkload {
   }
 
   private CompletableFuture<?> save(Shop shop) {
+    long beganNanos = life.simulation().nowNanos();
     return checkpoints.write(
         Durability.TWO_DISKS,
         key ->
-            shop.checkpoints.save(
-                Long.parseLong(key.substring(1)),
-                Map.of("owner", checkpoints.value()),
-                Map.of("weights", ShardSource.of(new byte[100])),
-                SaveProgress.NONE));
+            shop.checkpoints
+                .save(
+                    Long.parseLong(key.substring(1)),
+                    Map.of("owner", checkpoints.value()),
+                    Map.of("weights", ShardSource.of(new byte[100])),
+                    SaveProgress.NONE)
+                .thenAccept(
+                    info -> saved.add(new Saved(info, beganNanos, life.simulation().nowNanos()))));
+  }
+
+  /** Retention keeps three checkpoints, and a save without an answer may be among them. */
+  private CompletableFuture<?> fetchRetained(Shop shop) {
+    return all(
+        saved.stream()
+            .filter(each -> each.info().step() >= checkpoints.next() - 2)
+            .filter(
+                each ->
+                    life.owes(Durability.TWO_DISKS, each.beganNanos(), each.acknowledgedNanos()))
+            .<CompletableFuture<?>>map(
+                each ->
+                    shop.checkpoints
+                        .fetch(each.info().id())
+                        .thenAccept(
+                            found -> {
+                              if (!found.equals(each.info())) {
+                                throw Check.DATA.violated(
+                                    "checkpoint " + each.info() + " has become " + found);
+                              }
+                            }))
+            .toList());
   }
 
   /** Needs a majority of every store that promises one. */
@@ -198,8 +237,16 @@ final class StoresWorkload {
     }
     return CompletableFuture.allOf(
         compare(shop, Contents::require),
+        fetchRetained(shop),
         require(
-            views, found -> shop.views().forEach((key, count) -> found.put(key, views.value()))),
+            views,
+            found ->
+                shop.views()
+                    .forEach(
+                        (key, count) ->
+                            found.put(
+                                key,
+                                count.value() == 1 ? views.value() : count.value() + " views"))),
         require(
             checkpoints,
             found ->
@@ -241,6 +288,11 @@ final class StoresWorkload {
     CompletableFuture<?> read =
         switch (name) {
           case "settings" -> contents(shop.settings).thenAccept(found::putAll);
+          case "stock" ->
+              shop.stock
+                  .orElseThrow()
+                  .read(StockMachine::copy, Read.LINEARIZABLE)
+                  .thenAccept(found::putAll);
           case "accounts" -> copy(shop.accounts, found);
           case "profiles" -> copy(shop.profiles(), found);
           case "clicks" -> copy(shop.clicks(), found);
