@@ -135,6 +135,7 @@ class DivergenceTest {
     assertThat(outcome(read("c", Read.LINEARIZABLE))).contains("on c has diverged from [a, b]");
     assertThat(outcome(read("c", Read.LOCAL))).contains("has diverged");
     assertThat(nodes.readyPage("c")).isEqualTo(503);
+    assertThat(nodes.page("c", "/ready").body()).contains("has diverged");
     assertThat(nodes.page("c", "/live").status()).isEqualTo(200);
     assertThat(nodes.page("a", "/can-stop").body()).contains("has diverged");
     nodes.pass(3);

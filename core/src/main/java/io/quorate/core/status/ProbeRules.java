@@ -35,6 +35,7 @@ final class ProbeRules {
     Optional<Status> status = node.part(id).map(Part::status);
     return status
         .flatMap(its -> its.failure().or(its::unreported))
+        .or(() -> node.part(id).filter(ProbeRules::hasDiverged).flatMap(ProbeRules::obstacle))
         .or(() -> node.membership().flatMap(cluster -> reason(cluster, id)))
         .or(
             () ->
@@ -42,6 +43,10 @@ final class ProbeRules {
                     .map(its -> its.condition(Aspect.SERVING).message())
                     .filter(text -> !text.isEmpty()))
         .orElse("it does not have its data yet");
+  }
+
+  private static Optional<String> obstacle(Part part) {
+    return part.replica().obstacle();
   }
 
   private static Optional<String> reason(Detail.Cluster cluster, ComponentId id) {
