@@ -177,6 +177,7 @@ public final class PlatformProgram implements Callable<Integer> {
     return new Settings(
         Duration.ofSeconds(serving),
         rate(),
+        ui == null && !spec.commandLine().getParseResult().hasMatchedOption("--rate"),
         epochs == null ? OptionalInt.empty() : OptionalInt.of(epochs),
         seed);
   }

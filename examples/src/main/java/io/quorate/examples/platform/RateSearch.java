@@ -11,6 +11,8 @@ import java.util.Locale;
 final class RateSearch {
   private static final double FIRST = 500;
   private static final double MOST = 1_000_000;
+  private static final double QUICK_FIRST = 8_000;
+  private static final Duration QUICK_LIMIT = Duration.ofSeconds(20);
   private static final int HALVINGS = 3;
   private static final long PAUSE_NANOS = 10_000_000;
   private static final Duration SETTLING = Duration.ofSeconds(20);
@@ -30,7 +32,7 @@ final class RateSearch {
   /** Tells of the highest rate in {@code score}; returns the one to go on with. */
   double find(Scorecard score) {
     // Once at a low rate, unmeasured: code that has not run often is slow.
-    isServedWellNow(FIRST);
+    isServedWellNow(FIRST, SETTLING);
     double good = 0;
     double bad = FIRST;
     while (bad < MOST && isServedWell(bad)) {
@@ -45,16 +47,38 @@ final class RateSearch {
         bad = middle;
       }
     }
-    score.tell("highest rate within the limits, per second", good, "");
-    score.tell("per day", good * 86_400, "");
+    tell(score, good);
     return ROOM * Math.max(FIRST, good);
   }
 
-  private boolean isServedWell(double rate) {
-    return isServedWellNow(rate) || isServedWellNow(rate);
+  /** As {@link #find} on a warm platform, within {@link #QUICK_LIMIT} and without second tries. */
+  void findQuickly(Scorecard score) {
+    long endNanos = System.nanoTime() + QUICK_LIMIT.toNanos();
+    double good = 0;
+    double bad = MOST;
+    double rate = QUICK_FIRST;
+    // A step needs time for its last answers too.
+    while (endNanos - System.nanoTime() > 2 * STEP_NANOS) {
+      if (isServedWellNow(rate, Duration.ofNanos(endNanos - System.nanoTime() - 2 * STEP_NANOS))) {
+        good = rate;
+      } else {
+        bad = rate;
+      }
+      rate = Math.min(2 * rate, (good + bad) / 2);
+    }
+    tell(score, good);
   }
 
-  private boolean isServedWellNow(double rate) {
+  private static void tell(Scorecard score, double rate) {
+    score.tell("highest rate within the limits, per second", rate, "");
+    score.tell("per day", rate * 86_400, "");
+  }
+
+  private boolean isServedWell(double rate) {
+    return isServedWellNow(rate, SETTLING) || isServedWellNow(rate, SETTLING);
+  }
+
+  private boolean isServedWellNow(double rate, Duration settling) {
     Load load = new Load(scene.platform().front(), scene.exam.heldOut(), rate);
     scene.load(load);
     try {
@@ -77,13 +101,13 @@ final class RateSearch {
             rate, load.answeredPerSecond(), p99, 100 * load.availability(),
             isWell ? "passed" : "overloaded"));
     if (!isWell) {
-      settle();
+      settle(settling);
     }
     return isWell;
   }
 
   /** Waits until what was too much is forgotten: all users are served in their own region again. */
-  private void settle() {
+  private void settle(Duration limit) {
     Front front = scene.platform().front();
     Exam.Question question = scene.exam.heldOut().get(0);
     try {
@@ -96,7 +120,7 @@ final class RateSearch {
             return front.routers().values().stream()
                 .allMatch(router -> router.stats().get(0).share() > 0.99);
           },
-          SETTLING,
+          limit,
           "the recovery of all regions");
     } catch (Exception e) {
       scene.chronicle.event(e.getMessage());

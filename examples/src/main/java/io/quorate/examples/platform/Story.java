@@ -59,6 +59,10 @@ final class Story {
         scale();
         delay.addTo(score);
       }
+      if (settings.endsWithSearch()) {
+        chronicle.title("The highest rate within the limits");
+        new RateSearch(scene).findQuickly(score);
+      }
     }
     scene.score(score.rows());
     return score;
