@@ -287,7 +287,7 @@ public final class CatalogUpgrade {
       } catch (RuntimeException unacknowledged) {
         failed.incrementAndGet();
       }
-      LockSupport.parkNanos(10_000_000);
+      LockSupport.parkNanos(predicting ? 10_000_000 : 50_000_000);
     }
   }
 

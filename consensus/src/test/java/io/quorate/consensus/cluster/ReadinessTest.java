@@ -99,7 +99,7 @@ class ReadinessTest {
   }
 
   @Test
-  void a_node_that_alone_opens_an_existing_store_takes_traffic_but_may_not_stop() {
+  void a_node_that_alone_opens_an_existing_store_is_served_by_the_other_nodes() {
     nodes.application = nodes::openFiles;
     nodes.run(ALL);
     nodes.application = cluster -> {};
@@ -116,8 +116,9 @@ class ReadinessTest {
 
     assertThat(ready).isCompleted();
     assertThat(nodes.readyPage("n1")).isEqualTo(200);
-    assertThat(nodes.page("n1", "/can-stop").status()).isEqualTo(503);
-    assertThat(nodes.page("n1", "/health").status()).isEqualTo(503);
+    assertThat(nodes.page("n1", "/can-stop").status()).isEqualTo(200);
+    assertThat(nodes.page("n1", "/health").status()).isEqualTo(200);
+    assertThat(nodes.await(nodes.files("n1").put("kept", new byte[1]))).isPositive();
   }
 
   @Test

@@ -114,7 +114,7 @@ class LifeMutantsTest {
                     "io.quorate.consensus.catalog.ClosedMajority",
                     "2L * lost.size() >=",
                     "-1 >=")),
-            "the store invoices is wrong"),
+            "Keys of invoices cannot reach their new replicas"),
         new Bug(
             "core",
             new Mutant(
