@@ -104,24 +104,34 @@ final class CrashMarks {
         .toList();
   }
 
-  /** Deletes the marks of crashes that are old, or whose trial has ended. */
+  /**
+   * Deletes the marks of old crashes. A crash counts against at most one trial, so all marks of a
+   * process are also deleted once one of its trials has ended.
+   */
   void sweep() {
     if (isTouched) {
       isTouched = false;
       onDisk(this::sync);
     }
     long wallMillis = host.environment().clock().wallMillis();
+    List<Long> settled =
+        found.stream()
+            .filter(mark -> host.copy().isCurrent() && !isOnTrial(mark))
+            .map(Mark::process)
+            .toList();
     for (Mark mark : List.copyOf(found)) {
-      boolean isOnTrial =
-          host.copy().find(mark.name).stream()
-              .flatMap(listing -> listing.entry().trials().keySet().stream())
-              .anyMatch(trial -> trial.release() == mark.release);
-      if ((!isOnTrial && host.copy().isCurrent())
+      if (settled.contains(mark.process)
           || Math.abs(wallMillis - mark.wallMillis) > Roster.MEMORY_NANOS / 1_000_000) {
         found.remove(mark);
         onDisk(() -> storage.delete(mark.path()));
       }
     }
+  }
+
+  private boolean isOnTrial(Mark mark) {
+    return host.copy().find(mark.name).stream()
+        .flatMap(listing -> listing.entry().trials().keySet().stream())
+        .anyMatch(trial -> trial.release() == mark.release);
   }
 
   /** Creates or deletes this process's mark, whose time is 0. */

@@ -79,6 +79,20 @@ class ProbationTest {
   }
 
   @Test
+  void the_crash_marks_of_a_withdrawn_version_do_not_stop_another_model_on_the_node() {
+    try (Replicas all = Replicas.of("a")) {
+      all.release("one");
+      all.release("tagger", "deadly");
+      all.traffic(50);
+      all.traffic("tagger", 2);
+      all.run(60);
+
+      assertThat(all.first().models().get(1).main()).isEmpty();
+      assertThat(all.status("a").serving()).contains("one");
+    }
+  }
+
+  @Test
   void a_first_version_that_fails_calls_or_is_killed_twice_keeps_serving() {
     try (Replicas all = Replicas.of("a")) {
       all.release("one");
