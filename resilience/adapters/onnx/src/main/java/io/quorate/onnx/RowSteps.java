@@ -69,7 +69,10 @@ final class RowSteps {
     int stepRows = FIRST_ROWS;
     int from = 0;
     while (from < input.rows()) {
-      Tensors step = JointRequests.rows(input, from, Math.min(stepRows, input.rows() - from));
+      int left = input.rows() - from;
+      // No step has a single row: a model may squeeze it away, and kernels round it differently.
+      int rows = left == stepRows + 1 ? stepRows - 1 : Math.min(stepRows, left);
+      Tensors step = JointRequests.rows(input, from, rows);
       long beganNanos = clock.getAsLong();
       Tensors output = model.apply(step);
       if (clock.getAsLong() - beganNanos < SHORT_NANOS && stepRows < input.rows() / 2) {

@@ -57,6 +57,16 @@ class RowStepsTest {
   }
 
   @Test
+  void no_step_has_a_single_row() {
+    for (int rows : new int[] {65, 129, 193}) {
+      Tensors answer = steps(1 << 20).compute(echo(1_000_000), counting(rows));
+
+      assertThat(answer.get("x").floats()).isEqualTo(counting(rows).get("x").floats());
+    }
+    assertThat(computedRows).allMatch(rows -> rows > 1 && rows <= 64);
+  }
+
+  @Test
   void a_model_that_needs_all_rows_gets_the_whole_request() {
     UnaryOperator<Tensors> runningSum =
         input -> {
