@@ -4,7 +4,13 @@ import static io.quorate.life.OperatedStores.KEYS;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.cli.SimulatedCommandLine.Result;
+import io.quorate.core.admin.Admin;
+import io.quorate.core.admin.Report;
+import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.status.StatusCodec;
+import io.quorate.replication.eventual.EventualOptions;
+import io.quorate.replication.eventual.EventualStore;
 import io.quorate.replication.quorum.QuorumOptions;
 import io.quorate.replication.quorum.QuorumStore;
 import java.util.List;
@@ -89,6 +95,23 @@ class ClosedStoresTest {
     shop.restart("n2");
     assertThat(shop.node("n2").disk().paths()).contains("q/cells/places");
     assertThat(shop.count("n2", "quorum/q", "k")).isEqualTo(KEYS);
+  }
+
+  @Test
+  void a_node_with_two_directories_of_a_store_maintains_neither() {
+    fillAndClose("eventual/e");
+    EventualOptions options = EventualOptions.in("other");
+    var store = EventualStore.open(shop.cluster("n2"), "e", Codec.STRING, Codec.STRING, options);
+    shop.await(store.put("only", "in the new directory"));
+    shop.await(store.shutdown());
+    shop.run(10);
+    assertThat(maintains("n1", "eventual/e")).isTrue();
+    assertThat(maintains("n2", "eventual/e")).isFalse();
+  }
+
+  private boolean maintains(String node, String store) {
+    Report report = shop.await(Admin.of(shop.node(node).environment()).report());
+    return StatusCodec.node(report.toMap()).maintains(ComponentId.parse(store));
   }
 
   @Test

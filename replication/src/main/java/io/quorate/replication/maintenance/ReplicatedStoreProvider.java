@@ -88,11 +88,21 @@ public final class ReplicatedStoreProvider implements StoreProvider {
   private record Entry(ClusterNode cluster, String name, Spec spec, SharedOptions shared) {
     /** The store's directory on this node, since nodes may use different ones. Blocks. */
     String directory() {
+      Storage storage = cluster.environment().storage();
+      if (candidates().distinct().count() > 1) {
+        List<String> found = candidates().distinct().filter(storage::exists).toList();
+        if (found.size() > 1) {
+          // An obsolete directory would count as this node's replica, in quorums and in handoffs.
+          throw new IllegalStateException(
+              "this node has the directories " + found + "; delete those that it no longer uses");
+        }
+      }
+      return candidates().filter(storage::exists).findFirst().orElse(shared.directory());
+    }
+
+    private Stream<String> candidates() {
       return Stream.concat(Stream.of(shared.directory()), spec.directories().stream())
-          .filter(path -> !path.endsWith("-hints") || path.equals(shared.directory()))
-          .filter(cluster.environment().storage()::exists)
-          .findFirst()
-          .orElse(shared.directory());
+          .filter(path -> !path.endsWith("-hints") || path.equals(shared.directory()));
     }
 
     Duration duration(String option, Duration otherwise) {
