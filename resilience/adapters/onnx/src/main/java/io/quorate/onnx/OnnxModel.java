@@ -47,8 +47,8 @@ import java.util.stream.Stream;
  * such as texts of different length, are computed separately. So are those of a model whose outputs
  * do not have one row for each row of the input, such as the objects found in all images.
  *
- * <p>A request of more than 64 independent rows is computed in steps, and working memory is freed
- * after each computation. An answer may take an eighth of the heap.
+ * <p>A request of more than 1,024 independent rows is computed in steps, and working memory is
+ * freed after each computation. An answer may take an eighth of the heap.
  *
  * <p>An output that maps classes to probabilities, scikit-learn's ZipMap, becomes a matrix with one
  * column for each class in ascending order, as {@code predict_proba} returns it. Thread-safe.

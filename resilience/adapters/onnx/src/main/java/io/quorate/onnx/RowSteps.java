@@ -18,8 +18,11 @@ import org.slf4j.LoggerFactory;
 final class RowSteps {
   private static final Logger log = LoggerFactory.getLogger(OnnxModel.class);
 
-  /** The rows of the first step, which are those of a default batch. */
-  static final int FIRST_ROWS = 64;
+  /**
+   * The rows of the first step. The test of independence sees no effect that begins with more rows,
+   * so this exceeds the cut-off of a usual ranking model, such as the best 100 or 1,000 candidates.
+   */
+  static final int FIRST_ROWS = 1_024;
 
   /**
    * A faster step doubles the next one. The runtime does not report working memory, but a core can

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.UnaryOperator;
@@ -41,29 +42,29 @@ class RowStepsTest {
   }
 
   @Test
-  void a_costly_model_gets_64_rows_at_once() {
-    Tensors answer = steps(1 << 20).compute(echo(1_000_000), counting(1_000));
+  void a_costly_model_gets_1024_rows_at_once() {
+    Tensors answer = steps(1 << 20).compute(echo(1_000_000), counting(5_000));
 
-    assertThat(answer.get("x").floats()).isEqualTo(counting(1_000).get("x").floats());
-    assertThat(computedRows).contains(64).allMatch(rows -> rows <= 64);
+    assertThat(answer.get("x").floats()).isEqualTo(counting(5_000).get("x").floats());
+    assertThat(computedRows).contains(1_024).allMatch(rows -> rows <= 1_024);
   }
 
   @Test
   void steps_grow_only_while_they_are_short() {
-    Tensors answer = steps(1 << 20).compute(echo(1_000), counting(10_000));
+    Tensors answer = steps(1 << 20).compute(echo(100), counting(100_000));
 
-    assertThat(answer.get("x").floats()).isEqualTo(counting(10_000).get("x").floats());
-    assertThat(computedRows).contains(512).allMatch(rows -> rows <= 512);
+    assertThat(answer.get("x").floats()).isEqualTo(counting(100_000).get("x").floats());
+    assertThat(computedRows).contains(8_192).allMatch(rows -> rows <= 8_192);
   }
 
   @Test
   void no_step_has_a_single_row() {
-    for (int rows : new int[] {65, 129, 193}) {
+    for (int rows : new int[] {1_025, 2_049, 3_073}) {
       Tensors answer = steps(1 << 20).compute(echo(1_000_000), counting(rows));
 
       assertThat(answer.get("x").floats()).isEqualTo(counting(rows).get("x").floats());
     }
-    assertThat(computedRows).allMatch(rows -> rows > 1 && rows <= 64);
+    assertThat(computedRows).allMatch(rows -> rows > 1 && rows <= 1_024);
   }
 
   @Test
@@ -86,28 +87,39 @@ class RowStepsTest {
         };
     UnaryOperator<Tensors> traced =
         input -> {
-          if (input.rows() != 200) {
-            throw new IllegalArgumentException("rows must be 200");
+          if (input.rows() != 2000) {
+            throw new IllegalArgumentException("rows must be 2000");
           }
           return input;
         };
+    UnaryOperator<Tensors> best100 =
+        input -> {
+          float[] scores = input.get("x").floats().clone();
+          float[] sorted = scores.clone();
+          Arrays.sort(sorted);
+          for (int i = 0; i < scores.length; i++) {
+            scores[i] = scores[i] >= sorted[Math.max(0, sorted.length - 100)] ? scores[i] : 0;
+          }
+          return column(scores);
+        };
     UnaryOperator<Tensors> firstRow = input -> JointRequests.rows(input, 0, 1);
 
-    for (UnaryOperator<Tensors> model : List.of(runningSum, timesRowCount, traced, firstRow)) {
-      assertThat(steps(1 << 20).compute(model, counting(200)).get("x").floats())
-          .isEqualTo(model.apply(counting(200)).get("x").floats());
+    for (UnaryOperator<Tensors> model :
+        List.of(runningSum, timesRowCount, traced, best100, firstRow)) {
+      assertThat(steps(1 << 20).compute(model, counting(2000)).get("x").floats())
+          .isEqualTo(model.apply(counting(2000)).get("x").floats());
     }
   }
 
   @Test
   void an_oversized_answer_is_refused_after_the_first_step() {
-    RowSteps steps = steps(4_000);
+    RowSteps steps = steps(40_000);
 
     assertThatIllegalArgumentException()
-        .isThrownBy(() -> steps.compute(echo(0), counting(1_001)))
-        .withMessageContainingAll("at most 4000 bytes", "needs 4004");
-    assertThat(computedRows).allMatch(rows -> rows <= 64);
-    assertThat(steps.compute(echo(0), counting(1_000)).rows()).isEqualTo(1_000);
+        .isThrownBy(() -> steps.compute(echo(0), counting(10_001)))
+        .withMessageContainingAll("at most 40000 bytes", "needs 40004");
+    assertThat(computedRows).allMatch(rows -> rows <= 1_024);
+    assertThat(steps.compute(echo(0), counting(10_000)).rows()).isEqualTo(10_000);
   }
 
   @Test
