@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.membership.SwimCluster.Node;
+import io.quorate.core.scale.Scale;
 import io.quorate.core.transport.Address;
 import java.time.Duration;
 import java.util.List;
@@ -40,7 +41,7 @@ class MembershipPitfallsTest {
   @Test
   @Tag("campaign")
   void p22_a_loss_of_30_percent_kills_nobody_in_ten_minutes() {
-    SwimCluster cluster = SwimCluster.of(50, 4);
+    SwimCluster cluster = SwimCluster.of(Scale.of(15, 50), 4);
     cluster.loss = 0.3;
 
     cluster.run(Duration.ofMinutes(10));
