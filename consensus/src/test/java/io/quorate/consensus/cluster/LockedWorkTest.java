@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.election.DistributedLock;
+import io.quorate.core.callback.Failures;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.TopicKind;
@@ -97,6 +98,18 @@ class LockedWorkTest {
     assertThat(second).isNotDone();
     nodes.pass(10);
     assertThat(second).isCompletedWithValue("b");
+  }
+
+  @Test
+  void a_closing_node_begins_no_further_work_and_says_why() {
+    run("a", false, new CompletableFuture<>());
+    nodes.pass(1);
+    nodes.on("a").shutdown();
+    nodes.pass(1);
+
+    CompletableFuture<String> late = run("a", true, CompletableFuture.completedFuture("began"));
+
+    assertThat(nodes.await(late.exceptionally(Failures::reason))).contains("the store is closing");
   }
 
   @Test

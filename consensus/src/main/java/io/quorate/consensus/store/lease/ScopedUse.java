@@ -23,6 +23,8 @@ import java.util.function.Supplier;
  * @param lease returns the lease of a resource
  */
 public record ScopedUse<R>(Environment environment, String name, Function<R, Kept> lease) {
+  private static final String CLOSING = "the store is closing";
+
   /** Begins {@code work} with the result of {@code acquiring}, unless the caller has cancelled. */
   public <T> CompletableFuture<T> run(
       CompletableFuture<Optional<R>> acquiring,
@@ -46,9 +48,11 @@ public record ScopedUse<R>(Environment environment, String name, Function<R, Kep
   private <T> void begin(LeaseRenewal held, Supplier<CompletionStage<T>> work, Claim<T> result) {
     CompletableFuture<Void> ended = new CompletableFuture<>();
     held.leaveAtClose();
-    if (result.isGivenUp() || !held.isKept() || !held.work().add(ended)) {
+    boolean released = result.isGivenUp() || !held.isKept();
+    if (released || !held.work().add(ended)) {
       held.close();
-      result.settle(null, new RefusedException(name + " was released before the work began"));
+      String reason = name + " was released before the work began";
+      result.settle(null, new RefusedException(released ? reason : reason + ": " + CLOSING));
       return;
     }
     CompletableFuture.completedFuture(held)
