@@ -4,7 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.election.DistributedLock;
+import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.consensus.store.SharedSemaphore;
+import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.codec.Codec;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.TopicKind;
@@ -110,6 +114,25 @@ class LockedWorkTest {
     CompletableFuture<String> late = run("a", true, CompletableFuture.completedFuture("began"));
 
     assertThat(nodes.await(late.exceptionally(Failures::reason))).contains("the store is closing");
+  }
+
+  @Test
+  void a_delivery_may_begin_work_on_a_newer_store_while_its_node_closes() {
+    CompletableFuture<String> delivery = new CompletableFuture<>();
+    ClosingStage.DELIVERIES.add(nodes.on("a").environment(), () -> delivery);
+    List<ConsistentStore<Long, String>> stores = new ArrayList<>();
+    for (String name : List.of("a", "b", "c")) {
+      stores.add(nodes.on(name).store("slots", Codec.LONG, Codec.STRING));
+    }
+    stores.forEach(store -> nodes.await(store.ready()));
+    SharedSemaphore slots = SharedSemaphore.of(stores.get(0), 1, "a", Duration.ofSeconds(10));
+    nodes.on("a").shutdown();
+    nodes.pass(1);
+
+    CompletableFuture<String> work =
+        slots.withPermits(1, HOUR, kept -> CompletableFuture.completedFuture("done"));
+
+    assertThat(nodes.await(work)).isEqualTo("done");
   }
 
   @Test

@@ -18,6 +18,8 @@ public enum ClosingStage {
   JOBS,
   /** Subscribers finish their deliveries. */
   DELIVERIES,
+  /** Work under locks and permits finishes. The earlier stages may still begin such work. */
+  LOCKED_WORK,
   /** The components that were handed over to the cluster. */
   STORES,
   /** All other parts. The oldest of them release the locks and hand over leadership. */

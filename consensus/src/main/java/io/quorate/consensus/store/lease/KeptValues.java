@@ -37,8 +37,7 @@ public final class KeptValues {
     this.maxCommandBytes = maxCommandBytes;
     this.environment = environment;
     this.environmentEnd = ClosingStage.COMPONENTS.add(environment, this::end);
-    // Hooks, jobs and deliveries end first, since they may still take locks.
-    this.workEnd = ClosingStage.DELIVERIES.add(environment, work::drain);
+    this.workEnd = ClosingStage.LOCKED_WORK.add(environment, work::drain);
   }
 
   RunningWork work() {
