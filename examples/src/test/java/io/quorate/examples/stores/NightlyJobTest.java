@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.cluster.Cluster;
+import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.scale.Scale;
 import io.quorate.models.ModelRegistry;
@@ -300,6 +301,27 @@ class NightlyJobTest {
     fleet.running().forEach(this::restart);
     assertThat(published()).isEqualTo(model);
     assertThat(fleet.report("a", "training").text("data")).contains("examples=20 ");
+  }
+
+  @Test
+  void a_run_without_its_record_keeps_its_preprocessing_and_records_the_present_files() {
+    hasLog = false;
+    schedule = master -> master.run(1).steps(60);
+    start(1, "a b c");
+    workerAfter(12);
+    fleet.restartAll();
+    fleet.ready();
+    // An empty record, as after a restore.
+    AgreedValue<byte[]> record = fleet.cluster("a").agreed("training-run.ranker");
+    long version = fleet.await(record.read()).orElseThrow().version();
+    assertThat(fleet.await(record.compareAndSet(version, new byte[] {1, 0, 0, 0}))).isTrue();
+
+    append(9);
+    fleet.running().forEach(this::open);
+    restart(workerAfter(steps + 7));
+
+    assertThat(published()).contains("examples=40 ", "preprocessing.mean=1.0", "step=60}");
+    assertThat(fleet.report("a", "training").text("data")).contains("examples=40 ");
   }
 
   @Test

@@ -75,15 +75,16 @@ final class RunResults {
             (store, info) ->
                 StateShards.dataOf(store, info)
                     .thenCombine(StateShards.lineageOf(store, info), RunResults::saved))
-        .thenCompose(
-            saved ->
-                reader.read(
-                    () ->
-                        new RunInputs(
-                            saved.data(),
-                            saved.listing(),
-                            data.pinnedTo(saved).batches().stepsPerEpoch(),
-                            saved.preprocessing())));
+        .thenCompose(saved -> reader.read(() -> resumed(state, saved, data.pinnedTo(saved))));
+  }
+
+  /** A checkpoint lists no files, so the remaining steps read the files that the folder has now. */
+  private static RunInputs resumed(JobState state, RunInputs saved, RunData<?> pinned) {
+    if (state.phase() == Phase.ACTIVE && state.step() < state.plan().steps()) {
+      return pinned.describe().withPreprocessing(saved.preprocessing());
+    }
+    return new RunInputs(
+        saved.data(), saved.listing(), pinned.batches().stepsPerEpoch(), saved.preprocessing());
   }
 
   private static RunInputs saved(String data, Lineage lineage) {
