@@ -306,6 +306,14 @@ final class RunEntry {
               outcomes.refuse(JobState.NONE, failure);
             } else if (!requestExpired) {
               requestExpired = true;
+              if (state.attempt() == challenged) {
+                log.warn(
+                    "run keeps its recorded arguments: to change them, open the job on a majority"
+                        + " of its nodes within 30 s job={} steps={} nodes={}",
+                    arguments.options().job(),
+                    state.plan().steps(),
+                    state.nodes().participants());
+              }
               reset();
               ledger.announce();
             }
