@@ -92,13 +92,13 @@ public final class S3Folder implements DataFolder {
   public List<String> files() throws IOException {
     TableFiles.requireNoLogAbove(prefix, this::namesIn);
     SortedMap<String, S3Object> objects = call("", () -> objectsBelow(prefix));
-    single = Optional.empty();
+    Optional<S3Object> only = Optional.empty();
     if (objects.isEmpty() && prefix.length() > 1) {
       String key = prefix.substring(0, prefix.length() - 1);
-      Optional<S3Object> only = unlessForbidden(() -> objectAt(key), Optional.empty());
+      only = unlessForbidden(() -> objectAt(key), Optional.empty());
       only.ifPresent(object -> objects.put(nameOf(key), object));
-      single = only.map(S3Object::key);
     }
+    single = only.map(S3Object::key);
     versions.keySet().retainAll(objects.keySet());
     objects.forEach(
         (file, object) ->
