@@ -5,7 +5,7 @@ import io.quorate.core.Lifecycle;
 import io.quorate.core.RefusedException;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
-import io.quorate.replication.training.core.Lineage;
+import io.quorate.replication.training.core.RunProvenance;
 import io.quorate.replication.training.node.MasterDriver;
 import io.quorate.replication.training.node.MasterPlan;
 import java.util.Optional;
@@ -33,7 +33,7 @@ public final class TrainingMaster implements Lifecycle {
         }
 
         @Override
-        public TrainingModel model(String name, long step, float[] parameters, Lineage lineage) {
+        public TrainingModel model(String name, long step, float[] parameters, RunProvenance lineage) {
           return new TrainingModel(name, step, parameters, lineage.entries());
         }
       };

@@ -9,8 +9,8 @@ import io.quorate.replication.training.TrainingListener;
 import io.quorate.replication.training.TrainingMaster;
 import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.TrainingOptions;
-import io.quorate.replication.training.core.Lineage;
 import io.quorate.replication.training.core.MasterCore;
+import io.quorate.replication.training.core.RunProvenance;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Optional;
@@ -42,7 +42,7 @@ final class Announcer {
   private final Scope loop;
   private final MasterDriver.Views views;
   private final Listeners<Consumer<TrainingListener>> listeners;
-  private LongFunction<Lineage> lineage = step -> Lineage.NONE;
+  private LongFunction<RunProvenance> lineage = step -> RunProvenance.NONE;
 
   Announcer(
       Environment environment,
@@ -182,7 +182,7 @@ final class Announcer {
   }
 
   /** Sets the source of each model's lineage, by its step. */
-  void describeModelsBy(LongFunction<Lineage> source) {
+  void describeModelsBy(LongFunction<RunProvenance> source) {
     lineage = source;
   }
 }

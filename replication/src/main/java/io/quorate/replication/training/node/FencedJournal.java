@@ -9,8 +9,8 @@ import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.cluster.JobStores;
 import io.quorate.replication.training.core.JobState;
-import io.quorate.replication.training.core.Lineage;
 import io.quorate.replication.training.core.RunInputs;
+import io.quorate.replication.training.core.RunProvenance;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -151,17 +151,17 @@ final class FencedJournal implements JobJournal {
   }
 
   @Override
-  public Lineage lineage(String data, Lineage resumed) {
+  public RunProvenance lineage(String data, RunProvenance resumed) {
     JobState state = ledger.state();
     Optional<RunInputs> inputs = ledger.run().inputsOf(state);
     Optional<Map<String, String>> fitted = inputs.flatMap(RunInputs::preprocessing);
     // A node of an earlier release would publish the same model with other bytes.
     if (fitted.isEmpty() && !ledger.run().nodes().containsAll(state.nodes().participants())) {
-      return Lineage.NONE;
+      return RunProvenance.NONE;
     }
     return inputs.isEmpty()
         ? resumed
-        : Lineage.of(tenure.job, tenure.plan.run(), data, fitted.orElse(Map.of()));
+        : RunProvenance.of(tenure.job, tenure.plan.run(), data, fitted.orElse(Map.of()));
   }
 
   /** Records an outcome, or with {@code ACTIVE} a problem. */

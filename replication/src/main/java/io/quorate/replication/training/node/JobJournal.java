@@ -2,7 +2,7 @@ package io.quorate.replication.training.node;
 
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
-import io.quorate.replication.training.core.Lineage;
+import io.quorate.replication.training.core.RunProvenance;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
@@ -27,8 +27,8 @@ public interface JobJournal {
   }
 
   /** The lineage of a model trained on {@code data} after a checkpoint with {@code resumed}. */
-  default Lineage lineage(String data, Lineage resumed) {
-    return Lineage.NONE;
+  default RunProvenance lineage(String data, RunProvenance resumed) {
+    return RunProvenance.NONE;
   }
 
   /** Returns whether the job had finished with {@code checkpoint}, and was given more steps. */

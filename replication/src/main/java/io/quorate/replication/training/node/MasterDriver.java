@@ -20,10 +20,10 @@ import io.quorate.replication.training.TrainingMaster;
 import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.TrainingReport;
-import io.quorate.replication.training.core.Lineage;
 import io.quorate.replication.training.core.MasterCore;
 import io.quorate.replication.training.core.MasterSettings;
 import io.quorate.replication.training.core.PeerMessage;
+import io.quorate.replication.training.core.RunProvenance;
 import io.quorate.replication.training.core.TrainingMessage;
 import io.quorate.replication.training.core.TrainingState;
 import java.util.Optional;
@@ -56,7 +56,7 @@ public final class MasterDriver {
     TrainingMaster master(MasterDriver driver);
 
     /** {@code parameters} are not copied, and no longer change. */
-    TrainingModel model(String name, long step, float[] parameters, Lineage lineage);
+    TrainingModel model(String name, long step, float[] parameters, RunProvenance lineage);
   }
 
   private final Environment environment;

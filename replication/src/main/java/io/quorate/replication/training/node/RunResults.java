@@ -15,8 +15,8 @@ import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.core.DataDescription;
 import io.quorate.replication.training.core.JobState;
-import io.quorate.replication.training.core.Lineage;
 import io.quorate.replication.training.core.RunInputs;
+import io.quorate.replication.training.core.RunProvenance;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -87,7 +87,7 @@ final class RunResults {
         saved.data(), saved.listing(), pinned.batches().stepsPerEpoch(), saved.preprocessing());
   }
 
-  private static RunInputs saved(String data, Lineage lineage) {
+  private static RunInputs saved(String data, RunProvenance lineage) {
     return new RunInputs(
         DataDescription.withoutRun(data),
         Map.of(),

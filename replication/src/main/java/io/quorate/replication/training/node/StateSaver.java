@@ -8,9 +8,9 @@ import io.quorate.replication.checkpoint.SaveProgress;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.DataDescription;
-import io.quorate.replication.training.core.Lineage;
 import io.quorate.replication.training.core.MasterCore;
 import io.quorate.replication.training.core.MasterSettings;
+import io.quorate.replication.training.core.RunProvenance;
 import io.quorate.replication.training.core.TrainingState;
 import java.util.Map;
 import java.util.Optional;
@@ -60,7 +60,7 @@ final class StateSaver {
   private boolean keepsData;
 
   /** The lineage of the checkpoint from which this run has resumed, and its step or -1. */
-  private Lineage resumed = Lineage.NONE;
+  private RunProvenance resumed = RunProvenance.NONE;
 
   private long resumedStep = -1;
 
@@ -122,7 +122,8 @@ final class StateSaver {
     return state;
   }
 
-  private TrainingState resume(CheckpointInfo checkpoint, TrainingState state, Lineage lineage) {
+  private TrainingState resume(
+      CheckpointInfo checkpoint, TrainingState state, RunProvenance lineage) {
     if (!run.isOtherRun(checkpoint)) {
       resumed = lineage;
       resumedStep = checkpoint.step();
@@ -131,7 +132,7 @@ final class StateSaver {
   }
 
   /** The lineage of the model after {@code step}. A model that is saved again keeps its own. */
-  Lineage lineage(long step) {
+  RunProvenance lineage(long step) {
     return step == resumedStep ? resumed : journal.lineage(data, resumed);
   }
 

@@ -10,7 +10,7 @@ import io.quorate.replication.training.Optimizer;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.JobDescription;
-import io.quorate.replication.training.core.Lineage;
+import io.quorate.replication.training.core.RunProvenance;
 import io.quorate.replication.training.core.StateAdapter;
 import io.quorate.replication.training.core.TrainingState;
 import io.quorate.replication.training.core.Tuning;
@@ -35,7 +35,7 @@ import java.util.concurrent.CompletableFuture;
  * big-endian int64 for each shard. The metadata names the job. From release 0.2 on, {@code data}
  * describes the training data in UTF-8, if the workers did so; release 0.1 ignores it. A job whose
  * optimizer has changed also has the shard {@code tuning}: see {@link Tuning}. A job on a cluster
- * adds the shard {@code lineage}: see {@link Lineage}.
+ * adds the shard {@code lineage}: see {@link RunProvenance}.
  */
 public final class StateShards {
   private static final String JOB = "job";
@@ -141,24 +141,25 @@ public final class StateShards {
         .sum();
   }
 
-  static Map<String, ShardSource> withLineage(Map<String, ShardSource> shards, Lineage lineage) {
+  static Map<String, ShardSource> withLineage(
+      Map<String, ShardSource> shards, RunProvenance lineage) {
     Map<String, ShardSource> all = new TreeMap<>(shards);
-    if (!lineage.equals(Lineage.NONE)) {
+    if (!lineage.equals(RunProvenance.NONE)) {
       all.put(LINEAGE, ShardSource.of(lineage.encode()));
     }
     return all;
   }
 
   /** The lineage of {@code checkpoint}, which is empty if it has none. */
-  public static CompletableFuture<Lineage> lineageOf(
+  public static CompletableFuture<RunProvenance> lineageOf(
       CheckpointStore store, CheckpointInfo checkpoint) {
     if (checkpoint.shards().stream().noneMatch(shard -> shard.name().equals(LINEAGE))) {
-      return CompletableFuture.completedFuture(Lineage.NONE);
+      return CompletableFuture.completedFuture(RunProvenance.NONE);
     }
     ByteArrayOutputStream content = new ByteArrayOutputStream();
     return store
         .read(checkpoint, LINEAGE, content)
-        .thenApply(read -> Lineage.decode(content.toByteArray()));
+        .thenApply(read -> RunProvenance.decode(content.toByteArray()));
   }
 
   /** The description of the data that {@code checkpoint} was trained with; empty if unknown. */

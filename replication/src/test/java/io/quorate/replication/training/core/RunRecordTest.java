@@ -74,8 +74,8 @@ class RunRecordTest {
                 + "0101016D0131");
     assertThat(RunRecordCodec.decode(bytes)).isEqualTo(record);
 
-    Lineage lineage = Lineage.of("j", 7, "job.run=7", Map.of());
+    RunProvenance lineage = RunProvenance.of("j", 7, "job.run=7", Map.of());
     assertThat(lineage.encode()).asHexString().isEqualTo("0102036A6F62016A0372756E0137");
-    assertThat(Lineage.decode(lineage.encode())).isEqualTo(lineage);
+    assertThat(RunProvenance.decode(lineage.encode())).isEqualTo(lineage);
   }
 }

@@ -11,17 +11,18 @@ import java.util.TreeMap;
  * {@code Weights} reads by their keys. A checkpoint stores them as {@code int8 version, 1 | varint
  * entries | each text key, text value}.
  */
-public record Lineage(Map<String, String> entries) {
-  public static final Lineage NONE = new Lineage(new TreeMap<>());
+public record RunProvenance(Map<String, String> entries) {
+  public static final RunProvenance NONE = new RunProvenance(new TreeMap<>());
   private static final int VERSION = 1;
   private static final String PREPROCESSING = "preprocessing.";
 
-  public Lineage {
+  public RunProvenance {
     entries = Collections.unmodifiableMap(new TreeMap<>(entries));
   }
 
   /** The lineage of a run, whose number is 0 if the application does not number its runs. */
-  public static Lineage of(String job, long run, String data, Map<String, String> preprocessing) {
+  public static RunProvenance of(
+      String job, long run, String data, Map<String, String> preprocessing) {
     Map<String, String> entries = new TreeMap<>();
     entries.put("job", job);
     entries.put("run", Long.toString(run));
@@ -30,7 +31,7 @@ public record Lineage(Map<String, String> entries) {
     }
     DataDescription.version(data).ifPresent(version -> entries.put("data.version", version));
     preprocessing.forEach((key, value) -> entries.put(PREPROCESSING + key, value));
-    return new Lineage(entries);
+    return new RunProvenance(entries);
   }
 
   public Map<String, String> preprocessing() {
@@ -50,10 +51,10 @@ public record Lineage(Map<String, String> entries) {
     return out.toByteArray();
   }
 
-  public static Lineage decode(byte[] bytes) {
+  public static RunProvenance decode(byte[] bytes) {
     ByteReader in = new ByteReader(bytes);
     in.expectVersion(VERSION, "lineage of a model");
-    Lineage lineage = new Lineage(RunRecordCodec.readMap(in));
+    RunProvenance lineage = new RunProvenance(RunRecordCodec.readMap(in));
     in.expectEnd();
     return lineage;
   }
