@@ -42,6 +42,14 @@ public record RunArguments(TrainingOptions options, JobState.Plan plan, long las
         && (state.phase() != Phase.SUCCEEDED || wanted > state.step());
   }
 
+  /**
+   * Returns whether the epochs of an unnumbered run mean other steps on the node's {@code own}
+   * data. This is no request, because the cause may be a table that has grown.
+   */
+  boolean hasOtherEpochs(JobState state, RunInputs own) {
+    return plan.run() == 0 && epochs > 0 && steps(own) != state.plan().steps();
+  }
+
   JobState.Plan with(long run, long steps) {
     return new JobState.Plan(run, steps, plan.settings());
   }

@@ -249,6 +249,14 @@ final class RunEntry {
   private void decide(JobState state, Opened opened) {
     Optional<RunInputs> recorded = ledger.run().inputsOf(state);
     boolean differs = !opened.difference.isEmpty() || arguments.changesSteps(state, recorded);
+    if (recorded.isEmpty() && arguments.hasOtherEpochs(state, own)) {
+      log.warn(
+          "epochs cannot change a run that was restored, or begun by an earlier release: set steps"
+              + " or a run number instead job={} steps={} stepsOfEpochs={}",
+          arguments.options().job(),
+          state.plan().steps(),
+          arguments.steps(own));
+    }
     if (differs && challenged == 0) {
       challenged = state.attempt();
       requestChange(state, opened);
