@@ -16,8 +16,8 @@ public record Loss(double sum, double weight) {
       throw new IllegalArgumentException(
           "sum must be finite, was "
               + sum
-              + ": the loss of a batch is not a number; check its rows for missing values, or"
-              + " lower the learning rate");
+              + ": the loss of a batch is not a number; check its rows for missing values (the"
+              + " worker's log names the batch), or lower the learning rate");
     }
     if (!(weight >= 0) || Double.isInfinite(weight)) {
       throw new IllegalArgumentException("weight must be at least 0 and finite, was " + weight);

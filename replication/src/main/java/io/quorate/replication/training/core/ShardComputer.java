@@ -16,6 +16,7 @@ import io.quorate.replication.training.codec.DenseCodec;
 import io.quorate.replication.training.codec.Vectors;
 import io.quorate.replication.training.core.TrainingMessage.Work;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
@@ -60,6 +61,9 @@ public final class ShardComputer<B> {
 
   /** True if {@link #sum} has only zeros. */
   private boolean cleared;
+
+  /** The epoch, step and shard of the batch that was requested last; empty before the first. */
+  private volatile List<Number> requested = List.of();
 
   public ShardComputer(
       TrainingOptions options,
@@ -120,6 +124,14 @@ public final class ShardComputer<B> {
     return new Computed(loss, out, Crc.of(out), stateful ? gradient : NONE);
   }
 
+  /** The call of {@link BatchSource#batch} that returns the rows of the last gradient. */
+  public String lastBatch() {
+    List<Number> last = requested;
+    return last.isEmpty()
+        ? "none"
+        : "batch(%s,%s,%s,%s)".formatted(last.get(0), last.get(1), last.get(2), options.shards());
+  }
+
   /** A result that consists of {@code vector} alone, with all its bits. */
   public static Computed dense(float[] vector) {
     ByteWriter bytes = new ByteWriter().int32(Float.BYTES * vector.length);
@@ -167,6 +179,7 @@ public final class ShardComputer<B> {
       throw new TrainingException("stepsPerEpoch must be at least 1, was " + stepsPerEpoch);
     }
     long epoch = dataStep / stepsPerEpoch;
+    requested = List.of(epoch, dataStep % stepsPerEpoch, work.shard());
     B batch = batches.batch(epoch, dataStep % stepsPerEpoch, work.shard(), options.shards());
     StepContext context =
         new StepContext(epoch, dataStep, work.shard(), work.attempt(), options.seed(), cancelled);

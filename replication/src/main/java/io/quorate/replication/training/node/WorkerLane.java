@@ -207,11 +207,12 @@ final class WorkerLane<B> {
   private CompletableFuture<Void> tellOfFailure(Work work, Throwable failure) {
     String problem = withCause(failure);
     log.warn(
-        "gradient failed node={} step={} shard={} reason={}",
+        "gradient failed node={} step={} shard={} reason={} rows={}",
         environment.self(),
         work.step(),
         work.shard(),
-        problem);
+        problem,
+        computer.lastBatch());
     log.debug("gradient failed node={}", environment.self(), failure);
     String reason = Text.excerpt(problem, MAX_REASON);
     return link.ask(new TrainingMessage.Failed(work, reason)).handle((told, unheard) -> null);
