@@ -46,6 +46,11 @@
       <version>${project.version}</version>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>io.quorate</groupId>
+      <artifactId>quorate-testkit</artifactId>
+      <scope>test</scope>
+    </dependency>
     <!-- The application chooses the native library, for CPUs or CUDA. -->
     <dependency>
       <groupId>ai.djl.pytorch</groupId>

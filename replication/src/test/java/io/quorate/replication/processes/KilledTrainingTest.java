@@ -2,13 +2,13 @@ package io.quorate.replication.processes;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.process.ErrorLogs;
 import io.quorate.core.process.Jvm;
+import io.quorate.core.process.StablePorts;
 import io.quorate.core.scale.Scale;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -37,13 +37,15 @@ class KilledTrainingTest {
   private static final class Job implements AutoCloseable {
     private final Path place;
     private final String address;
+    private final ErrorLogs errors;
     private final List<Process> workers = new ArrayList<>();
     private Process master;
     private int term;
 
     Job(Path directory) throws IOException {
       place = directory;
-      address = "127.0.0.1:" + freePort();
+      errors = new ErrorLogs(directory);
+      address = "127.0.0.1:" + StablePorts.free(1)[0];
       startMaster();
       for (int i = 0; i < WORKERS; i++) {
         workers.add(start("w" + i, ""));
@@ -55,10 +57,9 @@ class KilledTrainingTest {
     }
 
     private Process start(String id, String argument) throws IOException {
-      return Jvm.quick("-Xmx128m")
-          .process(TrainingProcess.class, id, place.resolve(id).toString(), address, argument)
-          .redirectError(ProcessBuilder.Redirect.DISCARD)
-          .start();
+      String data = place.resolve(id).toString();
+      return errors.start(
+          id, Jvm.quick("-Xmx128m").process(TrainingProcess.class, id, data, address, argument));
     }
 
     /** Kills one of them after a while, and starts it again. */
@@ -92,8 +93,8 @@ class KilledTrainingTest {
   static void undisturbed(@TempDir Path directory) throws IOException {
     try (Job job = new Job(directory)) {
       expected = job.digest();
+      assertThat(expected).as(job.errors::text).matches("digest [0-9a-f]{64}");
     }
-    assertThat(expected).matches("digest [0-9a-f]{64}");
   }
 
   static LongStream seeds() {
@@ -110,13 +111,7 @@ class KilledTrainingTest {
         job.kill(random);
       }
 
-      assertThat(job.digest()).isEqualTo(expected);
-    }
-  }
-
-  private static int freePort() throws IOException {
-    try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-      return socket.getLocalPort();
+      assertThat(job.digest()).as(job.errors::text).isEqualTo(expected);
     }
   }
 }

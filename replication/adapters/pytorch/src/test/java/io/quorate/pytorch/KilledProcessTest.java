@@ -2,11 +2,13 @@ package io.quorate.pytorch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.process.ErrorLogs;
+import io.quorate.core.process.Jvm;
+import io.quorate.core.process.StablePorts;
+import io.quorate.core.scale.Scale;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -22,22 +24,22 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("campaign")
 class KilledProcessTest {
   private static final int WORKERS = 3;
-  private static final int KILLS = 20;
+  private static final int KILLS = Scale.of(3, 20);
 
   /** The processes of a job. The master is the first. */
   private static final class Job implements AutoCloseable {
     private final String network;
     private final Path directory;
     private final String address;
+    private final ErrorLogs errors;
     private final List<Process> processes = new ArrayList<>();
     private int term;
 
     Job(String network, Path directory) throws IOException {
       this.network = network;
       this.directory = directory;
-      try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-        address = "127.0.0.1:" + free.getLocalPort();
-      }
+      errors = new ErrorLogs(directory);
+      address = "127.0.0.1:" + StablePorts.free(1)[0];
       for (int i = 0; i <= WORKERS; i++) {
         processes.add(start(i));
       }
@@ -45,21 +47,11 @@ class KilledProcessTest {
 
     private Process start(int index) throws IOException {
       String id = index == 0 ? NetworkProcess.MASTER : "w" + index;
-      return new ProcessBuilder(
-              Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-              "-Xmx256m",
-              "-XX:TieredStopAtLevel=1",
-              "-XX:+UseSerialGC",
-              "-cp",
-              System.getProperty("java.class.path"),
-              NetworkProcess.class.getName(),
-              network,
-              id,
-              directory.resolve(id).toString(),
-              address,
-              String.valueOf(++term))
-          .redirectError(ProcessBuilder.Redirect.DISCARD)
-          .start();
+      String data = directory.resolve(id).toString();
+      return errors.start(
+          id,
+          Jvm.quick("-Xmx256m")
+              .process(NetworkProcess.class, network, id, data, address, String.valueOf(++term)));
     }
 
     /** Kills a process after a while, and starts it again. */
@@ -84,20 +76,20 @@ class KilledProcessTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"convolutional", "transformer"})
-  void twenty_kills_leave_the_digest_as_it_is(String network, @TempDir Path directory)
-      throws Exception {
+  void kills_leave_the_digest_as_it_is(String network, @TempDir Path directory) throws Exception {
     String expected;
     try (Job job = new Job(network, directory.resolve("undisturbed"))) {
       expected = job.digest();
+      assertThat(expected).as(job.errors::text).matches("digest [0-9a-f]{64}");
     }
-    assertThat(expected).matches("digest [0-9a-f]{64}");
 
     SplittableRandom random = new SplittableRandom(1);
     try (Job job = new Job(network, directory.resolve("killed"))) {
       for (int kill = 0; kill < KILLS; kill++) {
-        job.kill(random.nextInt(WORKERS + 1), random.nextInt(3_000));
+        // Even a few kills include the master.
+        job.kill(kill == 1 ? 0 : random.nextInt(WORKERS + 1), random.nextInt(3_000));
       }
-      assertThat(job.digest()).isEqualTo(expected);
+      assertThat(job.digest()).as(job.errors::text).isEqualTo(expected);
     }
   }
 }
