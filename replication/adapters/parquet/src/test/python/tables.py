@@ -134,4 +134,24 @@ for number in range(8):
     frame = pd.DataFrame(random.random((5_000, 40)), columns=[f"f{i}" for i in range(40)])
     frame.to_parquet(target("wide", f"{number}.parquet"))
     frame.assign(f0=frame["f0"] + number).to_parquet(target("ranked", f"{number}.parquet"))
-frame.sort_values("f7").to_parquet(target("ascending"), data_page_size=1_000)
+
+frame = frame.assign(
+    key=random.permutation(5_000),
+    at=pd.to_datetime(random.permutation(5_000), unit="s"),
+    name=[f"user-{i:05}" for i in random.permutation(5_000)],
+)
+orders = {
+    "none": frame,
+    "float": frame.sort_values("f7"),
+    "integer": frame.sort_values("key", ascending=False),
+    "time": frame.sort_values("at"),
+    "text": frame.sort_values("name"),
+    "sawtooth": pd.concat(frame[i : i + 100].sort_values("key") for i in range(0, 5_000, 100)),
+    "drift": frame.assign(f7=frame["f7"] + [i / 25_000 for i in range(5_000)]),
+    "few": frame[:100],
+}
+for order, rows in orders.items():
+    rows.to_parquet(target(f"order-{order}"), index=False, write_statistics=False)
+for number in range(4):
+    shifted = frame.assign(key=frame["key"] + (5_000 if number == 2 else 0))
+    shifted.to_parquet(target("order-file", f"{number}.parquet"))

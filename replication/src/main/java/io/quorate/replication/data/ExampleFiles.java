@@ -12,7 +12,6 @@ import java.nio.file.FileSystemLoopException;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -215,16 +214,15 @@ final class ExampleFiles<E> {
 
   private int bufferedColumns(TableColumns columns, List<ExampleIndex.File> files)
       throws IOException {
-    if (columns.bufferedColumns() > 0 && format instanceof IndexedFormat<E> indexed) {
-      String largest =
-          Collections.max(files, Comparator.comparingLong(ExampleIndex.File::examples)).name();
-      try {
-        return indexed.isSorted(folder, largest) ? 0 : columns.bufferedColumns();
-      } catch (IOException e) {
-        throw new IOException(largest + ": " + reason(e), e);
-      }
-    }
-    return 0;
+    List<String> filled =
+        files.stream().filter(file -> file.examples() > 0).map(ExampleIndex.File::name).toList();
+    boolean isShuffled =
+        columns.bufferedColumns() > 0
+            && !filled.isEmpty()
+            && Interleaving.groups(files) <= 1
+            && format instanceof IndexedFormat<E> indexed
+            && indexed.isShuffled(folder, filled);
+    return isShuffled ? columns.bufferedColumns() : 0;
   }
 
   private ExampleIndex.File summarize(

@@ -56,7 +56,7 @@ public final class ExampleIndex {
   /** The checksum of each file that was counted in this process, by name. Not encoded. */
   private final SortedMap<String, Long> checksums;
 
-  /** As {@link TableColumns#bufferedColumns}; 0 if this process has not counted. Not encoded. */
+  /** The columns of a table that this process has found shuffled; otherwise 0. Not encoded. */
   private final int bufferedColumns;
 
   /** The {@link DataFolder#revision} of each file before this process counted it. Not encoded. */

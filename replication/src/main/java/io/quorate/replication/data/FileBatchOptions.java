@@ -20,6 +20,8 @@ import io.quorate.core.argument.Bounds;
  *     of the examples
  * @param interleave the number of places in the table at which all shards together read at once; 0
  *     to 65,536. With 0, each shard reads its part in sequence. A job keeps its first value
+ * @param adaptiveInterleave whether a table whose rows prove to be shuffled gets a number of places
+ *     that suits its columns, instead of {@code interleave}; true until an interleave is set
  */
 public record FileBatchOptions(
     int batchSize,
@@ -30,8 +32,9 @@ public record FileBatchOptions(
     long maxBroken,
     boolean wholeFiles,
     long maxBytes,
-    int interleave) {
-  static final int DEFAULT_INTERLEAVE = 128;
+    int interleave,
+    boolean adaptiveInterleave) {
+  private static final int DEFAULT_INTERLEAVE = 128;
   private static final int MAX_INTERLEAVE = 1 << 16;
   private static final int MOST_EXAMPLES = 1 << 18;
 
@@ -45,7 +48,31 @@ public record FileBatchOptions(
     Bounds.requireRange("interleave", interleave, 0, MAX_INTERLEAVE);
   }
 
-  /** Creates options that read at 128 places. */
+  /** Creates options with an explicit interleave. */
+  public FileBatchOptions(
+      int batchSize,
+      int shards,
+      long seed,
+      int window,
+      int maxWindows,
+      long maxBroken,
+      boolean wholeFiles,
+      long maxBytes,
+      int interleave) {
+    this(
+        batchSize,
+        shards,
+        seed,
+        window,
+        maxWindows,
+        maxBroken,
+        wholeFiles,
+        maxBytes,
+        interleave,
+        false);
+  }
+
+  /** Creates options that read at 128 places, or at fewer in a shuffled Parquet table. */
   public FileBatchOptions(
       int batchSize,
       int shards,
@@ -64,7 +91,8 @@ public record FileBatchOptions(
         maxBroken,
         wholeFiles,
         maxBytes,
-        DEFAULT_INTERLEAVE);
+        DEFAULT_INTERLEAVE,
+        true);
   }
 
   /** Creates options with a quarter of the heap for examples. */
@@ -99,22 +127,58 @@ public record FileBatchOptions(
 
   public FileBatchOptions withWindow(int window) {
     return new FileBatchOptions(
-        batchSize, shards, seed, window, maxWindows, maxBroken, wholeFiles, maxBytes, interleave);
+        batchSize,
+        shards,
+        seed,
+        window,
+        maxWindows,
+        maxBroken,
+        wholeFiles,
+        maxBytes,
+        interleave,
+        adaptiveInterleave);
   }
 
   public FileBatchOptions withMaxWindows(int maxWindows) {
     return new FileBatchOptions(
-        batchSize, shards, seed, window, maxWindows, maxBroken, wholeFiles, maxBytes, interleave);
+        batchSize,
+        shards,
+        seed,
+        window,
+        maxWindows,
+        maxBroken,
+        wholeFiles,
+        maxBytes,
+        interleave,
+        adaptiveInterleave);
   }
 
   public FileBatchOptions withMaxBroken(long maxBroken) {
     return new FileBatchOptions(
-        batchSize, shards, seed, window, maxWindows, maxBroken, wholeFiles, maxBytes, interleave);
+        batchSize,
+        shards,
+        seed,
+        window,
+        maxWindows,
+        maxBroken,
+        wholeFiles,
+        maxBytes,
+        interleave,
+        adaptiveInterleave);
   }
 
   public FileBatchOptions withMaxBytes(long maxBytes) {
     return new FileBatchOptions(
-        batchSize, shards, seed, window, maxWindows, maxBroken, wholeFiles, maxBytes, interleave);
+        batchSize,
+        shards,
+        seed,
+        window,
+        maxWindows,
+        maxBroken,
+        wholeFiles,
+        maxBytes,
+        interleave,
+        adaptiveInterleave);
   }
 
   /**
@@ -124,20 +188,38 @@ public record FileBatchOptions(
    */
   public FileBatchOptions withWholeFiles() {
     return new FileBatchOptions(
-        batchSize, shards, seed, window, maxWindows, maxBroken, true, maxBytes, interleave);
+        batchSize,
+        shards,
+        seed,
+        window,
+        maxWindows,
+        maxBroken,
+        true,
+        maxBytes,
+        interleave,
+        adaptiveInterleave);
   }
 
   /**
    * Reads the table at {@code interleave} places at once. A table that is sorted or partitioned by
    * its label needs several places for each label. Each place holds an open file and its buffers. A
    * table of up to 4 GiB with many partitions or {@link SortedValues} gets four places for each, up
-   * to four times {@code interleave}. A shuffled Parquet table replaces the default of 128 by 64
-   * divided by the number of its columns; any other value applies as it is.
+   * to four times {@code interleave}. Without this call, a shuffled Parquet table gets 64 places
+   * divided by the number of its columns, and any other table 128.
    *
    * @since 0.2.0
    */
   public FileBatchOptions withInterleave(int interleave) {
     return new FileBatchOptions(
-        batchSize, shards, seed, window, maxWindows, maxBroken, wholeFiles, maxBytes, interleave);
+        batchSize,
+        shards,
+        seed,
+        window,
+        maxWindows,
+        maxBroken,
+        wholeFiles,
+        maxBytes,
+        interleave,
+        false);
   }
 }

@@ -4,6 +4,7 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -23,9 +24,8 @@ public interface IndexedFormat<E> extends ExampleFormat<E> {
    * @param kinds for each column that is read, the kind of its values, such as "numbers". Files are
    *     refused if they have different kinds for one column
    * @param sorted the order of the rows, as far as the index shows it
-   * @param ranges for each floating-point column, the overlap of the ranges of its row groups;
-   *     empty if the format has no statistics. A table whose ranges all overlap and that has no
-   *     sorted values counts as shuffled, and is read at fewer places
+   * @param ranges for each column of numbers or times, the overlap of the ranges of its row groups;
+   *     empty if the format has no statistics. A table counts as sorted unless all ranges overlap
    */
   record Summary(
       long examples,
@@ -92,12 +92,13 @@ public interface IndexedFormat<E> extends ExampleFormat<E> {
   Summary summarize(DataFolder folder, String file) throws IOException;
 
   /**
-   * Returns whether the rows of {@code file} are sorted by a floating-point column, which its
-   * summary cannot show. Called for one file of a table that otherwise seems shuffled.
+   * Returns true only if the rows show that the table is in random order. Such a table is read at
+   * fewer places. Called for a table whose summaries have ranges, and show no order.
    *
+   * @param files the files that have examples; at least one
    * @since 0.2.0
    */
-  default boolean isSorted(DataFolder folder, String file) throws IOException {
+  default boolean isShuffled(DataFolder folder, List<String> files) throws IOException {
     return false;
   }
 

@@ -1,5 +1,6 @@
 package io.quorate.replication.data;
 
+import java.util.List;
 import java.util.Locale;
 import java.util.function.Consumer;
 
@@ -33,9 +34,7 @@ final class Interleaving {
    * few places if it has many columns. The job pins the result, so this rule may change.
    */
   static int places(ExampleIndex index, FileBatchOptions options) {
-    boolean isShuffled =
-        index.bufferedColumns() > 0 && Math.max(partitions(index), sortedValues(index)) <= 1;
-    return isShuffled && options.interleave() == FileBatchOptions.DEFAULT_INTERLEAVE
+    return index.bufferedColumns() > 0 && options.adaptiveInterleave()
         ? Math.max(
             1, SHUFFLED_PAGES / index.bufferedColumns() / options.shards() * options.shards())
         : options.interleave();
@@ -46,7 +45,7 @@ final class Interleaving {
     if (options.interleave() == 0) {
       return 1;
     }
-    long groups = Math.max(partitions(index), sortedValues(index));
+    long groups = groups(index.files());
     boolean small =
         index.files().stream().mapToLong(ExampleIndex.File::bytes).sum() <= SMALL_TABLE_BYTES;
     long forGroups = small ? PLACES_OF_A_GROUP * Math.min(groups, options.interleave()) : 0;
@@ -92,16 +91,20 @@ final class Interleaving {
     return Math.max(MAX_SKIPPED_BYTES / largest, 4L * index.files().size());
   }
 
-  private static long sortedValues(ExampleIndex index) {
-    return index.files().stream()
+  static long groups(List<ExampleIndex.File> files) {
+    return Math.max(partitions(files), sortedValues(files));
+  }
+
+  private static long sortedValues(List<ExampleIndex.File> files) {
+    return files.stream()
         .map(ExampleIndex.File::sorted)
         .distinct()
         .mapToLong(SortedValues::count)
         .sum();
   }
 
-  private static long partitions(ExampleIndex index) {
-    return index.files().stream()
+  private static long partitions(List<ExampleIndex.File> files) {
+    return files.stream()
         .map(file -> file.name().substring(0, file.name().lastIndexOf('/') + 1))
         .filter(folder -> !folder.isEmpty())
         .distinct()

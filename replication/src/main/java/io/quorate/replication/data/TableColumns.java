@@ -29,7 +29,7 @@ final class TableColumns {
 
   /**
    * The number of columns for which each reader holds a page. It is 0 if the format has no
-   * statistics, or if they show that the table is sorted by a continuous column.
+   * statistics, or if they show that the table is sorted.
    */
   int bufferedColumns() {
     boolean isSorted = overlaps.values().stream().anyMatch(range -> range.min() > range.max());

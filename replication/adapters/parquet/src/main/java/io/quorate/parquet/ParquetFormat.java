@@ -11,12 +11,16 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.WeakHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Examples in Parquet files: one for each row, made from the columns that the caller names.
  * Thread-safe.
  */
 public final class ParquetFormat<E> implements IndexedFormat<E> {
+  private static final Logger log = LoggerFactory.getLogger(ParquetFormat.class);
+
   private final List<String> columns;
   private final Parser<ParquetRow, E> parser;
 
@@ -65,8 +69,17 @@ public final class ParquetFormat<E> implements IndexedFormat<E> {
   }
 
   @Override
-  public boolean isSorted(DataFolder folder, String file) throws IOException {
-    return PageRanges.areDisjoint(Footer.read(new FolderFile(folder, file), columns));
+  public boolean isShuffled(DataFolder folder, List<String> files) {
+    try {
+      return RowSample.isShuffled(folder, files, columns);
+    } catch (IOException | RuntimeException | LinkageError e) {
+      // The damage may be in a column that the job never reads.
+      log.warn(
+          "table counts as sorted: its sample cannot be read folder={} error={}",
+          folder,
+          e.toString());
+      return false;
+    }
   }
 
   @Override

@@ -42,11 +42,7 @@ final class SortedColumns {
     return most;
   }
 
-  /**
-   * For each floating-point column, the values that lie within the ranges of all row groups.
-   * Integers and times are left out, because ascending keys and arrival times are usual in a
-   * shuffled table.
-   */
+  /** For each column of numbers or times, the values within the ranges of all row groups. */
   static Map<String, IndexedFormat.Range> overlaps(Footer footer) {
     Map<String, IndexedFormat.Range> overlaps = new HashMap<>();
     for (Footer.RowGroup group : footer.groups()) {
@@ -56,8 +52,7 @@ final class SortedColumns {
             && statistics.hasNonNullValue()
             && chunk.getValueCount() - statistics.getNumNulls() >= MIN_RUN_ROWS
             && statistics.genericGetMin() instanceof Number min
-            && statistics.genericGetMax() instanceof Number max
-            && (min instanceof Double || min instanceof Float)) {
+            && statistics.genericGetMax() instanceof Number max) {
           overlaps.merge(
               chunk.getPath().toDotString(),
               new IndexedFormat.Range(min.doubleValue(), max.doubleValue()),

@@ -291,10 +291,43 @@ class PandasTest {
                 .join()) {
       assertThat(wide.description()).contains("places=4 ");
       assertThat(ranked.description()).contains("places=128 ");
-      assertThat(format.isSorted(DataFolder.of(tables.resolve("ascending")), "part.parquet"))
-          .isTrue();
       assertThat(wide.pinnedTo(Map.of("pinned.interleave", "128")).description())
           .contains("places=128 ");
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "none, key, 32",
+    "float, f7, 128",
+    "float, key, 128",
+    "integer, key, 128",
+    "time, at, 128",
+    "time, key, 128",
+    "text, name, 128",
+    "sawtooth, key, 128",
+    "drift, f7, 128",
+    "file, key, 128",
+    "few, key, 128"
+  })
+  void only_a_table_that_proves_to_be_shuffled_gets_fewer_places(
+      String order, String column, int interleave) {
+    assertThat(description("order-" + order, column, FileBatchOptions.of(250, 4, 1)))
+        .endsWith("pinned.interleave=" + interleave);
+  }
+
+  @Test
+  void an_explicit_interleave_holds_even_if_it_equals_the_default() {
+    FileBatchOptions options = FileBatchOptions.of(250, 4, 1).withInterleave(128).withMaxBroken(1);
+
+    assertThat(description("order-none", "key", options)).contains("places=128 ");
+  }
+
+  private static String description(String table, String column, FileBatchOptions options) {
+    ParquetFormat<Double> format = ParquetFormat.of(List.of("f0", column), row -> row.number("f0"));
+    try (FileBatches<Double> batches =
+        FileBatches.open(node, DataFolder.of(tables.resolve(table)), format, options).join()) {
+      return batches.description();
     }
   }
 }
