@@ -127,9 +127,10 @@ public final class ShardComputer<B> {
   /** The call of {@link BatchSource#batch} that returns the rows of the last gradient. */
   public String lastBatch() {
     List<Number> last = requested;
+    int shards = options.shards();
     return last.isEmpty()
         ? "none"
-        : "batch(%s,%s,%s,%s)".formatted(last.get(0), last.get(1), last.get(2), options.shards());
+        : "batch(" + last.get(0) + "," + last.get(1) + "," + last.get(2) + "," + shards + ")";
   }
 
   /** A result that consists of {@code vector} alone, with all its bits. */
