@@ -1,5 +1,6 @@
 package io.quorate.parquet;
 
+import io.quorate.core.Registration;
 import io.quorate.replication.data.DataFolder;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -8,11 +9,11 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.apache.parquet.ParquetReadOptions;
 import org.apache.parquet.column.ColumnDescriptor;
 import org.apache.parquet.conf.PlainParquetConfiguration;
 import org.apache.parquet.hadoop.ParquetFileReader;
-import org.apache.parquet.hadoop.metadata.BlockMetaData;
 import org.apache.parquet.hadoop.metadata.ColumnChunkMetaData;
 import org.apache.parquet.hadoop.metadata.ColumnPath;
 
@@ -54,6 +55,19 @@ final class RowSample {
     }
   }
 
+  /** Consecutive rows of a row group. */
+  private record Rows(Footer footer, long first, long count) {
+    List<Value> read(Leaf leaf, ColumnChunkMetaData chunk) throws IOException {
+      ChunkReader reader = new ChunkReader(footer, leaf, chunk, first);
+      List<Value> values = new ArrayList<>();
+      for (long row = first; row < first + count; row++) {
+        values.add(Value.of(leaf, reader.read(row)));
+      }
+      reader.release();
+      return values;
+    }
+  }
+
   private final Map<ColumnPath, List<List<Value>>> columns = new HashMap<>();
 
   private RowSample() {}
@@ -64,9 +78,7 @@ final class RowSample {
     RowSample sample = new RowSample();
     for (int block = 0; block < BLOCKS; block++) {
       FolderFile file = new FolderFile(folder, files.get((int) at(block, files.size() - 1)));
-      if (!sample.add(Footer.read(file, chosen), block)
-          || !sample.columns.values().stream()
-              .allMatch(blocks -> RankOrder.isRandom(blocks, Value::compare))) {
+      if (!sample.add(Footer.read(file, chosen), block)) {
         return false;
       }
     }
@@ -78,47 +90,69 @@ final class RowSample {
     return last * block / (BLOCKS - 1);
   }
 
-  /** Returns false if the file cannot supply the block. */
+  /** Returns false if the file cannot supply the block, or as soon as a column shows an order. */
   private boolean add(Footer footer, int block) throws IOException {
-    Map<ColumnPath, Leaf> leaves = new HashMap<>();
-    footer.columns().leaves().forEach(leaf -> leaves.put(pathOf(leaf.column()), leaf));
-    int read = leaves.size();
-    List<BlockMetaData> groups;
-    ParquetReadOptions options =
-        ParquetReadOptions.builder(new PlainParquetConfiguration()).build();
-    try (ParquetFileReader reader = ParquetFileReader.open(footer.file(), options)) {
-      groups =
-          reader.getRowGroups().stream()
-              .filter(all -> all.getRowCount() >= MIN_BLOCK_ROWS)
-              .toList();
-      for (ColumnDescriptor column : reader.getFileMetaData().getSchema().getColumns()) {
-        if (column.getMaxRepetitionLevel() == 0) {
-          leaves.putIfAbsent(pathOf(column), new Leaf(leaves.size(), column, 0));
-        }
-      }
-    }
-    if (groups.isEmpty() || leaves.size() - read > MAX_UNREAD_COLUMNS) {
+    int[] large =
+        IntStream.range(0, footer.groups().size())
+            .filter(index -> footer.groups().get(index).count() >= MIN_BLOCK_ROWS)
+            .toArray();
+    if (large.length == 0) {
       return false;
     }
-    BlockMetaData group = groups.get((int) at(block, groups.size() - 1));
-    long rows = Math.min(BLOCK_ROWS, group.getRowCount());
-    long first = at(block, group.getRowCount() - rows);
-    for (ColumnChunkMetaData chunk : group.getColumns()) {
-      Leaf leaf = leaves.get(chunk.getPath());
-      if (leaf != null) {
-        ChunkReader reader = new ChunkReader(footer, leaf, chunk, first);
-        List<Value> values = new ArrayList<>();
-        for (long row = first; row < first + rows; row++) {
-          values.add(Value.of(leaf, reader.read(row)));
-        }
-        reader.release();
-        columns.computeIfAbsent(chunk.getPath(), path -> new ArrayList<>()).add(values);
-      }
-    }
-    return true;
+    int number = large[(int) at(block, large.length - 1)];
+    Footer.RowGroup group = footer.groups().get(number);
+    long count = Math.min(BLOCK_ROWS, group.count());
+    Rows rows = new Rows(footer, at(block, group.count() - count), count);
+    return add(rows, footer.columns().leaves(), group) && addUnread(rows, number);
   }
 
-  private static ColumnPath pathOf(ColumnDescriptor column) {
-    return ColumnPath.get(column.getPath());
+  private boolean addUnread(Rows rows, int number) throws IOException {
+    List<Leaf> leaves = new ArrayList<>();
+    List<ColumnChunkMetaData> chunks = new ArrayList<>();
+    List<ColumnPath> read =
+        rows.footer.groups().get(number).chunks().stream()
+            .map(ColumnChunkMetaData::getPath)
+            .toList();
+    ParquetReadOptions options =
+        ParquetReadOptions.builder(new PlainParquetConfiguration()).build();
+    try (ParquetFileReader reader = ParquetFileReader.open(rows.footer.file(), options)) {
+      for (ColumnChunkMetaData chunk : reader.getRowGroups().get(number).getColumns()) {
+        ColumnDescriptor column =
+            reader.getFileMetaData().getSchema().getColumnDescription(chunk.getPath().toArray());
+        // Lists, images and documents are not sort keys.
+        if (!read.contains(chunk.getPath())
+            && column.getMaxRepetitionLevel() == 0
+            && chunk.getTotalUncompressedSize() <= MAX_VALUE_BYTES * chunk.getValueCount()) {
+          leaves.add(new Leaf(leaves.size(), column, 0));
+          chunks.add(chunk);
+        }
+      }
+    }
+    long count = rows.footer.groups().get(number).count();
+    return leaves.size() <= MAX_UNREAD_COLUMNS
+        && add(rows, leaves, new Footer.RowGroup(count, chunks));
+  }
+
+  private boolean add(Rows rows, List<Leaf> leaves, Footer.RowGroup group) throws IOException {
+    FolderFile file = rows.footer.file();
+    List<Registration> retained = new ArrayList<>();
+    try {
+      // A remote folder then fetches few large ranges, and keeps them for the first epoch.
+      for (Map.Entry<Long, Long> range : group.ranges().entrySet()) {
+        retained.add(file.folder().retain(file.name(), range.getKey(), range.getValue()));
+      }
+      for (Leaf leaf : leaves) {
+        ColumnChunkMetaData chunk = group.chunks().get(leaf.index());
+        List<List<Value>> blocks =
+            columns.computeIfAbsent(chunk.getPath(), path -> new ArrayList<>());
+        blocks.add(rows.read(leaf, chunk));
+        if (!RankOrder.isRandom(blocks, Value::compare)) {
+          return false;
+        }
+      }
+      return true;
+    } finally {
+      retained.forEach(Registration::close);
+    }
   }
 }
