@@ -123,15 +123,20 @@ class OperatorPromisesTest {
     shop.fill("n1", "checkpoints/c", "k");
     shop.fill("n1", "eventual/e", "k");
     shop.node("n3").disk().freeBytes(0);
+    List<CompletableFuture<?>> writes = new ArrayList<>();
     shop.simulation.every(
         Duration.ofMillis(20),
         () ->
             Stream.of("eventual/e", "quorum/q")
                 .forEach(
                     store ->
-                        shop.store("n1", store).put().apply("k" + shop.simulation.nowNanos() % 7)));
+                        writes.add(shop.store("n1", store).put().apply("k" + writes.size() % 7))));
     shop.run(1);
     shop.succeed("can-stop n3");
+    assertThat(writes)
+        .filteredOn(CompletableFuture::isDone)
+        .hasSizeGreaterThan(50)
+        .noneMatch(CompletableFuture::isCompletedExceptionally);
   }
 
   @Test

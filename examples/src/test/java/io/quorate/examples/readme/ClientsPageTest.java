@@ -25,7 +25,8 @@ class ClientsPageTest {
   void the_client_writes_over_tls() throws Exception {
     OperatingPages.run("core/TLS.md", directory, text -> text.replace("n1 n2 n3", "n1 n2 n3 web"));
     Snippet client =
-        new Snippet(Readme.read(OperatingPages.folder().resolve("CLIENTS.md")).blocks().get(0));
+        new Snippet(
+            Readme.read(Readme.ROOT.resolve("examples/operating/CLIENTS.md")).blocks().get(0));
     assertThat(client.compile(directory)).isEmpty();
     TlsOptions tls =
         TlsOptions.of(
@@ -43,7 +44,7 @@ class ClientsPageTest {
         URLClassLoader loader = new URLClassLoader(classes, getClass().getClassLoader())) {
       cluster.ready().join();
       loader
-          .loadClass(client.className())
+          .loadClass("Web")
           .getMethod("main", String[].class)
           .invoke(null, (Object) new String[] {address, directory.toString()});
 
