@@ -6,6 +6,7 @@ import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.Environment;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.scale.Scale;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
@@ -19,14 +20,14 @@ import org.junit.jupiter.api.Test;
 @Tag("campaign")
 class QuietDayTest {
   private static final Duration LIMIT = Duration.ofMinutes(1);
-  private static final Duration DAY = Duration.ofDays(1);
+  private static final Duration LENGTH = Duration.ofHours(Scale.of(2, 24));
 
   private static ConsistentStore<String, byte[]> open(Environment node) {
     return ConsistentStore.open(Raft.open(node), "store", Layout.NODES, Codec.STRING, Codec.BYTES);
   }
 
   @Test
-  void a_day_of_work_and_rest_passes_without_an_election() {
+  void hours_of_work_and_rest_pass_without_an_election() {
     SimulationOptions options =
         SimulationOptions.seeded(1).withBuggify(false).withMaxEvents(200_000_000);
     try (Simulation sim = Simulation.of(options)) {
@@ -40,7 +41,7 @@ class QuietDayTest {
       long term = stores.get(0).node().status().term();
 
       RandomGenerator random = sim.random("work");
-      while (sim.nowNanos() < DAY.toNanos()) {
+      while (sim.nowNanos() < LENGTH.toNanos()) {
         int bytes = random.nextInt(100) == 0 ? 500_000 : 100;
         sim.await(stores.get(random.nextInt(3)).put("key", new byte[bytes]), LIMIT);
         sim.await(stores.get(random.nextInt(3)).get("key"), LIMIT);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.scale.Scale;
 import io.quorate.core.storage.StorageException;
 import io.quorate.replication.disk.CrashDisk;
 import java.io.ByteArrayOutputStream;
@@ -89,10 +90,10 @@ class CheckpointFilesTest {
 
   @Tag("slow")
   @Test
-  void p34_a_crash_at_any_of_1000_points_leaves_the_newest_committed_one_whole()
+  void p34_a_crash_at_any_point_leaves_the_newest_committed_one_whole()
       throws IOException {
     int points = 0;
-    for (int seed = 0; points < 1_000; seed++) {
+    for (int seed = 0; points < Scale.of(250, 1_000); seed++) {
       CrashDisk disk = new CrashDisk(seed);
       Random random = new Random(seed);
       long atLeast = 0;
@@ -114,7 +115,6 @@ class CheckpointFilesTest {
         }
       }
     }
-    assertThat(points).isGreaterThanOrEqualTo(1_000);
   }
 
   @Test

@@ -220,7 +220,7 @@ class MutantsTest {
             "    file.force(true);",
             "",
             "checkpoint.CheckpointFilesTest#"
-                + "p34_a_crash_at_any_of_1000_points_leaves_the_newest_committed_one_whole"),
+                + "p34_a_crash_at_any_point_leaves_the_newest_committed_one_whole"),
         new Bug(
             "a collection trusts the newest unread",
             "checkpoint/Retention",

@@ -3,6 +3,7 @@ package io.quorate.replication.training;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.core.scale.Scale;
 import java.time.Duration;
 import java.util.List;
 import java.util.random.RandomGenerator;
@@ -78,7 +79,7 @@ class FreeRunSimulationTest {
   @MethodSource("jobs")
   @Tag("campaign")
   void kills_pauses_and_cuts_of_workers_and_master_do_not_stop_it(TrainingOptions options) {
-    for (int seed = 200; seed < 215; seed++) {
+    for (int seed = 200; seed < 200 + Scale.of(4, 15); seed++) {
       try (SimulatedJob job = new SimulatedJob(seed, options, 4)) {
         RandomGenerator random = job.sim.random("schedule");
         for (int event = 0; event < 12; event++) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.scale.Scale;
 import io.quorate.core.sim.SimNode;
 import io.quorate.replication.training.core.TrainingState;
 import java.time.Duration;
@@ -56,7 +57,7 @@ class TrainingSimulationTest {
     String expected = undisturbed(options);
     int rollbacks = 0;
 
-    for (int seed = 100; seed < 125; seed++) {
+    for (int seed = 100; seed < 100 + Scale.of(6, 25); seed++) {
       try (SimulatedJob job = new SimulatedJob(seed, options, 4)) {
         RandomGenerator random = job.sim.random("schedule");
         for (int event = 0; event < 12; event++) {
