@@ -19,6 +19,9 @@ final class CrashJudge {
   /** The probability below which a number of events is no coincidence, early in a trial. */
   private static final double COINCIDENCE = 1e-3;
 
+  /** A first version is fatal only if processes end before they have answered this many calls. */
+  private static final int FATAL_ANSWERS = 20;
+
   private final CrashLog.Suspect suspect;
   private final long beganNanos;
   private long lastNanos;
@@ -52,7 +55,8 @@ final class CrashJudge {
    */
   Optional<String> objection(Roster roster, CrashLog log, boolean isInWaves) {
     measure(roster, log);
-    List<CrashLog.Event> events = log.eventsOf(Optional.of(suspect));
+    List<CrashLog.Event> events =
+        log.eventsOf(Optional.of(suspect)).stream().filter(this::counts).toList();
     long causes = isInWaves ? events.size() : causes(events, roster);
     // A trial may last for weeks. The limit shrinks, so that the errors of all windows stay
     // bounded.
@@ -65,6 +69,18 @@ final class CrashJudge {
         events.stream().mapToInt(event -> event.ends.size()).sum()
             + " processes ended while they ran it, such as on "
             + events.get(0).ends.get(0).node());
+  }
+
+  private boolean counts(CrashLog.Event event) {
+    return !suspect.trial().stable().isEmpty()
+        || event.ends.stream().anyMatch(end -> answersOf(end) < FATAL_ANSWERS);
+  }
+
+  private long answersOf(CrashLog.End end) {
+    return end.state()
+        .flatMap(state -> state.trial(suspect.name(), suspect.trial()))
+        .map(trial -> trial.tally().answers())
+        .orElse(0L);
   }
 
   /**

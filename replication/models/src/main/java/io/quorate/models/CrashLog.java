@@ -21,8 +21,13 @@ final class CrashLog {
   /** The last heartbeats of processes that end together differ by less than this time. */
   private static final long TOGETHER_NANOS = Fleet.HOLD_NANOS + 1_000_000_000L;
 
-  /** A process that has ended, and the host name or address of its machine. */
-  record End(NodeId node, long process, String machine) {}
+  /**
+   * A process that has ended.
+   *
+   * @param machine the host name or address of its machine
+   * @param state its last report; empty if this driver has received none
+   */
+  record End(NodeId node, long process, String machine, Optional<ReplicaState> state) {}
 
   /** The trial of one model. */
   record Suspect(String name, TrialId trial) {}
@@ -133,7 +138,8 @@ final class CrashLog {
         reported.add(pilot.process());
         if (recorded.add(pilot.process())) {
           Event event = find(any -> false, OptionalLong.empty(), roster.nowNanos());
-          event.ends.add(new End(pilot.node(), pilot.process(), pilot.node().value()));
+          event.ends.add(
+              new End(pilot.node(), pilot.process(), pilot.node().value(), Optional.empty()));
         }
         events.stream()
             .filter(event -> event.suspect.isEmpty())
@@ -153,7 +159,8 @@ final class CrashLog {
 
   private void add(
       Event event, Roster.Lease lease, long process, Predicate<ReplicaState.OfTrial> wasRunning) {
-    event.ends.add(new End(lease.node, process, lease.state.address().host()));
+    Optional<ReplicaState> state = Optional.of(lease.state).filter(any -> lease.process == process);
+    event.ends.add(new End(lease.node, process, lease.state.address().host(), state));
     charge(event, lease, wasRunning);
   }
 

@@ -109,6 +109,21 @@ class ProbationTest {
   }
 
   @Test
+  @Tag("slow")
+  void a_first_version_that_answers_stays_while_its_replicas_are_killed_one_by_one() {
+    try (Replicas all = Replicas.fleet(1, 4).withoutCallsToMembers()) {
+      all.release("one");
+      all.traffic(20);
+      for (String pod : all.pods()) {
+        all.run(12);
+        all.kill(pod);
+      }
+      all.run(20);
+      assertThat(all.first().models().get(0).main()).contains("one");
+    }
+  }
+
+  @Test
   void a_rollback_quotes_a_failure() {
     try (Replicas all = Replicas.of("a")) {
       all.release("one");

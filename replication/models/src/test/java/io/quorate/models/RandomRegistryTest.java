@@ -3,7 +3,7 @@ package io.quorate.models;
 import static io.quorate.models.Replicas.MEMBERS;
 import static io.quorate.models.Replicas.MODEL;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.catchThrowable;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.core.scale.Scale;
 import io.quorate.core.sim.SimNode;
@@ -39,12 +39,8 @@ class RandomRegistryTest {
   @Tag("slow")
   void releases_without_steps_and_probation_are_found_to_harm_callers() {
     ReleaseOptions careless = QUICK.withSteps().withProbation(0, Duration.ZERO);
-    // A careless plan may also end without any version, which is another kind of harm.
-    assertThat(
-            LongStream.rangeClosed(1, 30)
-                .mapToObj(seed -> String.valueOf(catchThrowable(() -> live(seed, careless))))
-                .anyMatch(failure -> failure.contains("a bad version")))
-        .isTrue();
+    assertThatThrownBy(() -> LongStream.rangeClosed(1, 30).forEach(seed -> live(seed, careless)))
+        .hasMessageContaining("a bad version");
   }
 
   private static void live(long seed, ReleaseOptions plan) {
