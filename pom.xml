@@ -70,7 +70,7 @@
     <javadoc.phase>install</javadoc.phase>
     <!-- Whether a warning fails Javadoc. Not where it is about classes that others have compiled. -->
     <javadoc.strict>true</javadoc.strict>
-    <!-- Most tests are over before a better compiler has paid for itself. The campaigns run with all. -->
+    <!-- Most tests are over before a better compiler has paid for itself. -->
     <test.jvm.args>-XX:+UseSerialGC -XX:TieredStopAtLevel=1</test.jvm.args>
     <test.heap>1g</test.heap>
     <!-- One more than the processors of a small machine: many wait for time to pass, or for processes. -->
@@ -495,8 +495,22 @@
     <profile>
       <id>campaigns</id>
       <properties>
-        <test.jvm.args>-XX:+UseSerialGC</test.jvm.args>
+        <test.forks>3</test.forks>
         <test.tags>campaign | slow</test.tags>
+      </properties>
+    </profile>
+
+    <!-- mvn -Dtest.scale=full: these runs are long enough for the optimizing compiler. -->
+    <profile>
+      <id>full-scale</id>
+      <activation>
+        <property>
+          <name>test.scale</name>
+          <value>full</value>
+        </property>
+      </activation>
+      <properties>
+        <test.jvm.args>-XX:+UseSerialGC</test.jvm.args>
       </properties>
     </profile>
 

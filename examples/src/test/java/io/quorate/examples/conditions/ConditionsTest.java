@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.core.scale.Scale;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -69,7 +70,13 @@ class ConditionsTest {
   @TestFactory
   @Tag("campaign")
   Stream<DynamicTest> each_component_works_under_each_condition() {
-    return tests(ConditionsTable.select().stream());
+    List<Cell> cells = ConditionsTable.select();
+    int columns = Condition.values().length;
+    // At small scale, every third diagonal of the table still has all components and conditions.
+    return tests(
+        IntStream.range(0, cells.size())
+            .filter(i -> (i / columns + i % columns) % Scale.of(3, 1) == 0)
+            .mapToObj(cells::get));
   }
 
   @TestFactory
