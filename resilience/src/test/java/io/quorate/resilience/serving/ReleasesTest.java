@@ -190,14 +190,16 @@ class ReleasesTest {
   @Test
   @Tag("campaign")
   void at_most_one_good_release_in_a_thousand_is_stopped() {
+    // This module cannot use the test kit's Scale, which depends on core.
+    int seeds = "full".equals(System.getProperty("test.scale")) ? 1_000 : 30;
     assertThat(
-            IntStream.range(0, 1_000)
+            IntStream.range(0, seeds)
                 .filter(seed -> deploy(RATES[seed % 3], Defect.NONE, seed) < 0)
                 .boxed()
                 .toList())
         .hasSizeLessThan(2);
     assertThat(
-            IntStream.range(0, 1_000)
+            IntStream.range(0, seeds)
                 .filter(seed -> isRolledBack(RATES[seed % 3], Defect.NONE, seed, 120))
                 .boxed()
                 .toList())
