@@ -116,6 +116,7 @@ class ContainmentTest {
     // Also works through the node that applies no entries.
     assertThat(simulation.await(submit(nodes.indexOf(leader), "z"), LIMIT)).isEqualTo("z4");
     assertThat(leader.service().status().role()).isNotEqualTo(Role.LEADER);
+    assertThat(leader.service().failure()).as("the state machine has stopped").isPresent();
     assertThat(leader.service().failure().orElseThrow())
         .hasMessageContaining("OutOfMemoryError")
         .hasMessageContaining("Restart the node to apply again");

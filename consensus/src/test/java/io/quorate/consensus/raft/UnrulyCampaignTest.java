@@ -7,6 +7,7 @@ import io.quorate.core.mutation.MutantLab;
 import io.quorate.core.scale.Scale;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -19,15 +20,16 @@ class UnrulyCampaignTest {
   private static final int MUTANT_SEEDS = 60;
   private static final String HERE = "io.quorate.consensus.";
 
+  /** The comparison of replicas repairs this bug's damage, so the campaign rarely notices it. */
+  private static final Mutant ERROR_AS_ANSWER =
+      new Mutant(
+          "an error is taken for an answer (sofa-jraft 366)",
+          HERE + "raft.apply.Commands",
+          "    } catch (RuntimeException e) {\n      return failed(index, e);\n",
+          "    } catch (Throwable e) {\n      return failed(index, new RuntimeException(e));\n");
+
   private static final List<Mutant> MUTANTS =
       List.of(
-          new Mutant(
-              "an error is taken for an answer, so that replicas part (sofa-jraft 366)",
-              HERE + "raft.apply.Commands",
-              "    } catch (RuntimeException e) {\n      return failed(index, e);\n",
-              "    } catch (Throwable e) {\n"
-                  + "      return failed(index, new RuntimeException(e));\n",
-              "in another way than"),
           new Mutant(
               "a command that failed is not remembered, and applied again when it is repeated",
               HERE + "raft.apply.Commands",
@@ -67,7 +69,20 @@ class UnrulyCampaignTest {
     }
   }
 
+  @Test
+  void an_error_that_is_taken_for_an_answer_is_found_by_the_test_of_such_errors() {
+    MutantLab lab = new MutantLab(ERROR_AS_ANSWER, Path.of("src/main/java"), HERE);
+
+    assertThat(
+            lab.failureOf(
+                ContainmentTest.class,
+                "an_accident_of_one_replica_stops_that_one_alone_and_a_leader_hands_over"))
+        .get()
+        .asString()
+        .contains("the state machine has stopped");
+  }
+
   static List<Mutant> mutants() {
-    return MUTANTS;
+    return Stream.concat(MUTANTS.stream(), Stream.of(ERROR_AS_ANSWER)).toList();
   }
 }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.mutation.Mutant;
 import io.quorate.core.mutation.MutantLab;
+import io.quorate.core.scale.Scale;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -93,7 +94,9 @@ class ReductionMutantsTest {
   @Test
   void the_unchanged_sources_pass() {
     assertThat(
-            complaint(bug("none", "core.Peers", "final class Peers", "final class Peers", ""), 5))
+            complaint(
+                bug("none", "core.Peers", "final class Peers", "final class Peers", ""),
+                Scale.of(1, 5)))
         .isEmpty();
   }
 }

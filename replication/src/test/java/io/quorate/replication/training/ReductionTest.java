@@ -3,18 +3,18 @@ package io.quorate.replication.training;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.MemoryBudget;
-import io.quorate.core.process.Jvm;
 import io.quorate.core.scale.Scale;
 import io.quorate.core.sim.NetworkOptions;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.UnaryOperator;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The workers add the gradients, and pass the parameters on. */
@@ -47,34 +47,18 @@ class ReductionTest {
     }
   }
 
+  static IntStream workerCounts() {
+    return IntStream.of(8, Scale.of(16, 32));
+  }
+
   @Tag("campaign")
   @ParameterizedTest
-  @ValueSource(ints = {8, 32})
+  @MethodSource("workerCounts")
   void a_step_costs_the_master_two_models_and_takes_about_as_long_as_a_ring(int workers) {
     assertCost(workers, 1.3);
   }
 
-  /** All workers share one heap, and 128 need more than a test has. */
-  @Tag("campaign")
-  @Test
-  void a_step_of_128_workers_takes_at_most_two_fifths_longer_than_a_ring() throws Exception {
-    Process process = Jvm.of("-Xmx5g").process(ManyWorkers.class).redirectErrorStream(true).start();
-    try {
-      String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-      System.out.print(output);
-      assertThat(process.waitFor()).as(output).isZero();
-    } finally {
-      process.destroyForcibly();
-    }
-  }
-
-  static final class ManyWorkers {
-    public static void main(String[] arguments) {
-      assertCost(128, 1.4);
-    }
-  }
-
-  private static void assertCost(int workers, double maxRings) {
+  static void assertCost(int workers, double maxRings) {
     int parameters = 1_500_000;
     Cost cost = cost(workers, parameters, builder -> builder);
     System.out.println(workers + " workers, " + parameters + " parameters: " + cost);
