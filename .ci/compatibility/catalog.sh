@@ -6,8 +6,10 @@ check_catalog() {
   old=$("$here/released" "$(grep ^0f55ed9 .ci/released)")
   unmaintained=$("$here/released" "$(grep ^3244aec .ci/released)")
   javac --release 17 -d "$work/catalog" -cp "$old/jars/*:$old/lib/*" "$here"/catalog/io/quorate/compatibility/*.java
-  gets_catalog import import "$old" "$work" || { tail -40 "$work/catalog-import.log"; fail "an upgrade to a catalog"; }
-  say "nodes: $(grep '^catalog imported' "$work/catalog-import.log")"
+  if [ "$SCALE" = full ]; then
+    gets_catalog import import "$old" "$work" || { tail -40 "$work/catalog-import.log"; fail "an upgrade to a catalog"; }
+    say "nodes: $(grep '^catalog imported' "$work/catalog-import.log")"
+  fi
   gets_catalog renew renew "$unmaintained" "$work" ||
     { tail -40 "$work/catalog-renew.log"; fail "an upgrade with closed stores, and the replacement of all nodes"; }
   say "nodes: $(grep '^all nodes replaced' "$work/catalog-renew.log")"
