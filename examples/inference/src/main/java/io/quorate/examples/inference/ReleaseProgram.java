@@ -4,7 +4,9 @@ import io.quorate.inference.RemoteModel;
 import io.quorate.resilience.Guard;
 import io.quorate.resilience.RealTime;
 import io.quorate.resilience.Retry;
+import io.quorate.resilience.balance.HealthChecker;
 import io.quorate.resilience.balance.LoadBalancer;
+import io.quorate.resilience.balance.Replica;
 import io.quorate.resilience.balance.RollingDeploy;
 import io.quorate.resilience.serving.Split;
 import io.quorate.resilience.serving.SplitRouter;
@@ -39,6 +41,10 @@ import java.util.stream.IntStream;
  */
 public final class ReleaseProgram implements AutoCloseable {
   private static final int CLIENTS = 4;
+
+  /** All processes share one machine, on which a new one answers slowly for some seconds. */
+  private static final HealthChecker.Options PATIENT_PROBES =
+      HealthChecker.Options.defaults().withInterval(Duration.ofSeconds(4), Duration.ofSeconds(4));
 
   private final Path good;
   private final Path spoiled;
@@ -93,8 +99,9 @@ public final class ReleaseProgram implements AutoCloseable {
     List<RemoteModel> targets = List.copyOf(servers.keySet());
     ExecutorService clients = Executors.newFixedThreadPool(CLIENTS);
     try (LoadBalancer<RemoteModel> replicas =
-        RemoteModel.balancer(
-            "digits", servers.values().stream().map(ServerProcess::uri).toList())) {
+        LoadBalancer.<RemoteModel>builder()
+            .health((model, nanos) -> model.isReady(Duration.ofNanos(nanos)), PATIENT_PROBES)
+            .build(targets.stream().map(Replica::of).toList())) {
       IntStream.range(0, CLIENTS)
           .forEach(seed -> clients.execute(() -> call(replicas, new Random(seed))));
       report("three processes serve version 1");
