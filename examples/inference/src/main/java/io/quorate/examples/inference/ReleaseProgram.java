@@ -44,7 +44,8 @@ public final class ReleaseProgram implements AutoCloseable {
 
   /** All processes share one machine, on which a new one answers slowly for some seconds. */
   private static final HealthChecker.Options PATIENT_PROBES =
-      HealthChecker.Options.defaults().withInterval(Duration.ofSeconds(4), Duration.ofSeconds(4));
+      HealthChecker.Options.defaults()
+          .withInterval(Duration.ofSeconds(4), Duration.ofMillis(3_500));
 
   private final Path good;
   private final Path spoiled;
