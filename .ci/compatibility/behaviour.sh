@@ -52,8 +52,9 @@ released_tests() ( # released_tests MODULE VERSION TAGS CLASS...
 
 control_behaviour() { # a changed default keeps all signatures and all data
   local control
-  control=$(changed resilience CircuitBreakerOptions 's/new Span(60, Duration.ZERO)/new Span(600, Duration.ZERO)/')
+  control=$(changed resilience CircuitBreakerOptions \
+    's/new Open(Duration.ofMillis(100), Duration.ofSeconds(2)/new Open(Duration.ofMinutes(1), Duration.ofMinutes(2)/')
   released_tests resilience "$control" '!campaign & !slow' $(grep Breaker "$previous/resilience/target/selected") \
     >"$work/behaviour.control" 2>&1
-  complained '^FAILED .*Breaker' "$work/behaviour.control"
+  complained '^FAILED .*do_not_keep_the_breaker_open' "$work/behaviour.control"
 }
