@@ -60,7 +60,7 @@ final class CrashJudge {
     long causes = isInWaves ? events.size() : causes(events, roster);
     // A trial may last for weeks. The limit shrinks, so that the errors of all windows stay
     // bounded.
-    double windows = 1 + (double) (roster.nowNanos() - beganNanos) / Roster.MEMORY_NANOS;
+    double windows = Math.max(1, (double) (roster.nowNanos() - beganNanos) / Roster.MEMORY_NANOS);
     if (causes < (isInWaves ? 2 : fewestEvents(suspect.trial()))
         || probabilityOfAtLeast(causes, expectedEvents) >= COINCIDENCE / windows / windows) {
       return Optional.empty();
