@@ -43,6 +43,10 @@ module io.quorate.core {
       io.quorate.consensus,
       io.quorate.examples,
       io.quorate.replication;
+  exports io.quorate.core.remote to
+      io.quorate.consensus,
+      io.quorate.models,
+      io.quorate.replication;
   exports io.quorate.core.rights to
       io.quorate.cli,
       io.quorate.consensus;

@@ -3,7 +3,7 @@ package io.quorate.core.callback;
 import io.quorate.core.RefusedException;
 
 /** A request was refused because the peer has not opened its service. */
-public final class NoServiceException extends RefusedException {
+public final class NoServiceException extends PeerRefusalException {
   /** Part of the wire format: all releases mark this refusal by the beginning of its reason. */
   private static final String MARK = "no service ";
 
@@ -17,7 +17,7 @@ public final class NoServiceException extends RefusedException {
   }
 
   /**
-   * Decodes the reason of a refusal: as this type if it has the mark, otherwise as a plain one.
+   * Decodes the reason that a peer has given for a refusal; as this type if it has the mark.
    *
    * @param prefix text before the reason in the exception's message
    */
@@ -25,6 +25,6 @@ public final class NoServiceException extends RefusedException {
     String message = prefix + reason;
     return reason.startsWith(MARK)
         ? new NoServiceException(message)
-        : new RefusedException(message);
+        : new PeerRefusalException(message);
   }
 }

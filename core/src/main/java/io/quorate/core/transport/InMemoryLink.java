@@ -140,7 +140,8 @@ final class InMemoryLink {
     if (endpoint == null) {
       release(bytes);
       inFlight.decrementAndGet();
-      request.refuse(NoServiceException.reason(request.endpoint.service()) + " on " + target());
+      request.refuseAsPeer(
+          NoServiceException.reason(request.endpoint.service()) + " on " + target());
       return;
     }
     long id = nextId.getAndIncrement();
@@ -229,7 +230,7 @@ final class InMemoryLink {
       OutgoingRequest request = answered.request;
       switch (answer) {
         case RESPONSE, LAST_USED_RESPONSE -> request.succeed(payload.clone());
-        case REFUSAL -> request.refuse(new String(payload, StandardCharsets.UTF_8));
+        case REFUSAL -> request.refuseAsPeer(new String(payload, StandardCharsets.UTF_8));
         case FAILURE -> request.leaveOpen(new String(payload, StandardCharsets.UTF_8));
       }
     }

@@ -3,6 +3,7 @@ package io.quorate.core.transport.rpc;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
+import io.quorate.core.RefusedException;
 import io.quorate.core.callback.NoServiceException;
 import java.util.concurrent.CompletableFuture;
 
@@ -63,6 +64,11 @@ public final class OutgoingRequest extends CompletableFuture<byte[]> {
 
   /** Fails it on its endpoint's loop: it has had no effect. */
   public void refuse(String reason) {
+    failWith(new RefusedException(reason));
+  }
+
+  /** As {@link #refuse}, with the reason that the peer has given. */
+  public void refuseAsPeer(String reason) {
     failWith(NoServiceException.decode("", reason));
   }
 

@@ -569,7 +569,7 @@ final class Link {
     if (request == null) {
       shared.metrics().strayAnswers.increment();
     } else {
-      request.refuse(reason);
+      request.refuseAsPeer(reason);
     }
   }
 

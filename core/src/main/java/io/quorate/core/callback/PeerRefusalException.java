@@ -1,0 +1,10 @@
+package io.quorate.core.callback;
+
+import io.quorate.core.RefusedException;
+
+/** A request has reached its peer, and the peer has refused it. */
+public class PeerRefusalException extends RefusedException {
+  public PeerRefusalException(String message) {
+    super(message);
+  }
+}

@@ -1,0 +1,225 @@
+package io.quorate.core.remote;
+
+import io.quorate.core.Environment;
+import io.quorate.core.EventLoop;
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.PeerRefusalException;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.transport.Endpoint;
+import io.quorate.core.transport.Handler;
+import io.quorate.core.transport.Request;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Carries the payloads of one service to any node, including this one, within the budgets of this
+ * node. Use {@link PeerService} instead, unless the handler needs the {@link Request} itself or the
+ * sender builds its payloads in place. Thread-safe.
+ *
+ * <p>The methods named {@code admitted} are for senders whose queue or window has drawn on the
+ * budget already. They add no work to the transport's own.
+ */
+public final class PeerChannel implements AutoCloseable {
+  /** The largest payload of {@link Traffic#CONTROL}. */
+  static final int MAX_CONTROL_BYTES = 64 << 10;
+
+  private final NodeId self;
+  private final Scope scope;
+  private final Handler handler;
+  private final TrafficGate gate;
+  private final Endpoint endpoint;
+
+  private PeerChannel(Environment environment, String service, EventLoop loop, Handler handler) {
+    this.self = environment.self();
+    this.scope = new Scope(loop, environment.clock(), service);
+    this.handler = handler;
+    this.gate = new TrafficGate(environment, loop, scope);
+    this.endpoint = environment.transport().open(service, loop, handler);
+  }
+
+  /**
+   * Opens {@code service} on this node. The handler runs and all futures complete on {@code loop},
+   * as for an {@link Endpoint}.
+   *
+   * @throws IllegalStateException if the service is open already, or the transport is closed
+   */
+  public static PeerChannel open(
+      Environment environment, String service, EventLoop loop, Handler handler) {
+    return new PeerChannel(environment, service, loop, handler);
+  }
+
+  /** As {@link Endpoint#request}, for {@link Traffic#CONTROL}. */
+  public CompletableFuture<byte[]> request(NodeId to, byte[] payload, Duration timeout) {
+    return request(to, payload, timeout, Traffic.CONTROL, 0);
+  }
+
+  /**
+   * As {@link Endpoint#request}, once the budget for {@code traffic} has room. The request is
+   * refused if {@code timeout} passes before that.
+   *
+   * @param answerBytes the expected size of the answer
+   */
+  public CompletableFuture<byte[]> request(
+      NodeId to, byte[] payload, Duration timeout, Traffic traffic, int answerBytes) {
+    if (!isHeld(to, payload, traffic, answerBytes)) {
+      return requestAdmitted(to, payload, timeout);
+    }
+    long nanos = RequestTimeouts.nanosOf(timeout);
+    return gate.submit(
+        new TrafficGate.Demand(to, traffic, payload.length, answerBytes, nanos),
+        leftNanos -> requestAdmitted(to, payload, Duration.ofNanos(leftNanos)));
+  }
+
+  /**
+   * As the other method, with the time-out that {@code timeouts} has for the peer. The request may
+   * wait that long for the budget, and then gets the whole time-out for its answer.
+   */
+  public CompletableFuture<byte[]> request(
+      NodeId to, byte[] payload, RequestTimeouts timeouts, Traffic traffic, int answerBytes) {
+    if (!isHeld(to, payload, traffic, answerBytes)) {
+      return timeouts.ask(to, timeout -> requestAdmitted(to, payload, timeout));
+    }
+    return gate.submit(
+        new TrafficGate.Demand(to, traffic, payload.length, answerBytes, timeouts.timeoutNanos(to)),
+        leftNanos -> timeouts.ask(to, timeout -> requestAdmitted(to, payload, timeout)));
+  }
+
+  /** The transport rejects an oversized payload at once, so such a payload does not wait either. */
+  private boolean isHeld(NodeId to, byte[] payload, Traffic traffic, int answerBytes) {
+    boolean isSmall =
+        traffic == Traffic.CONTROL
+            ? payload.length <= MAX_CONTROL_BYTES
+            : Math.max(payload.length, answerBytes) < TrafficGate.SMALL_BYTES;
+    return !isSmall && !to.equals(self) && payload.length <= maxPayloadBytes();
+  }
+
+  /** As {@link Endpoint#request}, for bytes that the caller has counted against a budget. */
+  public CompletableFuture<byte[]> requestAdmitted(NodeId to, byte[] payload, Duration timeout) {
+    return to.equals(self) ? requestHere(payload, timeout) : endpoint.request(to, payload, timeout);
+  }
+
+  private CompletableFuture<byte[]> requestHere(byte[] payload, Duration timeout) {
+    if (timeout.isNegative() || timeout.isZero()) {
+      throw new IllegalArgumentException("timeout must be more than 0, was " + timeout);
+    }
+    long nanos = RequestTimeouts.nanosOf(timeout);
+    OwnRequest request = new OwnRequest(payload, scope.nowNanos() + nanos);
+    EventLoop.Timer limit = scope.schedule(nanos, () -> request.fail("no answer in " + timeout));
+    request.answer.whenComplete((bytes, failure) -> limit.cancel());
+    if (scope.isClosed() || !scope.offer(() -> handler.onRequest(request))) {
+      request.answer.completeExceptionally(new RefusedException("this node has closed"));
+    }
+    return request.answer;
+  }
+
+  /**
+   * As {@link Endpoint#send}, for a notice of {@link Traffic#CONTROL} to another node.
+   *
+   * @throws IllegalArgumentException above 64 KiB, since no answer would return the bytes to a
+   *     budget
+   */
+  public boolean send(NodeId to, byte[] payload) {
+    if (payload.length > MAX_CONTROL_BYTES) {
+      throw new IllegalArgumentException(
+          "a notice must be at most " + MAX_CONTROL_BYTES + " bytes, was " + payload.length);
+    }
+    return endpoint.send(to, payload);
+  }
+
+  /** As {@link Endpoint#send}, for bytes that the caller has counted against a budget. */
+  public boolean sendAdmitted(NodeId to, byte[] payload) {
+    return endpoint.send(to, payload);
+  }
+
+  /** See {@link Endpoint#isWritable}. */
+  public boolean isWritable(NodeId to) {
+    return to.equals(self) || endpoint.isWritable(to);
+  }
+
+  /** See {@link Endpoint#isCrowded}. */
+  public boolean isCrowded(NodeId to) {
+    return !to.equals(self) && endpoint.isCrowded(to);
+  }
+
+  /** See {@link Endpoint#maxPayloadBytes}. */
+  public int maxPayloadBytes() {
+    return endpoint.maxPayloadBytes();
+  }
+
+  /** See {@link Endpoint#level}. */
+  public int level(NodeId peer) {
+    return endpoint.level(peer);
+  }
+
+  /** See {@link Endpoint#flush}. */
+  public void flush() {
+    endpoint.flush();
+  }
+
+  /** See {@link Endpoint#array}. */
+  public byte[] array(int bytes) {
+    return endpoint.array(bytes);
+  }
+
+  /** See {@link Endpoint#recycle}. */
+  public void recycle(byte[] payload) {
+    endpoint.recycle(payload);
+  }
+
+  /** Stops receiving. Requests that wait for the budget or for another node fail. */
+  @Override
+  public void close() {
+    scope.close();
+    gate.close();
+    endpoint.close();
+  }
+
+  /** A request of this node to itself. Its future completes on the loop, as others do. */
+  private final class OwnRequest implements Request {
+    private final CompletableFuture<byte[]> answer = new CompletableFuture<>();
+    private final byte[] payload;
+    private final long deadlineNanos;
+
+    OwnRequest(byte[] payload, long deadlineNanos) {
+      this.payload = payload;
+      this.deadlineNanos = deadlineNanos;
+    }
+
+    @Override
+    public NodeId from() {
+      return self;
+    }
+
+    @Override
+    public byte[] payload() {
+      return payload;
+    }
+
+    @Override
+    public long remainingNanos() {
+      return Math.max(0, deadlineNanos - scope.nowNanos());
+    }
+
+    @Override
+    public boolean isCancelled() {
+      return answer.isDone() || remainingNanos() == 0;
+    }
+
+    @Override
+    public void respond(byte[] bytes) {
+      scope.finish(() -> answer.complete(bytes));
+    }
+
+    @Override
+    public void refuse(String reason) {
+      scope.finish(() -> answer.completeExceptionally(new PeerRefusalException(reason)));
+    }
+
+    @Override
+    public void fail(String reason) {
+      scope.finish(() -> answer.completeExceptionally(new IndeterminateException(reason)));
+    }
+  }
+}

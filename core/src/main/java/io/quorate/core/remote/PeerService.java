@@ -1,0 +1,217 @@
+package io.quorate.core.remote;
+
+import io.quorate.core.Clock;
+import io.quorate.core.Environment;
+import io.quorate.core.EventLoop;
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.NodeId;
+import io.quorate.core.OperationException;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.NoServiceException;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.codec.MalformedException;
+import io.quorate.core.flow.AnswerSize;
+import io.quorate.core.transport.Endpoint;
+import io.quorate.core.transport.Handler;
+import io.quorate.core.transport.Request;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Sends the requests of a {@link Protocol} to any node, including this one, and answers those of
+ * other nodes. It encodes messages, refuses malformed ones, adapts time-outs to each peer, and
+ * keeps requests within the budgets of the node. Thread-safe.
+ *
+ * @param <Q> the requests
+ * @param <A> the answers
+ */
+public final class PeerService<Q, A> implements AutoCloseable {
+  private final NodeId self;
+  private final Clock clock;
+  private final Scope scope;
+  private final Protocol<Q, A> protocol;
+  private final Responder<Q, A> responder;
+  private final PeerChannel channel;
+
+  /** Guarded by this. */
+  private final Map<RequestKind, Measurements> measurements = new LinkedHashMap<>();
+
+  /** The measurements of one kind of request; {@code answers} is guarded by the service. */
+  private record Measurements(RequestTimeouts timeouts, AnswerSize answers) {}
+
+  private PeerService(
+      Environment environment,
+      String service,
+      EventLoop loop,
+      Protocol<Q, A> protocol,
+      Responder<Q, A> responder) {
+    this.self = environment.self();
+    this.clock = environment.clock();
+    this.scope = new Scope(loop, clock, "service " + service);
+    this.protocol = protocol;
+    this.responder = responder;
+    this.channel = PeerChannel.open(environment, service, loop, new RequestHandler());
+  }
+
+  /**
+   * Opens {@code service} on this node.
+   *
+   * @throws IllegalStateException if the service is open already, or the transport is closed
+   */
+  public static <Q, A> PeerService<Q, A> open(
+      Environment environment,
+      String service,
+      EventLoop loop,
+      Protocol<Q, A> protocol,
+      Responder<Q, A> responder) {
+    return new PeerService<>(environment, service, loop, protocol, responder);
+  }
+
+  /**
+   * Sends a request, with a time-out that follows the round trips of its kind to {@code peer}. A
+   * request to this node is neither encoded nor timed.
+   *
+   * @return completes in a later task of the loop, and never fails
+   * @throws IllegalArgumentException if the request is larger than {@link #maxPayloadBytes}
+   */
+  public CompletableFuture<Result<A>> ask(NodeId peer, Q request) {
+    return ask(peer, request, Optional.empty());
+  }
+
+  /** As {@link #ask(NodeId, Object)}, with a fixed time-out. */
+  public CompletableFuture<Result<A>> ask(NodeId peer, Q request, Duration timeout) {
+    return ask(peer, request, Optional.of(timeout));
+  }
+
+  private CompletableFuture<Result<A>> ask(NodeId peer, Q request, Optional<Duration> timeout) {
+    if (peer.equals(self)) {
+      return askHere(request);
+    }
+    RequestKind kind = protocol.kinds().apply(request);
+    byte[] payload = protocol.requests().encoder().apply(request);
+    Measurements measured = measurementsOf(kind);
+    int answerBytes;
+    synchronized (this) {
+      answerBytes = measured.answers.bytes();
+    }
+    CompletableFuture<Result<A>> result = new CompletableFuture<>();
+    scope.then(
+        timeout.isPresent()
+            ? channel.request(peer, payload, timeout.get(), kind.traffic(), answerBytes)
+            : channel.request(peer, payload, measured.timeouts, kind.traffic(), answerBytes),
+        (answer, failure) ->
+            result.complete(
+                failure == null
+                    ? decode(peer, answer, measured)
+                    : classify(failure, timeout.isEmpty() && measured.timeouts.mayBeSlow(peer))));
+    return result;
+  }
+
+  private CompletableFuture<Result<A>> askHere(Q request) {
+    CompletableFuture<Result<A>> result = new CompletableFuture<>();
+    scope.then(
+        scope.call(() -> responder.answer(self, request)),
+        (answer, failure) -> {
+          if (failure instanceof RefusedException refused) {
+            result.complete(new Result.Refused<>(refused));
+          } else {
+            result.complete(
+                failure == null ? new Result.Answered<>(answer) : Result.ofFailure(failure));
+          }
+        });
+    return result;
+  }
+
+  private Result<A> decode(NodeId peer, byte[] answer, Measurements measured) {
+    synchronized (this) {
+      measured.answers.saw(answer.length);
+    }
+    try {
+      return new Result.Answered<>(protocol.answers().decoder().apply(answer));
+    } catch (RuntimeException e) {
+      String reason = "the answer of " + peer + " is malformed: " + Failures.reason(e);
+      return new Result.Unreachable<>(new IndeterminateException(reason, e), false);
+    }
+  }
+
+  private Result<A> classify(Throwable failure, boolean mayBeSlow) {
+    Result.Unanswered<A> result = Result.ofFailure(failure);
+    return mayBeSlow && result instanceof Result.Unreachable
+        ? new Result.Unreachable<>(result.failure(), true)
+        : result;
+  }
+
+  private synchronized Measurements measurementsOf(RequestKind kind) {
+    return measurements.computeIfAbsent(
+        kind,
+        first ->
+            new Measurements(
+                new RequestTimeouts(clock, kind.minTimeout(), kind.maxTimeout()),
+                new AnswerSize()));
+  }
+
+  /** See {@link Endpoint#maxPayloadBytes}. */
+  public int maxPayloadBytes() {
+    return channel.maxPayloadBytes();
+  }
+
+  /** Stops answering; pending requests end as unreachable. */
+  @Override
+  public void close() {
+    scope.close();
+    channel.close();
+  }
+
+  private final class RequestHandler implements Handler {
+    @Override
+    public void onRequest(Request request) {
+      Q message;
+      try {
+        message = protocol.requests().decoder().apply(request.payload());
+      } catch (MalformedException | IllegalArgumentException e) {
+        request.refuse(Failures.reason(e));
+        return;
+      }
+      CompletableFuture<A> answering;
+      try {
+        answering = responder.answer(request.from(), message);
+      } catch (OperationException e) {
+        // Other exceptions are bugs, which the transport logs.
+        answering = CompletableFuture.failedFuture(e);
+      }
+      answering
+          .thenAccept(answer -> request.respond(protocol.answers().encoder().apply(answer)))
+          .whenComplete(
+              (sent, failure) -> {
+                if (failure != null) {
+                  reject(request, Failures.cause(failure));
+                }
+              });
+    }
+
+    private void reject(Request request, Throwable failure) {
+      if (failure instanceof NoServiceException) {
+        // This reason is about a third node, and the sender must not take it for this node's.
+        request.refuse("a further request was refused: " + failure.getMessage());
+      } else if (OperationException.hadNoEffect(failure)) {
+        request.refuse(Failures.reason(failure));
+      } else {
+        request.fail(Failures.reason(failure));
+      }
+    }
+
+    @Override
+    public void onConnected(NodeId peer) {
+      responder.onConnected(peer);
+    }
+
+    @Override
+    public void onDisconnected(NodeId peer) {
+      responder.onDisconnected(peer);
+    }
+  }
+}

@@ -1,0 +1,30 @@
+package io.quorate.core.remote;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.transport.Handler;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
+
+/** Answers the requests to a {@link PeerService}. Called on its event loop; must not block. */
+@FunctionalInterface
+public interface Responder<Q, A> {
+  /**
+   * Answers a request. Throw or fail with a {@link RefusedException} if the request has had no
+   * effect. Any other failure tells the sender that it may have had one.
+   *
+   * @param from the sender, which may be this node
+   */
+  CompletableFuture<A> answer(NodeId from, Q request);
+
+  /** See {@link Handler#onConnected}. */
+  default void onConnected(NodeId peer) {}
+
+  /** See {@link Handler#onDisconnected}. */
+  default void onDisconnected(NodeId peer) {}
+
+  /** A responder that has each answer at once. */
+  static <Q, A> Responder<Q, A> immediate(BiFunction<NodeId, Q, A> answers) {
+    return (from, request) -> CompletableFuture.completedFuture(answers.apply(from, request));
+  }
+}

@@ -1,0 +1,69 @@
+package io.quorate.core.remote;
+
+import io.quorate.core.OperationException;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.NoServiceException;
+import io.quorate.core.callback.PeerRefusalException;
+import java.util.Optional;
+
+/** The outcome of a request to a peer. Only {@link Answered} is a success. */
+public sealed interface Result<A> {
+  /** The peer has answered. */
+  record Answered<A>(A value) implements Result<A> {}
+
+  /** The outcomes without an answer. */
+  sealed interface Unanswered<A> extends Result<A> {
+    /** Describes the outcome, and tells whether the request may have had an effect. */
+    OperationException failure();
+  }
+
+  /** The peer runs the service, and has refused the request. The request has had no effect. */
+  record Refused<A>(OperationException failure) implements Unanswered<A> {}
+
+  /**
+   * The peer runs, but does not serve such requests: it has not opened the service, or its release
+   * lacks the service or the kind of request. The request has had no effect.
+   */
+  record NotOpen<A>(OperationException failure) implements Unanswered<A> {}
+
+  /**
+   * No usable answer has arrived. The peer may be down, cut off or slow, or it has failed while
+   * handling the request.
+   *
+   * @param mayBeSlow true if a repetition gets more time, and may therefore succeed
+   */
+  record Unreachable<A>(OperationException failure, boolean mayBeSlow) implements Unanswered<A> {}
+
+  /** Classifies the failure of a request on a {@link PeerChannel}. */
+  static <A> Unanswered<A> ofFailure(Throwable failure) {
+    OperationException cause = Failures.ofOperation("the request failed", failure);
+    if (cause instanceof NoServiceException) {
+      return new NotOpen<>(cause);
+    }
+    return cause instanceof PeerRefusalException
+        ? new Refused<>(cause)
+        : new Unreachable<>(cause, false);
+  }
+
+  /** The answer; empty for all other outcomes. */
+  default Optional<A> answer() {
+    return this instanceof Answered<A> answered ? Optional.of(answered.value()) : Optional.empty();
+  }
+
+  /**
+   * Returns the answer.
+   *
+   * @throws OperationException the failure of any other outcome
+   */
+  default A orThrow() {
+    if (this instanceof Unanswered<A> unanswered) {
+      throw unanswered.failure();
+    }
+    return ((Answered<A>) this).value();
+  }
+
+  /** Returns whether the peer may only have needed more time. */
+  default boolean mayBeSlow() {
+    return false;
+  }
+}
