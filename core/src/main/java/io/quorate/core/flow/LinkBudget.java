@@ -423,7 +423,7 @@ public final class LinkBudget {
   }
 
   /** Bytes that were sent together. */
-  public final class Batch {
+  public final class Batch implements BudgetClaim {
     private final Share share;
     private final int generation;
     private final int bytes;
@@ -445,11 +445,7 @@ public final class LinkBudget {
       this.ofNodeBytes = Math.max(totalBytes, ofShareBytes);
     }
 
-    /**
-     * Returns the bytes to the budget. Only the first call counts.
-     *
-     * @param answered false if the time until now says nothing about the path
-     */
+    @Override
     public void ended(boolean answered) {
       synchronized (LinkBudget.this) {
         if (!ended && generation == share.generation) {

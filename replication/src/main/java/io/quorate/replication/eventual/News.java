@@ -4,9 +4,12 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.flow.BudgetClaim;
+import io.quorate.core.remote.SendQueue;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
@@ -18,8 +21,11 @@ import io.quorate.replication.local.Key;
 import io.quorate.replication.replica.Arrival;
 import io.quorate.replication.replica.CellTable;
 import io.quorate.replication.replica.LeftOut;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -27,23 +33,38 @@ import org.slf4j.LoggerFactory;
  * Sends local writes to the other members, at the end of the event loop's turn. Owned by the event
  * loop.
  *
+ * <p>Messages wait for the node's budget, and the surplus is left to repair. An empty request
+ * follows each batch, and its answer is the receipt. Releases before 0.2.0 refuse that request, so
+ * their share of the budget does not grow.
+ *
  * <p>A message has a version byte, then for each cell its key as a block and the cell.
  */
 final class News implements Handler, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(News.class);
   private static final int VERSION = 1;
-  static final int FRAME_BYTES = 32 << 10;
+  private static final int FRAME_BYTES = 32 << 10;
 
+  /** The bytes in each period, for all members together, that need no budget and no receipt. */
+  private static final int FREE_BYTES = 8 << 10;
+
+  private static final long PERIOD_NANOS = 100_000_000;
+  private static final long MAX_QUEUE_BYTES = 4 << 20;
+  private static final Duration RECEIPT_TIMEOUT = Duration.ofSeconds(10);
+
+  private final Environment environment;
   private final EventLoop loop;
+  private final Scope scope;
   private final CellTable table;
   private final TagClock clock;
   private final Arrival arrival;
   private final LeftOut leftOut;
   private final Endpoint endpoint;
-  private final NewsQueues queues;
+  private final Map<NodeId, MemberSender> senders = new TreeMap<>();
   private final Metrics.Histogram staleness;
   private final ByteWriter frame = new ByteWriter();
   private List<NodeId> receivers = List.of();
+  private long periodNanos;
+  private long periodBytes;
   private boolean planned;
   private boolean closed;
 
@@ -56,7 +77,10 @@ final class News implements Handler, AutoCloseable {
       LeftOut leftOut,
       StoreName name,
       String kind) {
+    this.environment = environment;
     this.loop = loop;
+    this.scope = new Scope(loop, environment.clock(), "the store");
+    this.periodNanos = scope.nowNanos();
     this.table = table;
     this.clock = clock;
     this.arrival = arrival;
@@ -66,7 +90,6 @@ final class News implements Handler, AutoCloseable {
         .describe("eventual_staleness_millis", "Age of other members' writes when they arrive.");
     this.staleness = environment.metrics().histogram("eventual_staleness_millis", name.labels());
     this.endpoint = name.open(environment.transport(), kind, loop, this);
-    this.queues = new NewsQueues(environment, loop, endpoint);
   }
 
   int maxPayloadBytes() {
@@ -105,12 +128,64 @@ final class News implements Handler, AutoCloseable {
 
   private void send() {
     if (frame.size() > 0 && !closed) {
-      queues.send(receivers, frame.toByteArray());
+      send(frame.toByteArray());
     }
     frame.clear();
   }
 
-  /** Confirms that the earlier messages have arrived; see {@link NewsQueues}. */
+  private void send(byte[] message) {
+    if (scope.nowNanos() - periodNanos > PERIOD_NANOS) {
+      periodNanos = scope.nowNanos();
+      periodBytes = 0;
+      senders.values().removeIf(idle -> idle.queue.isEmpty() && !receivers.contains(idle.member));
+    }
+    periodBytes += (long) message.length * receivers.size();
+    for (NodeId member : receivers) {
+      if (periodBytes <= FREE_BYTES) {
+        endpoint.send(member, message);
+      } else {
+        SendQueue<byte[]> queue = senders.computeIfAbsent(member, MemberSender::new).queue;
+        if (queue.bytes() < MAX_QUEUE_BYTES) {
+          queue.add(message);
+          queue.drain();
+        }
+      }
+    }
+  }
+
+  private final class MemberSender implements SendQueue.Sender<byte[]> {
+    final NodeId member;
+    final SendQueue<byte[]> queue = SendQueue.forWrites(environment, scope, this);
+
+    MemberSender(NodeId member) {
+      this.member = member;
+    }
+
+    @Override
+    public int bytes(byte[] message) {
+      return message.length;
+    }
+
+    @Override
+    public long maxBatchBytes() {
+      return FRAME_BYTES;
+    }
+
+    @Override
+    public void send(List<byte[]> batch) {
+      int bytes = 0;
+      for (byte[] message : batch) {
+        bytes += message.length;
+        endpoint.send(member, message);
+      }
+      BudgetClaim claim = queue.sent(bytes);
+      endpoint
+          .request(member, new byte[0], RECEIPT_TIMEOUT)
+          .whenComplete((receipt, failure) -> claim.ended(failure == null));
+    }
+  }
+
+  /** Confirms that the earlier messages have arrived. */
   @Override
   public void onRequest(Request request) {
     request.respond(new byte[0]);
@@ -158,7 +233,12 @@ final class News implements Handler, AutoCloseable {
   public void close() {
     send();
     closed = true;
-    queues.close();
+    scope.close();
+    for (MemberSender sender : senders.values()) {
+      // No repair can fetch these cells from a closed store.
+      sender.queue.removeAll().forEach(message -> endpoint.send(sender.member, message));
+      sender.queue.restart();
+    }
     endpoint.close();
   }
 }

@@ -6,6 +6,7 @@ import io.quorate.consensus.raft.apply.Completion;
 import io.quorate.consensus.raft.apply.SessionExpiredException;
 import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.consensus.replica.Awaited;
+import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.MemoryBudget;
@@ -14,16 +15,14 @@ import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.InFlight;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.callback.Wakeup;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.flow.LinkBudget;
+import io.quorate.core.flow.BudgetClaim;
+import io.quorate.core.remote.SendQueue;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -84,22 +83,18 @@ public final class CommandRetries<C, R> {
   /** True once a command had less time than usual. */
   private volatile boolean shortened;
 
-  private final Deque<Operation<R>> ready = new ArrayDeque<>();
+  private final SendQueue<Operation<R>> ready;
 
   /** Commands that are sent before {@link #ready}, even if there is no room. */
   private final List<Operation<R>> urgent = new ArrayList<>();
 
-  private final LinkBudget.Share share;
   private final ReturningCallers returning;
-
-  /** True while commands wait for room in the budget of the link. */
-  private boolean held;
-
-  /** Waiting commands with lower sequence numbers have found no room at least once. */
-  private long heldBelow;
 
   /** True if commands have returned to {@link #ready}, behind later ones that were held. */
   private boolean unsorted;
+
+  /** The destination that {@link #canSend} has found; null if there is none. */
+  private NodeId leader;
 
   private long session;
   private boolean opening;
@@ -134,11 +129,8 @@ public final class CommandRetries<C, R> {
       return "no leader";
     }
 
-    /** The memory for data of this process. */
-    MemoryBudget budget();
-
-    /** The budget of this node for sending. */
-    LinkBudget link();
+    /** The environment of this node. */
+    Environment environment();
 
     /**
      * Returns whether a full heap gets room again by itself: the state is on disk or on other
@@ -178,10 +170,10 @@ public final class CommandRetries<C, R> {
     this.own = own;
     this.options = options;
     this.timeoutNanos = options.operationTimeout().toNanos();
-    this.share = routes.link().share(new Wakeup(loop, this::proceed)::wake);
+    this.ready = SendQueue.forWrites(routes.environment(), routes.scope(), new CommandSender());
     this.returning = new ReturningCallers(routes.scope(), this::drain);
     this.nextSequence = routes.firstSequence();
-    this.budget = routes.budget();
+    this.budget = MemoryBudget.of(routes.environment());
     this.memory = budget.account("waiting commands");
   }
 
@@ -210,7 +202,9 @@ public final class CommandRetries<C, R> {
     }
     long deadlineNanos = routes.nowNanos() + Math.min(timeoutNanos, withinNanos);
     Operation<R> operation = new Operation<>(this, bytes, deadlineNanos, answer);
+    operation.linkBytes = bytes.length + OVERHEAD_BYTES;
     if (command instanceof Awaited awaited) {
+      operation.linkBytes = awaited.isCounted() ? 0 : operation.linkBytes;
       operation.extraNanos = awaited.extraNanos();
       operation.urgent = awaited.isUrgent();
       operation.ofLease = awaited.isOfLease();
@@ -288,7 +282,7 @@ public final class CommandRetries<C, R> {
   public void leaderChanged() {
     opening = false;
     pauseNanos = 0;
-    share.restart();
+    ready.restart();
     for (Operation<R> operation : operations.all()) {
       if (operation.underWay) {
         operation.underWay = false;
@@ -333,15 +327,15 @@ public final class CommandRetries<C, R> {
   private String whyNot(Operation<R> late) {
     return late.refusal != null
         ? late.refusal.getMessage()
-        : held ? OVERLOADED : routes.whyNoLeader();
+        : ready.isHeld() ? OVERLOADED : routes.whyNoLeader();
   }
 
   /** Fails everything, now and from now on. */
   public void close(OperationException cause) {
     operations.close(cause.getMessage(), cause);
-    ready.clear();
+    ready.removeAll();
     urgent.clear();
-    share.restart();
+    ready.restart();
   }
 
   public void ended(Operation<R> operation, boolean successful) {
@@ -354,7 +348,7 @@ public final class CommandRetries<C, R> {
   }
 
   private void endBatch(Operation<R> operation, boolean successful) {
-    LinkBudget.Batch batch = operation.batch;
+    BudgetClaim batch = operation.batch;
     if (batch != null) {
       // The answer to a repeated command may belong to any attempt, so it measures nothing.
       batch.ended(successful && !operation.uncertain);
@@ -370,12 +364,8 @@ public final class CommandRetries<C, R> {
     for (Proposal proposal : batch) {
       largestBytes = Math.max(largestBytes, proposal.payload().length);
     }
-    long nanos = Math.min(timeoutNanos / 2, least.toNanos() + share.expectedNanos());
+    long nanos = Math.min(timeoutNanos / 2, least.toNanos() + ready.expectedNanos());
     return Duration.ofNanos(Math.max(least.toNanos(), nanos) + largestBytes * NANOS_PER_BYTE);
-  }
-
-  private long expectedNanos() {
-    return Math.min(timeoutNanos / 2, share.expectedNanos());
   }
 
   /** An attempt did not succeed: it is made again, unless that could apply the command twice. */
@@ -426,12 +416,16 @@ public final class CommandRetries<C, R> {
   private void begin(List<Operation<R>> arrived) {
     arrived.forEach(operation -> operation.sequence = nextSequence++);
     arrived.forEach(this::enqueue);
-    returning.arrived(arrived.size(), share.expectedNanos() / 2);
+    returning.arrived(arrived.size(), ready.expectedNanos() / 2);
     proceed();
   }
 
   private void enqueue(Operation<R> operation) {
-    (operation.urgent ? urgent : ready).add(operation);
+    if (operation.urgent) {
+      urgent.add(operation);
+    } else {
+      ready.add(operation);
+    }
   }
 
   private void drain() {
@@ -440,76 +434,72 @@ public final class CommandRetries<C, R> {
   }
 
   private void proceed() {
-    boolean due = !urgent.isEmpty() || (!ready.isEmpty() && (held || !awaitsCallers()));
-    held = false;
-    if (due && !isPaused(routes.nowNanos())) {
-      routes.leader().ifPresent(this::sendReady);
+    if (!urgent.isEmpty() && canSend()) {
+      List<Operation<R>> sending = new ArrayList<>(urgent);
+      sending.removeIf(Operation::isDone);
+      urgent.clear();
+      send(sending);
     }
-    share.waits(held);
+    ready.drain();
     if (operations.oldest() != null) {
       routes.awake();
     }
   }
 
-  private boolean awaitsCallers() {
-    // Takes the first command as typical, since a wrong guess costs little.
-    return returning.holds((long) ready.size() * (ready.element().command.length + OVERHEAD_BYTES));
+  /** Returns whether a leader takes commands now. Opens a session if there is none. */
+  private boolean canSend() {
+    leader = isPaused(routes.nowNanos()) ? null : routes.leader().orElse(null);
+    if (leader != null && session == 0) {
+      openSession();
+      return false;
+    }
+    return leader != null;
   }
 
-  private void sendReady(NodeId leader) {
-    if (session == 0) {
-      openSession(leader);
-      return;
+  private final class CommandSender implements SendQueue.Sender<Operation<R>> {
+    @Override
+    public int bytes(Operation<R> operation) {
+      return operation.linkBytes;
     }
-    if (unsorted) {
-      List<Operation<R>> all = new ArrayList<>(ready);
-      all.sort(Comparator.comparingLong(operation -> operation.sequence));
-      ready.clear();
-      ready.addAll(all);
-      unsorted = false;
-    }
-    long nowNanos = routes.nowNanos();
-    refuseHopeless(nowNanos);
-    long roomBytes =
-        ready.isEmpty() ? 0 : share.roomBytes(ready.element().command.length + OVERHEAD_BYTES);
-    // A command that is refused at once returns to the queue, and must not be sent again now.
-    List<Operation<R>> sending = new ArrayList<>(urgent);
-    sending.removeIf(Operation::isDone);
-    urgent.clear();
-    for (Operation<R> next = ready.peek(); next != null; next = ready.peek()) {
-      if (next.isDone()) {
-        ready.remove();
-      } else if (roomBytes > 0) {
-        roomBytes -= next.command.length + OVERHEAD_BYTES;
-        sending.add(ready.remove());
 
-      } else {
-        break;
+    @Override
+    public void send(List<Operation<R>> batch) {
+      CommandRetries.this.send(batch);
+    }
+
+    @Override
+    public boolean isReady() {
+      boolean isReady = (ready.isHeld() || !returning.holds(ready.bytes())) && canSend();
+      if (isReady && unsorted) {
+        List<Operation<R>> all = ready.removeAll();
+        all.sort(Comparator.comparingLong(operation -> operation.sequence));
+        all.forEach(ready::add);
+        unsorted = false;
       }
+      return isReady;
     }
-    held = !ready.isEmpty();
-    heldBelow = held ? nextSequence : 0;
-    send(leader, sending);
+
+    @Override
+    public boolean hasEnded(Operation<R> operation) {
+      return operation.isDone();
+    }
+
+    @Override
+    public boolean isLate(Operation<R> operation, long neededNanos) {
+      long leftNanos = operation.deadlineNanos() - routes.nowNanos();
+      boolean isFirstAttempt = operation.refusal == null && !operation.uncertain;
+      return isFirstAttempt
+          && !operation.ofLease
+          && leftNanos < Math.min(timeoutNanos / 2, neededNanos);
+    }
+
+    @Override
+    public void refuse(Operation<R> operation) {
+      operation.fail(new RefusedException(OVERLOADED));
+    }
   }
 
-  /** Under overload, the oldest commands would use the link and still end without an answer. */
-  private void refuseHopeless(long nowNanos) {
-    for (Operation<R> next = ready.peek(); next != null; next = ready.peek()) {
-      if (next.isDone()) {
-        ready.remove();
-      } else if (next.sequence < heldBelow
-          && !next.ofLease
-          && next.refusal == null
-          && !next.uncertain
-          && next.deadlineNanos() - nowNanos < expectedNanos()) {
-        ready.remove().fail(new RefusedException(OVERLOADED));
-      } else {
-        return;
-      }
-    }
-  }
-
-  private void send(NodeId leader, List<Operation<R>> sending) {
+  private void send(List<Operation<R>> sending) {
     Operation<R> oldest = operations.oldest();
     long lowest = oldest == null ? 0 : oldest.sequence;
     List<Proposal> batch = new ArrayList<>(sending.size());
@@ -517,7 +507,7 @@ public final class CommandRetries<C, R> {
     int bytes = 0;
     for (Operation<R> operation : sending) {
       if (bytes > 0 && bytes + operation.command.length > MAX_BATCH_BYTES) {
-        send(leader, batch, sent, bytes);
+        send(batch, sent);
         batch = new ArrayList<>();
         sent = new ArrayList<>();
         bytes = 0;
@@ -534,13 +524,17 @@ public final class CommandRetries<C, R> {
       sent.add(operation);
     }
     if (!batch.isEmpty()) {
-      send(leader, batch, sent, bytes);
+      send(batch, sent);
     }
   }
 
-  private void send(NodeId leader, List<Proposal> batch, List<Operation<R>> sent, int bytes) {
+  private void send(List<Proposal> batch, List<Operation<R>> sent) {
+    int bytes = 0;
+    for (Operation<R> operation : sent) {
+      bytes += operation.linkBytes;
+    }
     Operation<R> last = sent.get(sent.size() - 1);
-    last.batch = share.sent(bytes);
+    last.batch = ready.sent(bytes);
     if (last.isDone()) {
       // The answer to an earlier attempt has arrived on another thread.
       endBatch(last, false);
@@ -548,13 +542,13 @@ public final class CommandRetries<C, R> {
     routes.send(leader, batch, sent);
   }
 
-  private void openSession(NodeId leader) {
+  private void openSession() {
     if (opening) {
       return;
     }
     opening = true;
     // Measures the path before commands can fill it.
-    LinkBudget.Batch batch = share.sent(OVERHEAD_BYTES);
+    BudgetClaim batch = ready.sent(OVERHEAD_BYTES);
     Completion<R> opened =
         new Completion<>() {
           @Override

@@ -8,7 +8,6 @@ import io.quorate.consensus.raft.apply.Completion;
 import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
-import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
@@ -19,14 +18,15 @@ import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.MalformedException;
-import io.quorate.core.flow.LinkBudget;
+import io.quorate.core.flow.AnswerSize;
+import io.quorate.core.flow.BudgetClaim;
+import io.quorate.core.remote.SendQueue;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
 /**
@@ -43,6 +43,9 @@ public final class GroupClient<C, R> {
   /** An upper bound for the header of a request. */
   private static final int HEADER_BYTES = 16;
 
+  /** Answers below this size take about as much of the link as their requests, and never wait. */
+  private static final int SMALL_BYTES = 512;
+
   private final MemberRouter router;
   private final RaftOptions options;
   private final Scope scope;
@@ -52,7 +55,8 @@ public final class GroupClient<C, R> {
   private final int maxQuestionBytes;
   private final CommandRetries<C, R> commands;
   private final InFlight<Query> queries;
-  private final HeldReads reads;
+  private final SendQueue<Query> reads;
+  private final AnswerSize answers = new AnswerSize();
   private final Registration ending;
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
 
@@ -81,7 +85,9 @@ public final class GroupClient<C, R> {
     this.commands =
         new CommandRetries<>(
             new Routes(), loop, Objects.requireNonNull(commands, "commands"), own, options);
-    this.reads = new HeldReads(scope, loop, LinkBudget.receiving(environment));
+    this.reads = SendQueue.forReads(environment, scope, new QuerySender());
+    // A node may open thousands of groups, whose first reads must not wait for each other.
+    answers.saw(0);
     this.queries =
         new InFlight<Query>(loop, this::begin, this::failPending)
             .expiring(scope::nowNanos, Query::expire);
@@ -150,15 +156,49 @@ public final class GroupClient<C, R> {
         new RaftStoppedException(router.group() + ": client closed", null);
     queries.close(closed.getMessage(), closed);
     commands.close(closed);
-    reads.close();
+    reads.removeAll();
+    reads.restart();
     ended.complete(null);
   }
 
+  /** The bytes that the next answer counts against the node's budget. */
+  private int answerBytes() {
+    return answers.bytes() < SMALL_BYTES ? 0 : answers.bytes();
+  }
+
+  private final class QuerySender implements SendQueue.Sender<Query> {
+    @Override
+    public int bytes(Query query) {
+      return query.linkBytes;
+    }
+
+    @Override
+    public void send(List<Query> batch) {
+      batch.forEach(query -> query.transmit(reads.sent(query.linkBytes)));
+    }
+
+    @Override
+    public boolean hasEnded(Query query) {
+      return query.isDone();
+    }
+
+    @Override
+    public boolean isLate(Query query, long neededNanos) {
+      return query.leftNanos() <= neededNanos;
+    }
+
+    @Override
+    public void refuse(Query query) {
+      query.fail(new RefusedException("overloaded: earlier reads are still under way"));
+    }
+  }
+
   /** A question, which is repeated with other members until its deadline. Owned by the loop. */
-  private final class Query extends InFlight.Operation implements HeldReads.Attempt {
+  private final class Query extends InFlight.Operation {
     private final CompletableFuture<RaftClient.Answer> result = new CompletableFuture<>();
     private final byte[] body;
     private final Read mode;
+    private int linkBytes;
 
     Query(byte[] body, Read mode) {
       this.body = body;
@@ -169,26 +209,22 @@ public final class GroupClient<C, R> {
       if (leftNanos() <= 0) {
         return;
       }
-      if (mode instanceof Read.AtLeast atLeast && atLeast.index() > 0) {
-        // The member may wait long for the index, which must not hold up other reads.
-        transmit((answer, error) -> {});
+      // A member may wait long for an index, which must not hold up other reads.
+      boolean mayWait = mode instanceof Read.AtLeast atLeast && atLeast.index() > 0;
+      linkBytes = mayWait ? 0 : answerBytes();
+      if (mayWait || reads.admits(linkBytes)) {
+        transmit(reads.sent(linkBytes));
       } else {
         reads.add(this);
+        reads.drain();
       }
     }
 
-    @Override
-    public long leftNanos() {
+    long leftNanos() {
       return isDone() ? 0 : deadlineNanos() - scope.nowNanos();
     }
 
-    @Override
-    public void refuse(String reason) {
-      fail(new RefusedException(reason));
-    }
-
-    @Override
-    public void transmit(BiConsumer<byte[], Throwable> ended) {
+    void transmit(BudgetClaim claim) {
       long leftNanos = Math.max(1, leftNanos());
       long timeoutNanos = options.operationTimeout().toNanos();
       long leastNanos = TIMEOUTS_PER_ATTEMPT * options.electionTimeout().toNanos();
@@ -199,7 +235,7 @@ public final class GroupClient<C, R> {
               : Math.max(
                   leastNanos, Math.min(timeoutNanos / 2, leastNanos + reads.expectedNanos()));
       // Any member would have to ask the leader. Large answers are still spread over all members.
-      boolean isSmall = mode instanceof Read.Linearizable && reads.expectsSmallAnswers();
+      boolean isSmall = mode instanceof Read.Linearizable && answerBytes() == 0;
       NodeId host = isSmall ? router.chooseLeader() : router.choose();
       byte[] payload = router.header(ClientService.QUESTION, host).bytes(body).toByteArray();
       Duration patience = Duration.ofNanos(Math.min(leftNanos, patienceNanos));
@@ -209,8 +245,9 @@ public final class GroupClient<C, R> {
               : router.attempt(host, payload, patience, this::answered);
       attempt.whenComplete(
           (answer, error) -> {
-            ended.accept(answer, error);
+            claim.ended(error == null);
             if (error == null) {
+              answers.saw(answer.length);
               router.answered(host, mode instanceof Read.Linearizable);
               answered(answer);
               return;
@@ -273,18 +310,13 @@ public final class GroupClient<C, R> {
     }
 
     @Override
-    public MemoryBudget budget() {
-      return MemoryBudget.of(router.environment());
+    public Environment environment() {
+      return router.environment();
     }
 
     @Override
     public Scope scope() {
       return router.scope();
-    }
-
-    @Override
-    public LinkBudget link() {
-      return LinkBudget.sending(router.environment());
     }
 
     @Override

@@ -5,7 +5,7 @@ import io.quorate.consensus.replica.Awaited;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
 import io.quorate.core.callback.InFlight;
-import io.quorate.core.flow.LinkBudget;
+import io.quorate.core.flow.BudgetClaim;
 
 /**
  * A command in progress, until its caller has an answer. Written by the group's loop, except that
@@ -28,11 +28,14 @@ public final class Operation<R> extends InFlight.Operation implements Completion
   /** See {@link Awaited#isOfLease}. */
   boolean ofLease;
 
+  /** The bytes that the command counts against the node's budget; see {@link Awaited#isCounted}. */
+  int linkBytes;
+
   public long session;
   public long sequence;
 
   /** The last batch in which this was the last command; null if there is none. */
-  volatile LinkBudget.Batch batch;
+  volatile BudgetClaim batch;
 
   /** True if an attempt is in progress. */
   boolean underWay;

@@ -13,11 +13,10 @@ import io.quorate.consensus.raft.client.SessionNumbers;
 import io.quorate.consensus.raft.core.Input;
 import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.consensus.replica.VersionRange;
-import io.quorate.core.MemoryBudget;
+import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.flow.LinkBudget;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -173,18 +172,13 @@ public final class Callers<C, R> implements CommandRetries.Routes<R>, ReadQueue.
   }
 
   @Override
-  public MemoryBudget budget() {
-    return MemoryBudget.of(state.node().environment());
+  public Environment environment() {
+    return state.node().environment();
   }
 
   @Override
   public Scope scope() {
     return state.scope();
-  }
-
-  @Override
-  public LinkBudget link() {
-    return LinkBudget.sending(state.node().environment());
   }
 
   @Override

@@ -12,12 +12,10 @@ import io.quorate.consensus.store.state.StoreCommand;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
-import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.flow.LinkBudget;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -50,18 +48,13 @@ class HeldCommandsTest {
     }
 
     @Override
-    public MemoryBudget budget() {
-      return MemoryBudget.of(environment);
+    public Environment environment() {
+      return environment;
     }
 
     @Override
     public Scope scope() {
       return new Scope(environment.eventLoop("raft"), environment.clock(), "raft");
-    }
-
-    @Override
-    public LinkBudget link() {
-      return LinkBudget.sending(environment);
     }
 
     @Override

@@ -168,7 +168,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
             identity.epoch(),
             new LeftOut(environment.metrics(), name.service(Frames.SERVICE)),
             this);
-    this.queues = new RequestQueues(environment, loop, frames::request, coordinator::awaits);
+    this.queues = new RequestQueues(environment, scope, frames::request, coordinator::awaits);
     this.hints = new Hints(hintLog, this, scope, environment);
     this.repair =
         new Repair(
@@ -450,7 +450,6 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   private void tick() {
     ticking = false;
     coordinator.tick(scope.nowNanos());
-    queues.tick();
     settle();
   }
 

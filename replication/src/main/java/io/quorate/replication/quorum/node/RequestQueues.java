@@ -1,11 +1,11 @@
 package io.quorate.replication.quorum.node;
 
-import io.quorate.core.Clock;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Wakeup;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.flow.AnswerSize;
-import io.quorate.core.flow.LinkBudget;
+import io.quorate.core.flow.BudgetClaim;
+import io.quorate.core.remote.SendQueue;
 import io.quorate.replication.quorum.core.QuorumMessage;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -16,14 +16,13 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.Executor;
 import java.util.function.BiConsumer;
 import java.util.function.LongPredicate;
 
 /**
- * Holds writes, and reads of values, until the node's {@link LinkBudget} has room for them. Here
- * they delay no other messages, and are dropped once their operation has ended. A request is not
- * sent again while its first copy waits or travels. Owned by the event loop.
+ * Holds writes, and reads of values, until the node's link has room for them. Here they delay no
+ * other messages, and are dropped once their operation has ended. A request is not sent again while
+ * its first copy waits or travels. Owned by the event loop.
  *
  * <p>Each piece of requests ends with a read that replicas of all releases refuse at once. That
  * refusal is the receipt for all earlier bytes, since a connection keeps their order. A piece of
@@ -41,87 +40,77 @@ final class RequestQueues {
   private static final long PROBE_NANOS = 100_000_000;
 
   private final Environment environment;
-  private final Clock clock;
-  private final Executor loop;
+  private final Scope scope;
   private final BiConsumer<NodeId, QuorumMessage.Request> link;
   private final LongPredicate isWanted;
-  private final Map<NodeId, Lane> writes = new LinkedHashMap<>();
-  private final Map<NodeId, Lane> reads = new LinkedHashMap<>();
+  private final Map<NodeId, ReplicaSender> writes = new LinkedHashMap<>();
+  private final Map<NodeId, ReplicaSender> reads = new LinkedHashMap<>();
   private final AnswerSize values = new AnswerSize();
   private long receipts;
 
-  /** A request that has joined a queue, which then had {@code queueBytes}. */
-  private record Waiting(
-      QuorumMessage.Request request, int bytes, long sinceNanos, long queueBytes) {}
+  private record Waiting(QuorumMessage.Request request, int bytes) {}
 
-  private record Piece(long receipt, LinkBudget.Batch sent, List<Long> operations) {}
+  private record Piece(long receipt, BudgetClaim sent, List<Long> operations) {}
 
   /** {@code isWanted} tells whether the operation with a number still awaits answers. */
   RequestQueues(
       Environment environment,
-      Executor loop,
+      Scope scope,
       BiConsumer<NodeId, QuorumMessage.Request> link,
       LongPredicate isWanted) {
     this.environment = environment;
-    this.clock = environment.clock();
-    this.loop = loop;
+    this.scope = scope;
     this.link = link;
     this.isWanted = isWanted;
   }
 
   void write(NodeId to, QuorumMessage.Write write) {
-    writes.computeIfAbsent(to, replica -> new Lane(replica, false)).add(write);
+    writes.computeIfAbsent(to, replica -> new ReplicaSender(replica, false)).add(write);
   }
 
   void read(NodeId to, QuorumMessage.Read read) {
-    reads.computeIfAbsent(to, replica -> new Lane(replica, true)).add(read);
+    reads.computeIfAbsent(to, replica -> new ReplicaSender(replica, true)).add(read);
   }
 
   /** The time for which a further request to {@code replica} is likely to wait; 0 if none waits. */
   long delayNanos(NodeId replica, boolean isRead) {
-    Lane lane = (isRead ? reads : writes).get(replica);
-    return lane == null ? 0 : lane.delayNanos();
+    ReplicaSender sender = (isRead ? reads : writes).get(replica);
+    return sender == null ? 0 : sender.queue.delayNanos();
   }
 
   /** A generous estimate for the time from sending a write to its answer; 0 if unknown. */
   long expectedNanos(NodeId replica) {
-    Lane lane = writes.get(replica);
-    return lane == null ? 0 : lane.share.expectedNanos();
+    ReplicaSender sender = writes.get(replica);
+    return sender == null ? 0 : sender.queue.expectedNanos();
   }
 
   /** Learns from {@code reply}, and returns true if it is only a receipt. */
   boolean received(NodeId from, QuorumMessage.Reply reply) {
     long number = reply.operation();
     if (number >= RECEIPT) {
-      Lane lane = ((number & OF_READS) == 0 ? writes : reads).get(from);
-      if (lane != null) {
-        lane.received(number);
+      ReplicaSender sender = ((number & OF_READS) == 0 ? writes : reads).get(from);
+      if (sender != null) {
+        sender.received(number);
       }
       return true;
     }
-    Lane lane = reads.get(from);
-    if (lane != null && lane.unanswered.remove(number)) {
+    ReplicaSender sender = reads.get(from);
+    if (sender != null && sender.unanswered.remove(number)) {
       if (reply instanceof QuorumMessage.Held held) {
         values.saw(held.cell().value().length);
       }
-      lane.received(lane.confirmed);
+      sender.received(sender.confirmed);
     }
     return false;
   }
 
-  /** Uses the room that silent replicas have left. Call periodically while operations run. */
-  void tick() {
-    writes.values().forEach(Lane::drain);
-    reads.values().forEach(Lane::drain);
-  }
-
   /** Drops the pieces in flight: a former connection carries nothing any more. */
   void connected(NodeId replica) {
-    for (Map<NodeId, Lane> lanes : List.of(writes, reads)) {
-      Lane former = lanes.get(replica);
+    for (Map<NodeId, ReplicaSender> senders : List.of(writes, reads)) {
+      ReplicaSender former = senders.get(replica);
       if (former != null) {
-        Lane next = new Lane(replica, former.ofReads);
-        lanes.put(replica, next);
+        ReplicaSender next = new ReplicaSender(replica, former.ofReads);
+        senders.put(replica, next);
         former.close().forEach(each -> next.add(each.request));
       }
     }
@@ -129,10 +118,10 @@ final class RequestQueues {
 
   /** Returns the shares of all other nodes to the budget. */
   void retain(Collection<NodeId> replicas) {
-    for (Map<NodeId, Lane> lanes : List.of(writes, reads)) {
-      for (NodeId replica : List.copyOf(lanes.keySet())) {
+    for (Map<NodeId, ReplicaSender> senders : List.of(writes, reads)) {
+      for (NodeId replica : List.copyOf(senders.keySet())) {
         if (!replicas.contains(replica)) {
-          lanes.remove(replica).close();
+          senders.remove(replica).close();
         }
       }
     }
@@ -147,11 +136,10 @@ final class RequestQueues {
   }
 
   /** The reads or the writes for one replica. */
-  private final class Lane {
+  private final class ReplicaSender implements SendQueue.Sender<Waiting> {
     final NodeId replica;
     final boolean ofReads;
-    final LinkBudget.Share share;
-    final Deque<Waiting> queue = new ArrayDeque<>();
+    final SendQueue<Waiting> queue;
     final Deque<Piece> flying = new ArrayDeque<>();
 
     /** The operations in {@link #queue} and {@link #flying}. */
@@ -165,46 +153,57 @@ final class RequestQueues {
 
     int openBytes;
     long askedNanos;
-    long queueBytes;
 
     /** The latest receipt that has arrived. */
     long confirmed;
 
-    /** True if the budget knows that requests wait. */
-    boolean waits;
-
-    /** The speed at which the latest request has moved through the queue. */
-    double nanosPerByte;
-
-    Lane(NodeId replica, boolean ofReads) {
+    ReplicaSender(NodeId replica, boolean ofReads) {
       this.replica = replica;
       this.ofReads = ofReads;
-      LinkBudget budget =
-          ofReads ? LinkBudget.receiving(environment) : LinkBudget.sending(environment);
-      this.share = budget.share(new Wakeup(loop, this::drain)::wake);
+      this.queue =
+          ofReads
+              ? SendQueue.forReads(environment, scope, this)
+              : SendQueue.forWrites(environment, scope, this);
     }
 
     void add(QuorumMessage.Request request) {
       if (carried.isEmpty() || !carried.contains(request.operation())) {
-        if (queue.isEmpty() && hasRoom(request)) {
+        int bytes = bytesOf(request);
+        if (queue.admits(openBytes + bytes < MIN_PIECE_BYTES ? 0 : bytes)) {
           transmit(request);
           return;
         }
         carried.add(request.operation());
-        int bytes = bytesOf(request);
-        queueBytes += bytes;
-        queue.add(new Waiting(request, bytes, clock.monotonicNanos(), queueBytes));
-        drain();
+        queue.add(new Waiting(request, bytes));
+        queue.drain();
       }
       // A receipt is lost if the replica has not opened its store yet.
-      if (clock.monotonicNanos() - askedNanos > PROBE_NANOS) {
+      if (scope.nowNanos() - askedNanos > PROBE_NANOS) {
         askForReceipt();
       }
     }
 
-    boolean hasRoom(QuorumMessage.Request request) {
-      int bytes = bytesOf(request);
-      return openBytes + bytes < MIN_PIECE_BYTES || share.roomBytes(bytes) > 0;
+    @Override
+    public int bytes(Waiting waiting) {
+      return waiting.bytes;
+    }
+
+    @Override
+    public boolean hasEnded(Waiting waiting) {
+      long operation = waiting.request.operation();
+      boolean hasEnded = !isWanted.test(operation);
+      if (hasEnded) {
+        carried.remove(operation);
+      }
+      return hasEnded;
+    }
+
+    @Override
+    public void send(List<Waiting> batch) {
+      for (Waiting waiting : batch) {
+        carried.remove(waiting.request.operation());
+        transmit(waiting.request);
+      }
     }
 
     void transmit(QuorumMessage.Request request) {
@@ -215,7 +214,7 @@ final class RequestQueues {
       }
       openBytes += bytesOf(request);
       if (openBytes >= MIN_PIECE_BYTES) {
-        flying.add(new Piece(askForReceipt(), share.sent(openBytes), open));
+        flying.add(new Piece(askForReceipt(), queue.sent(openBytes), open));
         carried.addAll(open);
         open = new ArrayList<>();
         openBytes = 0;
@@ -223,7 +222,7 @@ final class RequestQueues {
     }
 
     long askForReceipt() {
-      askedNanos = clock.monotonicNanos();
+      askedNanos = scope.nowNanos();
       receipts += 2;
       long receipt = RECEIPT | (ofReads ? OF_READS : 0) | receipts;
       link.accept(replica, QuorumMessage.Read.probe(receipt, Hints.NO_EPOCH));
@@ -243,7 +242,7 @@ final class RequestQueues {
         piece.sent.ended(!isLost);
       }
       confirmed = Math.max(confirmed, receipt);
-      drain();
+      queue.drain();
     }
 
     boolean awaitsValues(Piece piece) {
@@ -252,48 +251,10 @@ final class RequestQueues {
               .anyMatch(each -> unanswered.contains(each) && isWanted.test(each));
     }
 
-    void drain() {
-      for (dropEnded(); !queue.isEmpty() && hasRoom(queue.element().request); dropEnded()) {
-        // A short queue waits for the next receipt, which says nothing about the speed of the link.
-        long bytes = Math.max(queue.element().queueBytes, share.flyingBytes());
-        nanosPerByte = (double) waitedNanos() / bytes;
-        transmit(removeFirst());
-      }
-      if (waits || !queue.isEmpty()) {
-        waits = !queue.isEmpty();
-        share.waits(waits);
-      }
-    }
-
-    /** While the queue grows, its last request waits much longer than its first one has. */
-    long delayNanos() {
-      dropEnded();
-      return queue.isEmpty() ? 0 : Math.max(waitedNanos(), (long) (queueBytes * nanosPerByte));
-    }
-
-    long waitedNanos() {
-      return clock.monotonicNanos() - queue.element().sinceNanos;
-    }
-
-    void dropEnded() {
-      while (!queue.isEmpty() && !isWanted.test(queue.element().request.operation())) {
-        removeFirst();
-      }
-    }
-
-    QuorumMessage.Request removeFirst() {
-      Waiting first = queue.remove();
-      carried.remove(first.request.operation());
-      queueBytes -= first.bytes;
-      return first.request;
-    }
-
-    /** Ends this lane, and returns the requests that it has not sent. */
+    /** Ends this sender, and returns the requests that it has not sent. */
     List<Waiting> close() {
-      List<Waiting> unsent = List.copyOf(queue);
-      queue.clear();
-      share.restart();
-      return unsent;
+      queue.restart();
+      return queue.removeAll();
     }
   }
 }
