@@ -3,7 +3,7 @@ package io.quorate.core.callback;
 import io.quorate.core.RefusedException;
 
 /** A request was refused because the peer has not opened its service. */
-public final class NoServiceException extends PeerRefusalException {
+public final class NoServiceException extends PeerRefusedException {
   /** Part of the wire format: all releases mark this refusal by the beginning of its reason. */
   private static final String MARK = "no service ";
 
@@ -25,6 +25,6 @@ public final class NoServiceException extends PeerRefusalException {
     String message = prefix + reason;
     return reason.startsWith(MARK)
         ? new NoServiceException(message)
-        : new PeerRefusalException(message);
+        : new PeerRefusedException(message);
   }
 }

@@ -5,7 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.PeerRefusalException;
+import io.quorate.core.callback.PeerRefusedException;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
@@ -214,7 +214,7 @@ public final class PeerChannel implements AutoCloseable {
 
     @Override
     public void refuse(String reason) {
-      scope.finish(() -> answer.completeExceptionally(new PeerRefusalException(reason)));
+      scope.finish(() -> answer.completeExceptionally(new PeerRefusedException(reason)));
     }
 
     @Override

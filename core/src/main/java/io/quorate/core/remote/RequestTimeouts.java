@@ -4,7 +4,7 @@ import io.quorate.core.Clock;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.PeerRefusalException;
+import io.quorate.core.callback.PeerRefusedException;
 import io.quorate.core.flow.RoundTrip;
 import java.time.Duration;
 import java.util.Map;
@@ -84,7 +84,7 @@ public final class RequestTimeouts {
         .whenComplete(
             (answer, failure) -> {
               long nanos = clock.monotonicNanos() - sentNanos;
-              if (failure == null || Failures.cause(failure) instanceof PeerRefusalException) {
+              if (failure == null || Failures.cause(failure) instanceof PeerRefusedException) {
                 responded(to, peer, nanos, failure != null);
               } else if (nanos >= timeoutNanos - timeoutNanos / 16) {
                 // Timers may fire slightly early by this clock.

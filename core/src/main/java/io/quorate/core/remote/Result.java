@@ -3,7 +3,7 @@ package io.quorate.core.remote;
 import io.quorate.core.OperationException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.NoServiceException;
-import io.quorate.core.callback.PeerRefusalException;
+import io.quorate.core.callback.PeerRefusedException;
 import java.util.Optional;
 
 /** The outcome of a request to a peer. Only {@link Answered} is a success. */
@@ -40,7 +40,7 @@ public sealed interface Result<A> {
     if (cause instanceof NoServiceException) {
       return new NotOpen<>(cause);
     }
-    return cause instanceof PeerRefusalException
+    return cause instanceof PeerRefusedException
         ? new Refused<>(cause)
         : new Unreachable<>(cause, false);
   }

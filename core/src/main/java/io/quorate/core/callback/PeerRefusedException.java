@@ -3,8 +3,8 @@ package io.quorate.core.callback;
 import io.quorate.core.RefusedException;
 
 /** A request has reached its peer, and the peer has refused it. */
-public class PeerRefusalException extends RefusedException {
-  public PeerRefusalException(String message) {
+public class PeerRefusedException extends RefusedException {
+  public PeerRefusedException(String message) {
     super(message);
   }
 }
