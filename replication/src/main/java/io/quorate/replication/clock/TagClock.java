@@ -36,7 +36,8 @@ import org.slf4j.LoggerFactory;
  * <p>A jump of the wall clock takes no tag above the {@linkplain #raiseCeiling ceiling}, the reading on
  * disk. A restart that notices a step back therefore continues above the earlier tags. Time that has
  * really passed does exceed the ceiling: otherwise, the first writes after a pause would lose to those
- * that other nodes accepted during the pause. Belongs to one thread.
+ * that other nodes accepted during the pause. A clock that is not used {@linkplain #rest rests}: it
+ * needs no ceiling until its next tag. Belongs to one thread.
  */
 public final class TagClock implements Clock {
   private static final Logger log = LoggerFactory.getLogger(TagClock.class);
@@ -80,6 +81,12 @@ public final class TagClock implements Clock {
 
   private long aheadCount;
 
+  /** True if a tag was given or accepted since the last {@link #takeUse}. */
+  private boolean isUsed;
+
+  /** Runs at the next use; null unless the clock rests. */
+  private Runnable onWaking;
+
   /** The bounds of another clock's lead in milliseconds; negative if that clock is behind. */
   private record Lead(long least, long most) {
     boolean overlaps(Lead other) {
@@ -115,6 +122,7 @@ public final class TagClock implements Clock {
 
   /** A tag of the present, or above {@code held}, the version that it replaces, if that is newer. */
   public Tag now(Tag held) {
+    use();
     long wallMillis = Math.max(0, clock.wallMillis() + fastestMillis);
     long wall = Tag.timeOf(wallMillis);
     if (wall > ceiling) {
@@ -266,6 +274,7 @@ public final class TagClock implements Clock {
    * @param held the version that it replaces
    */
   public void accepted(Tag tag, Tag held) {
+    use();
     boolean far = tag.millis() > Math.max(wallMillis(), held.millis()) + maxDriftMillis;
     // Odd tags follow what a quorum holds, whatever the clocks say.
     if (far && (tag.time() & 1) == 0) {
@@ -305,6 +314,33 @@ public final class TagClock implements Clock {
     long wallMillis = Math.max(0, clock.wallMillis() + fastestMillis);
     this.raisedMillis = Math.min(wallMillis, Tag.millisOf(ceiling));
     this.raisedNanos = clock.monotonicNanos();
+  }
+
+  /** Returns whether a tag was given or accepted since the last call. */
+  public boolean takeUse() {
+    boolean wasUsed = isUsed;
+    isUsed = false;
+    return wasUsed;
+  }
+
+  /**
+   * Lets the next tag continue from the present wall time, even above the ceiling.
+   *
+   * @param onWaking runs once, before that tag is given or accepted, and begins to raise the ceiling
+   */
+  public void rest(Runnable onWaking) {
+    this.onWaking = onWaking;
+    raisedMillis = Math.max(0, clock.wallMillis() + fastestMillis);
+    raisedNanos = clock.monotonicNanos();
+  }
+
+  private void use() {
+    isUsed = true;
+    if (onWaking != null) {
+      Runnable waking = onWaking;
+      onWaking = null;
+      waking.run();
+    }
   }
 
   /** Number of accepted tags from clocks that were too far ahead. */

@@ -112,7 +112,7 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
             })
         .thenApply(
             identity -> {
-              scope.every(CHECK_NANOS, identity::raise);
+              scope.every(CHECK_NANOS, identity::raiseIfUsed);
               return identity;
             });
   }
@@ -187,6 +187,15 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
             log.warn("sync state not recorded, the replica will sync again after a restart", e);
           }
         });
+  }
+
+  /** An idle store does not write its ceiling, which is already above all of its tags. */
+  private void raiseIfUsed() {
+    if (clock.takeUse() || isCeilingKept) {
+      raise();
+    } else {
+      clock.rest(this::raise);
+    }
   }
 
   private void raise() {

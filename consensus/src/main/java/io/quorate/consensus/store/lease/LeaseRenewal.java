@@ -365,7 +365,10 @@ public final class LeaseRenewal implements Kept {
     // Counted from the request, since the answer may have taken a good part of the time to live.
     long sinceNanos = scope.nowNanos() - givenNanos;
     ClosingTime.of(access.environment()).answered(sinceNanos);
-    goOn(Math.max(ttlNanos / ATTEMPTS_PER_TTL, ttlNanos / RENEWALS_PER_TTL - sinceNanos));
+    // All leases of a node with this time to live renew at the same moments, and so share a sync.
+    long periodNanos = ttlNanos / RENEWALS_PER_TTL;
+    long dueNanos = periodNanos - Math.floorMod(givenNanos, periodNanos);
+    goOn(Math.max(ttlNanos / ATTEMPTS_PER_TTL, dueNanos - sinceNanos));
   }
 
   /** Checks whether an earlier renewal has changed the version. */

@@ -186,6 +186,11 @@ public final class BrokerBus implements MessageBus {
     return session.is(name);
   }
 
+  /** On the loop: whether a subscription, a request or a settlement depends on the session. */
+  boolean needsSession() {
+    return !subscriptions.all().isEmpty() || requests.isWaiting() || settler.isBusy();
+  }
+
   /** Submits {@code command}; the future completes on the loop. */
   CompletableFuture<List<Outcome>> submit(BrokerCommand command) {
     return submit(command, options.timeout());

@@ -61,6 +61,10 @@ final class BusRequests {
             });
   }
 
+  boolean isWaiting() {
+    return !byCorrelation.isEmpty();
+  }
+
   void answered(BrokerEffect.Answered answer) {
     Waiting request = byCorrelation.remove(answer.correlation());
     if (request != null) {

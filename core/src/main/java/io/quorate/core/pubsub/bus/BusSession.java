@@ -21,8 +21,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A bus's session at its broker: opened, kept alive, and when it is lost, another is opened. Owned
- * by the bus's loop, but for what the broker calls.
+ * A bus's session at its broker. The session is kept alive while subscriptions or requests need it,
+ * and replaced when it is lost. An unused session is closed, since each renewal costs a replicated
+ * broker a sync; the next use opens another. Owned by the bus's loop, except for the methods that
+ * the broker calls.
  */
 final class BusSession implements Broker.Listener {
   /** Called as in 0.1, for who filters by it. */
@@ -51,6 +53,9 @@ final class BusSession implements Broker.Listener {
 
   private EventLoop.Timer keepAlive;
 
+  /** The last time at which the session was opened or needed. */
+  private long usedNanos;
+
   /**
    * @param names gives one that is unique for ever
    */
@@ -74,7 +79,7 @@ final class BusSession implements Broker.Listener {
     return firstOpened.copy();
   }
 
-  /** Of the session that is open, or being opened. */
+  /** The name of the session that is open, or being opened; empty if there is none. */
   String name() {
     return name;
   }
@@ -89,21 +94,27 @@ final class BusSession implements Broker.Listener {
     if (bus.isClosed()) {
       return;
     }
-    if (!name.isEmpty()) {
-      broker.forget(name);
-      // The broker may still have it, and would keep its messages from others until the lease ends.
-      String former = name;
-      bus.submit(new BrokerCommand.CloseSession(former))
-          .whenComplete(
-              (closed, failure) -> {
-                if (failure != null) {
-                  log.debug("former session expires with its lease session={}", former, failure);
-                }
-              });
-    }
+    // The broker may still have the former session, and keep its messages from others.
+    release();
     name = names.get();
     broker.listen(name, this);
     sendOpen(name);
+  }
+
+  private void release() {
+    String former = name;
+    if (former.isEmpty()) {
+      return;
+    }
+    name = "";
+    broker.forget(former);
+    bus.submit(new BrokerCommand.CloseSession(former))
+        .whenComplete(
+            (closed, failure) -> {
+              if (failure != null) {
+                log.debug("former session expires with its lease session={}", former, failure);
+              }
+            });
   }
 
   private void sendOpen(String wanted) {
@@ -138,6 +149,7 @@ final class BusSession implements Broker.Listener {
 
   private void opened() {
     open = true;
+    usedNanos = bus.nowNanos();
     scheduleKeepAlive();
     bus.sessionOpened(name);
     firstOpened.complete(null);
@@ -155,6 +167,11 @@ final class BusSession implements Broker.Listener {
 
   /** Does {@code go} once there is a session, or {@code fail} if there is none in time. */
   void whenOpen(Runnable go, Consumer<OperationException> fail) {
+    usedNanos = bus.nowNanos();
+    if (name.isEmpty()) {
+      bus.catalog().forgetAll();
+      open();
+    }
     if (bus.isClosed()) {
       fail.accept(new RefusedException("bus is closed"));
     } else if (open) {
@@ -176,6 +193,14 @@ final class BusSession implements Broker.Listener {
 
   private void keepAlive() {
     if (bus.isClosed() || !open) {
+      return;
+    }
+    if (bus.needsSession()) {
+      usedNanos = bus.nowNanos();
+    } else if (bus.nowNanos() - usedNanos > bus.timeoutNanos()) {
+      // Every command that names the session has ended by now.
+      stop();
+      release();
       return;
     }
     String kept = name;

@@ -170,6 +170,11 @@ final class Settler {
     add(new Item(session, subscription, null, future, tag -> {}, 0));
   }
 
+  /** On the loop: whether a settlement has not been answered yet. */
+  boolean isBusy() {
+    return !inbox.isEmpty() || !queue.isEmpty() || !inFlight.isEmpty();
+  }
+
   private void add(Item item) {
     inbox.add(item);
     wake();
