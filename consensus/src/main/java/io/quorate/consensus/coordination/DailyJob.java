@@ -340,8 +340,8 @@ final class DailyJob implements Registration {
   /** Keeps {@code held} until the run has ended. */
   private void hold(Kept held) {
     running = held;
-    // The job may still run when the node closes: another process must wait before it repeats it.
-    Handover.leaveAtClose(held);
+    // A deleted lock would let another process repeat the run before this one is back in line.
+    Handover.leaveToExpire(held);
     scope.then(held.lost(), (lost, error) -> retake(held));
   }
 

@@ -21,6 +21,8 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class DailyJobTest {
   private static final List<NodeId> IDS = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
@@ -250,8 +252,10 @@ class DailyJobTest {
     assertThat(runs).isEmpty();
   }
 
-  @Test
-  void a_long_run_is_not_repeated_after_an_outage_of_the_group() {
+  /** The length of the outage decides which process reaches the new leader first. */
+  @ParameterizedTest
+  @ValueSource(ints = {20_000, 20_700, 21_400, 22_100, 22_800, 23_500, 24_200})
+  void a_long_run_is_not_repeated_after_an_outage_of_the_group(int outageMillis) {
     job =
         run -> {
           runs.add("begun");
@@ -261,7 +265,7 @@ class DailyJobTest {
     assertThat(runs).hasSize(1);
 
     IDS.forEach(simulation.network()::isolate);
-    simulation.run(Duration.ofSeconds(20));
+    simulation.run(Duration.ofMillis(outageMillis));
     simulation.network().heal();
     simulation.run(Duration.ofMinutes(3));
 

@@ -27,12 +27,13 @@ public final class Handover {
   }
 
   /**
-   * Lets {@code kept} expire if the node closes: for locks whose work may outlast the node's last
-   * seconds.
+   * Lets {@code kept} expire, instead of deleting it, if the node closes or cannot renew it: for
+   * locks whose work continues regardless.
    */
-  public static void leaveAtClose(Kept kept) {
+  public static void leaveToExpire(Kept kept) {
     if (kept instanceof LeaseRenewal value) {
       value.leaveAtClose();
+      value.leaveAtLoss();
     }
   }
 

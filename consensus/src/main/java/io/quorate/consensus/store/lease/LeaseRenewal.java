@@ -81,6 +81,7 @@ public final class LeaseRenewal implements Kept {
   private EventLoop.Timer check = () -> {};
   private volatile boolean ended;
   private volatile boolean leftAtClose;
+  private volatile boolean leftAtLoss;
 
   private LeaseRenewal(
       Access access,
@@ -222,6 +223,11 @@ public final class LeaseRenewal implements Kept {
   /** Lets the value expire if the node closes, instead of deleting it. */
   void leaveAtClose() {
     leftAtClose = true;
+  }
+
+  /** Lets the value expire if it cannot be renewed in time, instead of deleting it. */
+  void leaveAtLoss() {
+    leftAtLoss = true;
   }
 
   /** The work that runs under the values of the same store. */
@@ -432,7 +438,7 @@ public final class LeaseRenewal implements Kept {
     if (leftNanos > 0) {
       check = scope.schedule(leftNanos, this::checkTime);
     } else {
-      end(true);
+      end(!leftAtLoss);
     }
   }
 
