@@ -174,7 +174,7 @@ public final class GroupClient<C, R> {
 
     @Override
     public void send(List<Query> batch) {
-      batch.forEach(query -> query.transmit(reads.sent(query.linkBytes)));
+      batch.forEach(Query::transmit);
     }
 
     @Override
@@ -184,7 +184,9 @@ public final class GroupClient<C, R> {
 
     @Override
     public boolean isLate(Query query, long neededNanos) {
-      return query.leftNanos() <= neededNanos;
+      // The estimate is twice the usual latency. A late read has no effect, so it needs less
+      // margin.
+      return query.leftNanos() <= neededNanos * 2 / 3;
     }
 
     @Override
@@ -209,11 +211,9 @@ public final class GroupClient<C, R> {
       if (leftNanos() <= 0) {
         return;
       }
-      // A member may wait long for an index, which must not hold up other reads.
-      boolean mayWait = mode instanceof Read.AtLeast atLeast && atLeast.index() > 0;
-      linkBytes = mayWait ? 0 : answerBytes();
-      if (mayWait || reads.admits(linkBytes)) {
-        transmit(reads.sent(linkBytes));
+      linkBytes = awaitsIndex() ? 0 : answerBytes();
+      if (awaitsIndex() || isServedHere() || reads.admits(linkBytes)) {
+        transmit();
       } else {
         reads.add(this);
         reads.drain();
@@ -224,7 +224,16 @@ public final class GroupClient<C, R> {
       return isDone() ? 0 : deadlineNanos() - scope.nowNanos();
     }
 
-    void transmit(BudgetClaim claim) {
+    /** A member may wait long for an index, which must not hold up other reads. */
+    private boolean awaitsIndex() {
+      return mode instanceof Read.AtLeast atLeast && atLeast.index() > 0;
+    }
+
+    private boolean isServedHere() {
+      return linkBytes > 0 && router.hasOwnReplica();
+    }
+
+    void transmit() {
       long leftNanos = Math.max(1, leftNanos());
       long timeoutNanos = options.operationTimeout().toNanos();
       long leastNanos = TIMEOUTS_PER_ATTEMPT * options.electionTimeout().toNanos();
@@ -234,9 +243,12 @@ public final class GroupClient<C, R> {
               ? timeoutNanos
               : Math.max(
                   leastNanos, Math.min(timeoutNanos / 2, leastNanos + reads.expectedNanos()));
-      // Any member would have to ask the leader. Large answers are still spread over all members.
+      // Any member would have to ask the leader. Large answers are still spread over all members,
+      // and come from this node if it is one.
       boolean isSmall = mode instanceof Read.Linearizable && answerBytes() == 0;
-      NodeId host = isSmall ? router.chooseLeader() : router.choose();
+      NodeId self = router.environment().self();
+      NodeId host = isSmall ? router.chooseLeader() : isServedHere() ? self : router.choose();
+      BudgetClaim claim = reads.sent(host.equals(self) ? 0 : linkBytes);
       byte[] payload = router.header(ClientService.QUESTION, host).bytes(body).toByteArray();
       Duration patience = Duration.ofNanos(Math.min(leftNanos, patienceNanos));
       CompletableFuture<byte[]> attempt =

@@ -37,6 +37,13 @@ public final class MemberRouter {
   /** The time after a time-out in which late answers are accepted. */
   private static final long SLOW_NANOS = 60_000_000_000L;
 
+  /**
+   * The pause in the use of this node's replica after a failure; it doubles with each further one.
+   */
+  private static final long MIN_OWN_PAUSE_NANOS = 1_000_000_000L;
+
+  private static final long MAX_OWN_PAUSE_NANOS = 60_000_000_000L;
+
   private final Environment environment;
   private final RaftOptions options;
   private final Scope scope;
@@ -82,6 +89,11 @@ public final class MemberRouter {
 
   /** The last search of {@link #ready}; guarded by this. */
   private CompletableFuture<Void> search = CompletableFuture.completedFuture(null);
+
+  /** The last pause in the use of this node's replica, and its end; 0 if the replica answers. */
+  private long ownPauseNanos;
+
+  private long ownResumeNanos;
 
   private int at;
   private String failure = "";
@@ -187,6 +199,15 @@ public final class MemberRouter {
     return leader != null && !service.isSilent(leader) ? leader : choose();
   }
 
+  /** Returns whether this node is a member that can answer, so that values need no link. */
+  boolean hasOwnReplica() {
+    return (confirmed.isEmpty() ? first : confirmed).contains(environment.self()) && !isOwnPaused();
+  }
+
+  private boolean isOwnPaused() {
+    return ownPauseNanos > 0 && nowNanos() - ownResumeNanos < 0;
+  }
+
   /** Makes the next answer start the search for the leader, which single reads do not need. */
   void seekLeader() {
     if (!seeksLeader) {
@@ -267,6 +288,9 @@ public final class MemberRouter {
    */
   public void answered(NodeId host, boolean current) {
     tried.clear();
+    if (ownPauseNanos > 0 && host.equals(environment.self())) {
+      ownPauseNanos = 0;
+    }
     if (!learned || !announcing.contains(host)) {
       refresh(host, current);
     }
@@ -375,6 +399,11 @@ public final class MemberRouter {
     announcing.remove(host);
     if (host.equals(leader)) {
       leader = null;
+    }
+    if (host.equals(environment.self()) && !isOwnPaused()) {
+      ownPauseNanos =
+          Math.min(MAX_OWN_PAUSE_NANOS, Math.max(MIN_OWN_PAUSE_NANOS, 2 * ownPauseNanos));
+      ownResumeNanos = nowNanos() + ownPauseNanos;
     }
     tried.add(host);
     if (host.equals(host())) {
