@@ -16,9 +16,4 @@ public interface Awaited {
    * release must not, since the lock may guard those commands.
    */
   boolean isUrgent();
-
-  /** Returns whether the sender has counted the command against the node's budget already. */
-  default boolean isCounted() {
-    return false;
-  }
 }

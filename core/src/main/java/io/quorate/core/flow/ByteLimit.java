@@ -13,10 +13,17 @@ final class ByteLimit {
   private static final int MAX_ITEM_BYTES = 128 << 10;
   private static final long FIRST_BYTES = 128 << 10;
 
+  /** On a narrow link, a second large item in flight would delay the renewal of leases. */
+  private static final long MAX_OWN_NANOS = 2 * QUEUE_NANOS;
+
+  private static final double GROWING_FACTOR = 1.25;
+
   private final long maxQueueBytes;
 
   /** At least {@link #MIN_BYTES}. */
   private double limitBytes = FIRST_BYTES;
+
+  private boolean isGrowing = true;
 
   /** Creates a limit that lets about {@code maxQueueBytes} wait, however fast the link is. */
   ByteLimit(long maxQueueBytes) {
@@ -32,6 +39,11 @@ final class ByteLimit {
     return (long) limitBytes;
   }
 
+  /** Returns whether the last answer has shown much unused room. */
+  boolean isGrowing() {
+    return isGrowing;
+  }
+
   boolean isSmall() {
     return limitBytes <= 2 * MIN_BYTES;
   }
@@ -42,15 +54,19 @@ final class ByteLimit {
    */
   void answered(int bytes, long flyingBytes, long baseNanos, long tookNanos) {
     long queueNanos = queueNanos(baseNanos);
-    // A large item is late by its own transmission, even if a long link is idle most of the time.
+    // A large item is late by its own transmission, even if the link is idle most of the time.
+    // Its part of the bytes in flight is its part of the latency.
     double ownPart =
         (double) Math.min(bytes, Math.max(MAX_ITEM_BYTES, flyingBytes / 2)) / flyingBytes;
+    double ownDelayNanos = bytes > MAX_ITEM_BYTES ? (tookNanos - baseNanos) * ownPart : 0;
+    double ownNanos = baseNanos * ownPart + Math.min(MAX_OWN_NANOS, ownDelayNanos);
     double forDelay =
         tookNanos - baseNanos < queueNanos / 4
             ? 2
-            : (baseNanos * (1 + ownPart) + queueNanos) / tookNanos;
+            : (baseNanos + ownNanos + queueNanos) / tookNanos;
     double forMemory = (double) baseNanos / tookNanos + (double) maxQueueBytes / flyingBytes;
     double factor = Math.min(2, Math.min(forDelay, forMemory));
+    isGrowing = factor > GROWING_FACTOR;
     double change = factor * flyingBytes - limitBytes;
     // A sender that does not use its limit learns nothing about it from a quick answer.
     if (factor >= 1 && change > 0) {

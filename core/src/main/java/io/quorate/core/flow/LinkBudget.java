@@ -70,6 +70,9 @@ public final class LinkBudget {
 
   private long reviewedNanos;
 
+  /** The latest time at which a share has asked for room or got an answer. */
+  private long askedNanos;
+
   /** The interval of wall time in which the last answer arrived. */
   private long interval;
 
@@ -90,8 +93,7 @@ public final class LinkBudget {
    */
   private boolean hasRebased;
 
-  /** A lower limit until the next review, so that no burst parts two heartbeats for long. */
-  private long pacedBytes = Long.MAX_VALUE;
+  private final SendPacer pacer = new SendPacer();
 
   private record Directions(LinkBudget sending, LinkBudget receiving) {}
 
@@ -157,7 +159,10 @@ public final class LinkBudget {
   }
 
   private long freeBytes() {
-    return Math.min(Math.min(drainBytes, pacedBytes), total.bytes()) - totalBytes;
+    long freeBytes = Math.min(drainBytes, total.bytes()) - totalBytes;
+    return isPaced
+        ? Math.min(freeBytes, pacer.roomBytes(total, totalBytes, askedNanos))
+        : freeBytes;
   }
 
   private void wakeNext() {
@@ -193,6 +198,7 @@ public final class LinkBudget {
 
   /** Stops counting the bytes of destinations that do not answer, since they have left the link. */
   private void review(long nowNanos) {
+    askedNanos = nowNanos;
     if (nowNanos - reviewedNanos < REVIEW_NANOS) {
       return;
     }
@@ -203,12 +209,6 @@ public final class LinkBudget {
         share.queueUp();
       }
     }
-    // The bytes in flight may rise from nothing to the limit in half a round trip.
-    long steps = (lastBaseNanos + Math.min(lastBaseNanos, lastDelayNanos)) / (2 * REVIEW_NANOS);
-    pacedBytes =
-        !isPaced || steps < 2
-            ? Long.MAX_VALUE
-            : totalBytes + Math.max(2 * ByteLimit.MIN_BYTES, total.bytes() / steps);
     wakeNext();
   }
 
@@ -277,6 +277,7 @@ public final class LinkBudget {
         long nowNanos = clock.getAsLong();
         progressNanos = flyingBytes == 0 ? nowNanos : progressNanos;
         count(bytes, stalled);
+        pacer.sent(bytes);
         if (bytes > FREE_BYTES) {
           line.remove(this);
         }
@@ -314,6 +315,13 @@ public final class LinkBudget {
       }
     }
 
+    /** Returns whether the limits still grow quickly, so that the present rate predicts nothing. */
+    public boolean isStarting() {
+      synchronized (LinkBudget.this) {
+        return !stalled && limit.isGrowing() && total.isGrowing();
+      }
+    }
+
     /** The bytes of the batches that have not ended. */
     public long flyingBytes() {
       synchronized (LinkBudget.this) {
@@ -347,6 +355,7 @@ public final class LinkBudget {
 
     private void ended(Batch batch, boolean answered) {
       long nowNanos = clock.getAsLong();
+      askedNanos = nowNanos;
       long tookNanos = Math.max(1, nowNanos - batch.sentNanos);
       count(-batch.bytes, stalled && !answered);
       if (answered) {
@@ -414,6 +423,7 @@ public final class LinkBudget {
               tookNanos - baseNanos, losses.answered(batch.bytes, baseNanos, tookNanos, nowNanos));
       rebase(tookNanos - lostNanos, nowNanos);
       long quietNanos = baseNanos + lostNanos;
+      pacer.answered(batch.bytes, batch.ofNodeBytes, baseNanos, tookNanos);
       noteDelay(baseNanos, tookNanos - quietNanos, batch.ofNodeBytes);
       if (!losses.isIsolated(quietNanos, tookNanos, nowNanos)) {
         limit.answered(batch.bytes, batch.ofShareBytes, quietNanos, tookNanos);

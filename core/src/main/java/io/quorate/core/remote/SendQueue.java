@@ -32,15 +32,6 @@ public final class SendQueue<T> {
 
   private boolean polling;
 
-  /** The bytes that waited at {@link #markNanos}, and the part of them that still waits. */
-  private long markBytes;
-
-  private long markLeftBytes;
-  private long markNanos;
-
-  /** The speed at which the last marked bytes have left the queue. */
-  private double nanosPerByte;
-
   /**
    * The owner of a queue. All methods run on its loop.
    *
@@ -139,7 +130,6 @@ public final class SendQueue<T> {
     List<T> all = new ArrayList<>(items);
     items.clear();
     bytes = 0;
-    markLeftBytes = 0;
     return all;
   }
 
@@ -169,9 +159,19 @@ public final class SendQueue<T> {
     return share.expectedNanos();
   }
 
-  /** The time for which a further item is likely to wait; 0 if none is held. */
-  public long delayNanos() {
-    return held ? Math.max(scope.nowNanos() - markNanos, (long) (bytes * nanosPerByte)) : 0;
+  /** The first item, or null. */
+  public T peek() {
+    return items.peek();
+  }
+
+  /** The bytes of this queue that are sent and not answered. */
+  public long flyingBytes() {
+    return share.flyingBytes();
+  }
+
+  /** Returns whether the budget still grows quickly, so that the present rate predicts nothing. */
+  public boolean isStarting() {
+    return share.isStarting();
   }
 
   private List<T> take() {
@@ -206,22 +206,11 @@ public final class SendQueue<T> {
 
   private T remove() {
     T first = items.remove();
-    int firstBytes = sender.bytes(first);
-    bytes -= firstBytes;
-    markLeftBytes -= firstBytes;
+    bytes -= sender.bytes(first);
     return first;
   }
 
   private void hold(boolean more) {
-    if (more && (!held || markLeftBytes <= 0)) {
-      long nowNanos = scope.nowNanos();
-      // A short queue waits for the next answer, which says nothing about the speed of the link.
-      long passedBytes = Math.max(1, Math.max(markBytes - markLeftBytes, share.flyingBytes()));
-      nanosPerByte = held ? (double) (nowNanos - markNanos) / passedBytes : 0;
-      markNanos = nowNanos;
-      markBytes = bytes;
-      markLeftBytes = bytes;
-    }
     if (more || held) {
       held = more;
       share.waits(more);

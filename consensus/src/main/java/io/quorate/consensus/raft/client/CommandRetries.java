@@ -202,9 +202,7 @@ public final class CommandRetries<C, R> {
     }
     long deadlineNanos = routes.nowNanos() + Math.min(timeoutNanos, withinNanos);
     Operation<R> operation = new Operation<>(this, bytes, deadlineNanos, answer);
-    operation.linkBytes = bytes.length + OVERHEAD_BYTES;
     if (command instanceof Awaited awaited) {
-      operation.linkBytes = awaited.isCounted() ? 0 : operation.linkBytes;
       operation.extraNanos = awaited.extraNanos();
       operation.urgent = awaited.isUrgent();
       operation.ofLease = awaited.isOfLease();
@@ -459,7 +457,7 @@ public final class CommandRetries<C, R> {
   private final class CommandSender implements SendQueue.Sender<Operation<R>> {
     @Override
     public int bytes(Operation<R> operation) {
-      return operation.linkBytes;
+      return operation.command.length + OVERHEAD_BYTES;
     }
 
     @Override
@@ -507,7 +505,7 @@ public final class CommandRetries<C, R> {
     int bytes = 0;
     for (Operation<R> operation : sending) {
       if (bytes > 0 && bytes + operation.command.length > MAX_BATCH_BYTES) {
-        send(batch, sent);
+        send(batch, sent, bytes);
         batch = new ArrayList<>();
         sent = new ArrayList<>();
         bytes = 0;
@@ -524,15 +522,11 @@ public final class CommandRetries<C, R> {
       sent.add(operation);
     }
     if (!batch.isEmpty()) {
-      send(batch, sent);
+      send(batch, sent, bytes);
     }
   }
 
-  private void send(List<Proposal> batch, List<Operation<R>> sent) {
-    int bytes = 0;
-    for (Operation<R> operation : sent) {
-      bytes += operation.linkBytes;
-    }
+  private void send(List<Proposal> batch, List<Operation<R>> sent, int bytes) {
     Operation<R> last = sent.get(sent.size() - 1);
     last.batch = ready.sent(bytes);
     if (last.isDone()) {

@@ -28,9 +28,6 @@ public final class Operation<R> extends InFlight.Operation implements Completion
   /** See {@link Awaited#isOfLease}. */
   boolean ofLease;
 
-  /** The bytes that the command counts against the node's budget; see {@link Awaited#isCounted}. */
-  int linkBytes;
-
   public long session;
   public long sequence;
 

@@ -48,7 +48,9 @@ final class RequestQueues {
   private final AnswerSize values = new AnswerSize();
   private long receipts;
 
-  private record Waiting(QuorumMessage.Request request, int bytes) {}
+  /** A request that has joined a queue, which then had {@code queueBytes}. */
+  private record Waiting(
+      QuorumMessage.Request request, int bytes, long sinceNanos, long queueBytes) {}
 
   private record Piece(long receipt, BudgetClaim sent, List<Long> operations) {}
 
@@ -75,7 +77,7 @@ final class RequestQueues {
   /** The time for which a further request to {@code replica} is likely to wait; 0 if none waits. */
   long delayNanos(NodeId replica, boolean isRead) {
     ReplicaSender sender = (isRead ? reads : writes).get(replica);
-    return sender == null ? 0 : sender.queue.delayNanos();
+    return sender == null ? 0 : sender.delayNanos();
   }
 
   /** A generous estimate for the time from sending a write to its answer; 0 if unknown. */
@@ -157,6 +159,12 @@ final class RequestQueues {
     /** The latest receipt that has arrived. */
     long confirmed;
 
+    /** The speed at which the latest request has moved through the queue. */
+    double nanosPerByte;
+
+    /** True if the budget has grown quickly for as long as requests have waited. */
+    boolean starting;
+
     ReplicaSender(NodeId replica, boolean ofReads) {
       this.replica = replica;
       this.ofReads = ofReads;
@@ -174,7 +182,8 @@ final class RequestQueues {
           return;
         }
         carried.add(request.operation());
-        queue.add(new Waiting(request, bytes));
+        starting |= queue.isEmpty();
+        queue.add(new Waiting(request, bytes, scope.nowNanos(), queue.bytes() + bytes));
         queue.drain();
       }
       // A receipt is lost if the replica has not opened its store yet.
@@ -201,9 +210,22 @@ final class RequestQueues {
     @Override
     public void send(List<Waiting> batch) {
       for (Waiting waiting : batch) {
+        // A short queue waits for the next receipt, which says nothing about the speed of the link.
+        long bytes = Math.max(waiting.queueBytes, queue.flyingBytes());
+        nanosPerByte = (double) (scope.nowNanos() - waiting.sinceNanos) / bytes;
         carried.remove(waiting.request.operation());
         transmit(waiting.request);
       }
+    }
+
+    /** While the queue grows, its last request waits much longer than its first one has. */
+    long delayNanos() {
+      if (queue.isEmpty()) {
+        return 0;
+      }
+      starting = starting && queue.isStarting();
+      long waitedNanos = scope.nowNanos() - queue.peek().sinceNanos;
+      return starting ? waitedNanos : Math.max(waitedNanos, (long) (queue.bytes() * nanosPerByte));
     }
 
     void transmit(QuorumMessage.Request request) {
