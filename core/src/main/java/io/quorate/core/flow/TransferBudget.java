@@ -124,7 +124,7 @@ public final class TransferBudget {
   }
 
   /** The part of one transfer. Call it on the loop of its scope. */
-  public final class Lane {
+  public final class Lane implements TransferLane {
     private final NodeId peer;
     private final Scope scope;
     private final Runnable resume;
@@ -153,12 +153,12 @@ public final class TransferBudget {
       this.resume = resume;
     }
 
-    /** As {@link #admits(int)}, for a piece of about the size of the last one. */
+    @Override
     public boolean admits() {
       return admits(nextBytes);
     }
 
-    /** Reserves room for one piece, or returns false and resumes the transfer later. */
+    @Override
     public boolean admits(int bytes) {
       synchronized (TransferBudget.this) {
         nextBytes = bytes;
@@ -186,14 +186,14 @@ public final class TransferBudget {
       }
     }
 
-    /** The size for the next piece, if the sender can choose it. */
+    @Override
     public int pieceBytes() {
       synchronized (TransferBudget.this) {
         return (int) Math.min(Integer.MAX_VALUE, limitBytes(clock.getAsLong()) / PIECES);
       }
     }
 
-    /** Counts a piece with a new {@code number} until it is answered or lost. */
+    @Override
     public void sent(long number, int bytes) {
       synchronized (TransferBudget.this) {
         long nowNanos = clock.getAsLong();
@@ -207,7 +207,7 @@ public final class TransferBudget {
       }
     }
 
-    /** Ends a piece for which the link has carried {@code bytes}. */
+    @Override
     public void answered(long number, int bytes) {
       synchronized (TransferBudget.this) {
         long nowNanos = clock.getAsLong();
@@ -226,7 +226,7 @@ public final class TransferBudget {
       }
     }
 
-    /** Ends a piece that has failed. The next connection may take another path. */
+    @Override
     public void lost(long number) {
       synchronized (TransferBudget.this) {
         distances.remove(peer);

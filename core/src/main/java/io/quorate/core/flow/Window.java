@@ -92,7 +92,7 @@ public final class Window {
   private long flyingBytes;
 
   /** Null unless the transfer shares the budget of its node. */
-  private TransferBudget.Lane lane;
+  private TransferLane lane;
 
   /** The round trip without a queue of this transfer. */
   private long baseNanos = Long.MAX_VALUE;
@@ -159,7 +159,7 @@ public final class Window {
    * Subjects this unused window to the budget of its node, and returns it. Check {@link #hasRoom}
    * last from now on, since it reserves room in the budget.
    */
-  public Window within(TransferBudget.Lane lane) {
+  public Window within(TransferLane lane) {
     this.lane = lane;
     return this;
   }

@@ -35,7 +35,7 @@ public final class PeerChannel implements AutoCloseable {
     this.self = environment.self();
     this.scope = new Scope(loop, environment.clock(), service);
     this.handler = handler;
-    this.gate = new TrafficGate(environment, loop, scope);
+    this.gate = new TrafficGate(environment, scope);
     this.endpoint = environment.transport().open(service, loop, handler);
   }
 

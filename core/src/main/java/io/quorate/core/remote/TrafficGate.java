@@ -1,14 +1,12 @@
 package io.quorate.core.remote;
 
 import io.quorate.core.Environment;
-import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.callback.Wakeup;
-import io.quorate.core.flow.LinkBudget;
-import io.quorate.core.flow.TransferBudget;
+import io.quorate.core.flow.BudgetClaim;
+import io.quorate.core.flow.TransferLane;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.LinkedHashMap;
@@ -26,10 +24,7 @@ final class TrafficGate {
   /** Smaller payloads take about as much of the link as their framing, and never wait. */
   static final int SMALL_BYTES = 512;
 
-  private static final long POLL_NANOS = 50_000_000;
-
   private final Environment environment;
-  private final EventLoop loop;
   private final Scope scope;
   private final Map<Route, Lane> lanes = new LinkedHashMap<>();
 
@@ -45,8 +40,7 @@ final class TrafficGate {
       LongFunction<CompletableFuture<byte[]>> send,
       CompletableFuture<byte[]> answer) {}
 
-  TrafficGate(Environment environment, EventLoop loop, Scope scope) {
-    this.loop = loop;
+  TrafficGate(Environment environment, Scope scope) {
     this.environment = environment;
     this.scope = scope;
   }
@@ -71,85 +65,166 @@ final class TrafficGate {
   }
 
   private void add(Route route, Held held) {
-    Lane lane = lanes.computeIfAbsent(route, Lane::new);
-    lane.queue.add(held);
-    lane.drain();
+    if (scope.isClosed()) {
+      refuse(route, held);
+    } else {
+      lanes
+          .computeIfAbsent(route, its -> its.isBulk ? new BulkLane(its) : new ForegroundLane(its))
+          .add(held);
+    }
   }
 
   /** Refuses the waiting requests; call this after the scope has closed. */
   void close() {
-    scope.finish(() -> List.copyOf(lanes.values()).forEach(Lane::drain));
+    scope.finish(() -> List.copyOf(lanes.values()).forEach(Lane::close));
   }
 
-  private final class Lane {
-    private final Route route;
-    private final Deque<Held> queue = new ArrayDeque<>();
-    private final LinkBudget.Share share;
-    private final TransferBudget.Lane transfer;
-    private long sentPieces;
+  private boolean isOver(Held held) {
+    return held.answer.isDone() || scope.isClosed() || held.deadlineNanos - scope.nowNanos() <= 0;
+  }
+
+  private void refuse(Route route, Held held) {
+    String why = scope.isClosed() ? "the service is closed" : "the link is overloaded";
+    held.answer.completeExceptionally(
+        new RefusedException("request to " + route.peer + " was not sent: " + why));
+  }
+
+  /** The requests of one route. */
+  private abstract class Lane {
+    final Route route;
+
     private int flying;
-    private boolean polling;
 
     Lane(Route route) {
       this.route = route;
-      LinkBudget link =
-          route.isInbound ? LinkBudget.receiving(environment) : LinkBudget.sending(environment);
-      this.share = link.share(new Wakeup(loop, this::drain)::wake);
-      this.transfer = TransferBudget.of(environment).lane(route.peer, scope, this::drain);
     }
 
-    void drain() {
-      while (!queue.isEmpty()) {
-        Held next = queue.element();
-        long leftNanos = next.deadlineNanos - scope.nowNanos();
-        if (next.answer.isDone() || scope.isClosed() || leftNanos <= 0) {
-          String why = scope.isClosed() ? "the service is closed" : "the link is overloaded";
-          queue
-              .remove()
-              .answer
-              .completeExceptionally(
-                  new RefusedException("request to " + route.peer + " was not sent: " + why));
-        } else if (route.isBulk ? transfer.admits(next.bytes) : share.roomBytes(next.bytes) > 0) {
-          send(queue.remove(), leftNanos);
-        } else {
-          break;
-        }
-      }
-      share.waits(!route.isBulk && !queue.isEmpty());
-      if (!queue.isEmpty() && !polling) {
-        polling = true;
-        scope.finishAfter(POLL_NANOS, this::poll);
-      }
-    }
+    abstract void add(Held held);
 
-    private void poll() {
-      polling = false;
-      drain();
-    }
+    abstract boolean isEmpty();
 
-    private void send(Held held, long leftNanos) {
-      long piece = sentPieces++;
-      LinkBudget.Batch batch = route.isBulk ? null : share.sent(held.bytes);
-      if (route.isBulk) {
-        transfer.sent(piece, held.bytes);
-      }
+    abstract void close();
+
+    void transmit(Held held, BudgetClaim claim) {
       flying++;
-      Futures.begun(() -> held.send.apply(leftNanos))
+      Futures.begun(() -> held.send.apply(Math.max(1, held.deadlineNanos - scope.nowNanos())))
           .whenComplete(
               (answer, failure) -> {
-                if (batch != null) {
-                  batch.ended(failure == null);
-                } else if (failure == null) {
-                  transfer.answered(piece, held.bytes);
-                } else {
-                  transfer.lost(piece);
-                }
+                claim.ended(failure == null);
                 // The measurements of a peer that has failed are dropped, since it may have left.
-                if (--flying == 0 && failure != null && queue.isEmpty()) {
+                if (--flying == 0 && failure != null && isEmpty()) {
                   lanes.remove(route, this);
                 }
                 Futures.settle(held.answer, answer, failure);
               });
+    }
+  }
+
+  private final class ForegroundLane extends Lane implements SendQueue.Sender<Held> {
+    private final SendQueue<Held> queue;
+
+    ForegroundLane(Route route) {
+      super(route);
+      this.queue =
+          route.isInbound
+              ? SendQueue.forReads(environment, scope, this)
+              : SendQueue.forWrites(environment, scope, this);
+    }
+
+    @Override
+    void add(Held held) {
+      queue.add(held);
+      queue.drain();
+    }
+
+    @Override
+    boolean isEmpty() {
+      return queue.isEmpty();
+    }
+
+    @Override
+    void close() {
+      queue.restart();
+      queue.removeAll().forEach(this::refuse);
+    }
+
+    @Override
+    public int bytes(Held held) {
+      return held.bytes;
+    }
+
+    @Override
+    public void send(List<Held> batch) {
+      for (Held held : batch) {
+        if (isOver(held)) {
+          refuse(held);
+        } else {
+          transmit(held, queue.sent(held.bytes));
+        }
+      }
+    }
+
+    @Override
+    public boolean isLate(Held held, long neededNanos) {
+      return isOver(held);
+    }
+
+    @Override
+    public void refuse(Held held) {
+      TrafficGate.this.refuse(route, held);
+    }
+  }
+
+  /** Needs no timer: a transfer that was not admitted is resumed until it is. */
+  private final class BulkLane extends Lane {
+    private final Deque<Held> queue = new ArrayDeque<>();
+    private final TransferLane transfer;
+    private long sentPieces;
+
+    BulkLane(Route route) {
+      super(route);
+      this.transfer = BulkTraffic.lane(environment, route.peer, scope, this::drain);
+    }
+
+    @Override
+    void add(Held held) {
+      queue.add(held);
+      drain();
+    }
+
+    @Override
+    boolean isEmpty() {
+      return queue.isEmpty();
+    }
+
+    @Override
+    void close() {
+      drain();
+    }
+
+    private void drain() {
+      while (!queue.isEmpty()) {
+        if (isOver(queue.element())) {
+          refuse(route, queue.remove());
+        } else if (transfer.admits(queue.element().bytes)) {
+          send(queue.remove(), sentPieces++);
+        } else {
+          return;
+        }
+      }
+    }
+
+    private void send(Held held, long piece) {
+      transfer.sent(piece, held.bytes);
+      transmit(
+          held,
+          answered -> {
+            if (answered) {
+              transfer.answered(piece, held.bytes);
+            } else {
+              transfer.lost(piece);
+            }
+          });
     }
   }
 }

@@ -143,7 +143,7 @@ class ConditionsMutantsTest {
               bug(
                   "and repairs pass no budget",
                   "replication.calls.Pipeline",
-                  "window.within(TransferBudget.of(environment).lane(peer, scope, this::proceed));",
+                  "window.within(BulkTraffic.lane(environment, peer, scope, this::proceed));",
                   "")),
           new Fault("eventual narrow", Check.PROGRESS, ALL_SOURCES),
           new Fault(

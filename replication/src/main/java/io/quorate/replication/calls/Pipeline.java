@@ -5,8 +5,8 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.flow.TransferBudget;
 import io.quorate.core.flow.Window;
+import io.quorate.core.remote.BulkTraffic;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.LinkedHashSet;
@@ -54,10 +54,10 @@ public final class Pipeline {
     this.loop = loop;
   }
 
-  /** Subjects this unused pipeline to the {@link TransferBudget} of its node, and returns it. */
+  /** Subjects this unused pipeline to the budget for transfers, and returns it. */
   public Pipeline inBackground(Environment environment) {
     Scope scope = new Scope(loop, environment.clock(), "the transfer");
-    window.within(TransferBudget.of(environment).lane(peer, scope, this::proceed));
+    window.within(BulkTraffic.lane(environment, peer, scope, this::proceed));
     return this;
   }
 

@@ -5,13 +5,14 @@ import io.quorate.consensus.raft.core.Entry;
 import io.quorate.consensus.raft.core.Input;
 import io.quorate.consensus.raft.core.Message;
 import io.quorate.core.NodeId;
-import io.quorate.core.flow.TransferBudget;
+import io.quorate.core.flow.TransferLane;
+import io.quorate.core.remote.BulkTraffic;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 
 /**
- * Keeps the old entries that a leader sends to one peer within the node's {@link TransferBudget}.
+ * Keeps the old entries that a leader sends to one peer within the node's budget for transfers.
  * Serves one term. Owned by the group's loop.
  */
 final class CatchUp {
@@ -24,8 +25,7 @@ final class CatchUp {
 
   private final GroupState<?, ?> state;
   private final NodeId peer;
-  private final TransferBudget budget;
-  private final TransferBudget.Lane lane;
+  private final TransferLane lane;
   private final Deque<Piece> pieces = new ArrayDeque<>();
   private long sentPieces;
 
@@ -35,13 +35,12 @@ final class CatchUp {
   CatchUp(GroupState<?, ?> state, NodeId peer) {
     this.state = state;
     this.peer = peer;
-    this.budget = TransferBudget.of(state.node().environment());
-    this.lane = budget.lane(peer, state.scope(), this::proceed);
+    this.lane = BulkTraffic.lane(state.node().environment(), peer, state.scope(), this::proceed);
   }
 
   /** Returns the part of {@code load} that makes one piece. */
   Effect.Load shorten(Effect.Load load) {
-    budget.measured(peer, state.core().answerAgeNanos(peer));
+    BulkTraffic.measured(state.node().environment(), peer, state.core().answerAgeNanos(peer));
     long bytes = Math.min(load.maxBytes(), lane.pieceBytes());
     return new Effect.Load(load.from(), load.to(), bytes, load.peer(), load.term());
   }
@@ -74,7 +73,7 @@ final class CatchUp {
   /** The answer to a later heartbeat ends a piece too, since it does not wait for the disk. */
   void answered(Message.AppendReply reply) {
     if (!pieces.isEmpty()) {
-      budget.measured(peer, state.core().answerAgeNanos(peer));
+      BulkTraffic.measured(state.node().environment(), peer, state.core().answerAgeNanos(peer));
     }
     while (!pieces.isEmpty()
         && (reply.round() > pieces.element().round

@@ -3,8 +3,8 @@ package io.quorate.replication.quorum.node;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.flow.TransferBudget;
 import io.quorate.core.flow.Window;
+import io.quorate.core.remote.BulkTraffic;
 import io.quorate.replication.calls.Values;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
@@ -145,10 +145,9 @@ final class Hints {
 
   private Target newTarget(NodeId id) {
     Runnable resume = () -> Optional.ofNullable(targets.get(id)).ifPresent(this::fillWindow);
-    TransferBudget budget = TransferBudget.of(environment);
     HintWindow window =
         new HintWindow(
-            () -> Window.of(environment).within(budget.lane(id, scope, resume)),
+            () -> Window.of(environment).within(BulkTraffic.lane(environment, id, scope, resume)),
             this::nextOperation);
     return new Target(id, window, hintLog);
   }
@@ -234,7 +233,7 @@ final class Hints {
     }
     target.opening = false;
     if (reply.operation() == target.probe) {
-      TransferBudget.of(environment).measured(from, scope.nowNanos() - target.probeNanos);
+      BulkTraffic.measured(environment, from, scope.nowNanos() - target.probeNanos);
       return;
     }
     if (target.window.received(reply.operation(), scope.nowNanos())) {
