@@ -9,8 +9,8 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Futures;
-import io.quorate.core.callback.NoServiceException;
-import io.quorate.core.flow.Timeouts;
+import io.quorate.core.remote.RequestTimeouts;
+import io.quorate.core.remote.Result;
 import io.quorate.core.status.NodeStatus;
 import io.quorate.core.status.StatusCodec;
 import io.quorate.core.status.Survey;
@@ -30,7 +30,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 public final class NodeObserver {
   private final Environment environment;
   private final Admin admin;
-  private final Timeouts timeouts;
+  private final RequestTimeouts timeouts;
   private final NodeQueries queries;
 
   /** The time of the first of a node's consecutive unanswered requests. */
@@ -40,7 +40,7 @@ public final class NodeObserver {
     this.environment = environment;
     this.admin = admin;
     this.queries = new NodeQueries(environment);
-    this.timeouts = new Timeouts(environment.clock(), Duration.ofSeconds(3));
+    this.timeouts = new RequestTimeouts(environment.clock(), Duration.ofSeconds(3));
   }
 
   /** The status of {@code nodes} and all their components. Never fails. */
@@ -64,7 +64,7 @@ public final class NodeObserver {
         .handle(
             (report, failure) -> {
               boolean answered =
-                  failure == null || Failures.cause(failure) instanceof NoServiceException;
+                  failure == null || Result.ofFailure(failure) instanceof Result.NotOpen;
               if (answered) {
                 unreachableSinceNanos.remove(node);
               } else {
@@ -105,9 +105,7 @@ public final class NodeObserver {
     long id = ClientService.idOf(group);
     return queries
         .roster(id, node)
-        // Nodes of 4aa5a810 and earlier refuse this query, and count as working.
-        .thenCompose(
-            runs -> queries.state(id, node).handle((state, old) -> old != null || state.works()))
+        .thenCompose(runs -> queries.works(id, node))
         .thenAccept(
             works -> {
               if (!works) {

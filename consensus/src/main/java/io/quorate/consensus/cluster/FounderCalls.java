@@ -5,17 +5,19 @@ import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.identity.Identity;
+import io.quorate.core.remote.PeerService;
+import io.quorate.core.remote.Protocol;
+import io.quorate.core.remote.Responder;
+import io.quorate.core.remote.Result;
+import io.quorate.core.remote.WireFormat;
 import io.quorate.core.transport.Address;
-import io.quorate.core.transport.Endpoint;
-import io.quorate.core.transport.Handler;
-import io.quorate.core.transport.Request;
 import java.time.Duration;
 import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
@@ -23,7 +25,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * before it may begin another. The handshake carries the id; requests and answers are empty. Voters
  * make these calls, and learners while they have no leader. Owned by the scope.
  */
-final class FounderCalls implements Handler {
+final class FounderCalls implements Responder<byte[], byte[]> {
   private static final String SERVICE = "quorate.founders";
 
   /** Well below the time for which a new founder listens. */
@@ -37,7 +39,7 @@ final class FounderCalls implements Handler {
   private final RaftNode<?, ?, ?> group;
   private final SortedSet<NodeId> founders;
   private final List<Address> addresses;
-  private final Endpoint endpoint;
+  private final PeerService<byte[], byte[]> peers;
 
   /** The nodes that have answered on a connection that is still open. */
   private final SortedSet<NodeId> reached = new TreeSet<>();
@@ -51,8 +53,10 @@ final class FounderCalls implements Handler {
     this.group = context.coordination().node();
     this.founders = start.founders();
     this.addresses = start.addresses();
-    this.endpoint =
-        environment.transport().open(SERVICE, environment.eventLoop(Cluster.LOOP), this);
+    Protocol<byte[], byte[]> protocol =
+        Protocol.control(WireFormat.BYTES, WireFormat.BYTES, TIMEOUT);
+    this.peers =
+        PeerService.open(environment, SERVICE, environment.eventLoop(Cluster.LOOP), protocol, this);
     reached.add(environment.self());
     scope.every(ROUND_NANOS, this::round);
   }
@@ -65,7 +69,7 @@ final class FounderCalls implements Handler {
     }
     FounderCalls calls = new FounderCalls(context, start);
     return () -> {
-      calls.endpoint.close();
+      calls.peers.close();
       running.set(false);
     };
   }
@@ -91,11 +95,11 @@ final class FounderCalls implements Handler {
   private void call(NodeId node) {
     if (!reached.contains(node) && calling.add(node)) {
       scope.then(
-          endpoint.request(node, new byte[0], TIMEOUT),
-          (answer, failure) -> {
+          peers.ask(node, new byte[0], TIMEOUT),
+          (result, never) -> {
             calling.remove(node);
-            // Nodes of 4aa5a810 and earlier refuse the request.
-            if (failure == null || failure instanceof NoServiceException) {
+            // A node without the service has seen the handshake too.
+            if (result instanceof Result.Answered || result instanceof Result.NotOpen) {
               reached.add(node);
             }
           });
@@ -103,8 +107,8 @@ final class FounderCalls implements Handler {
   }
 
   @Override
-  public void onRequest(Request request) {
-    request.respond(new byte[0]);
+  public CompletableFuture<byte[]> answer(NodeId from, byte[] request) {
+    return CompletableFuture.completedFuture(new byte[0]);
   }
 
   @Override

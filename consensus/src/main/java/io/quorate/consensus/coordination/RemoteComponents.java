@@ -4,22 +4,23 @@ import io.quorate.consensus.catalog.Listing;
 import io.quorate.consensus.coordination.NodeList.Component;
 import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.core.Environment;
+import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
-import io.quorate.core.flow.Timeouts;
-import io.quorate.core.transport.Endpoint;
-import io.quorate.core.transport.Handler;
-import io.quorate.core.transport.Request;
+import io.quorate.core.remote.PeerService;
+import io.quorate.core.remote.Protocol;
+import io.quorate.core.remote.Result;
+import io.quorate.core.remote.WireFormat;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
 
@@ -31,15 +32,19 @@ import java.util.concurrent.CompletableFuture;
  * other request is a {@link Listing} with one component and the nodes that it should use. Nodes of
  * {@code 4aa5a810} and earlier have no such service, and count as having no components.
  */
-final class RemoteComponents implements Handler, Registration {
+final class RemoteComponents implements Registration {
   /** After this time, the leader asks again. */
   private static final Duration PATIENCE = Duration.ofMinutes(1);
 
+  private static final Protocol<Optional<Listing>, Optional<List<String>>> PROTOCOL =
+      Protocol.control(
+          WireFormat.of(Listing.CODEC).orEmpty(),
+          new WireFormat<>(RemoteComponents::writeNames, RemoteComponents::readNames).orEmpty(),
+          Duration.ofSeconds(2));
+
   private final NodeId self;
-  private final Scope scope;
   private final Local local;
-  private final Timeouts timeouts;
-  private final Endpoint endpoint;
+  private final PeerService<Optional<Listing>, Optional<List<String>>> peers;
 
   /** The components of this node. */
   interface Local {
@@ -51,12 +56,12 @@ final class RemoteComponents implements Handler, Registration {
 
   RemoteComponents(Environment environment, String group, Scope scope, Local local) {
     this.self = environment.self();
-    this.scope = scope;
     this.local = local;
-    this.timeouts = new Timeouts(environment.clock(), Duration.ofSeconds(2));
     String service = "quorate.list." + Long.toHexString(ClientService.idOf(group));
-    this.endpoint =
-        environment.transport().open(service, environment.eventLoop(NodeList.LOOP), this);
+    EventLoop loop = environment.eventLoop(NodeList.LOOP);
+    this.peers =
+        PeerService.open(
+            environment, service, loop, PROTOCOL, (from, asked) -> scope.call(() -> answer(asked)));
   }
 
   /** The components of those {@code nodes} that answer; each runs on the first node that has it. */
@@ -78,10 +83,15 @@ final class RemoteComponents implements Handler, Registration {
   }
 
   private CompletableFuture<List<String>> namesOn(NodeId node) {
-    return timeouts
-        .ask(node, timeout -> endpoint.request(node, new byte[0], timeout))
-        .thenApply(RemoteComponents::readNames)
-        .exceptionally(silent -> List.of());
+    return peers
+        .ask(node, Optional.empty())
+        .thenApply(result -> result.answer().flatMap(names -> names).orElse(List.of()));
+  }
+
+  private static byte[] writeNames(List<String> names) {
+    ByteWriter out = new ByteWriter().varint(names.size());
+    names.forEach(out::text);
+    return out.toByteArray();
   }
 
   private static List<String> readNames(byte[] answer) {
@@ -95,37 +105,20 @@ final class RemoteComponents implements Handler, Registration {
 
   private CompletableFuture<?> use(NodeId node, String name, SortedSet<NodeId> nodes) {
     Listing request = Listing.of(0, nodes).withComponents(List.of(name));
-    return endpoint.request(node, Listing.CODEC.encode(request), PATIENCE);
+    return peers.ask(node, Optional.of(request), PATIENCE).thenApply(Result::orThrow);
   }
 
-  @Override
-  public void onRequest(Request request) {
-    scope.then(
-        scope.call(() -> answer(request.payload())),
-        (answer, failure) -> {
-          if (failure == null) {
-            request.respond(answer);
-          } else {
-            request.fail(Failures.reason(failure));
-          }
-        });
-  }
-
-  private CompletableFuture<byte[]> answer(byte[] payload) {
-    if (payload.length > 0) {
-      Listing asked = Listing.CODEC.decode(payload);
-      return local
-          .useIfListed(asked.components().first(), asked.nodes())
-          .thenApply(done -> new byte[0]);
+  private CompletableFuture<Optional<List<String>>> answer(Optional<Listing> asked) {
+    if (asked.isEmpty()) {
+      return CompletableFuture.completedFuture(Optional.of(List.copyOf(local.names())));
     }
-    Collection<String> names = local.names();
-    ByteWriter out = new ByteWriter().varint(names.size());
-    names.forEach(out::text);
-    return CompletableFuture.completedFuture(out.toByteArray());
+    return local
+        .useIfListed(asked.get().components().first(), asked.get().nodes())
+        .thenApply(done -> Optional.empty());
   }
 
   @Override
   public void close() {
-    endpoint.close();
+    peers.close();
   }
 }

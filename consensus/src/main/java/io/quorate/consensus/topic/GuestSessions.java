@@ -6,7 +6,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.pubsub.Broker;
-import io.quorate.core.transport.Endpoint;
+import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.transport.Handler;
 import java.time.Duration;
 import java.util.List;
@@ -18,7 +18,7 @@ import java.util.function.Supplier;
 /** The {@link SessionFollower}s of a process outside the group. Thread-safe. */
 final class GuestSessions implements AutoCloseable {
   private final Scope scope;
-  private final Endpoint endpoint;
+  private final PeerChannel endpoint;
   private final Supplier<List<NodeId>> members;
 
   /** By session; owned by the loop. */
@@ -27,7 +27,7 @@ final class GuestSessions implements AutoCloseable {
   GuestSessions(Environment environment, String group, Supplier<List<NodeId>> members) {
     EventLoop loop = environment.eventLoop("topics");
     this.scope = new Scope(loop, environment.clock(), "topics " + group);
-    this.endpoint = environment.transport().open(FeedFrames.serviceOf(group), loop, Handler.NONE);
+    this.endpoint = PeerChannel.open(environment, FeedFrames.serviceOf(group), loop, Handler.NONE);
     this.members = members;
   }
 

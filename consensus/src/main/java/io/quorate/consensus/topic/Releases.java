@@ -5,15 +5,15 @@ import io.quorate.core.Clock;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Futures;
-import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.pubsub.BrokerCommand;
-import io.quorate.core.transport.Endpoint;
-import io.quorate.core.transport.Handler;
-import io.quorate.core.transport.Request;
+import io.quorate.core.remote.PeerService;
+import io.quorate.core.remote.Protocol;
+import io.quorate.core.remote.Responder;
+import io.quorate.core.remote.Result;
+import io.quorate.core.remote.WireFormat;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -34,7 +34,7 @@ import java.util.function.Supplier;
  * separate service, which 0.1 does not have. For a member that is down, its last answer to this
  * process counts.
  */
-final class Releases implements AutoCloseable {
+final class Releases implements Responder<byte[], Releases.Support>, AutoCloseable {
   /** Supports changing and deleting topics. */
   private static final int CHANGES = 1;
 
@@ -60,10 +60,29 @@ final class Releases implements AutoCloseable {
 
   private static final Duration PATIENCE = Duration.ofSeconds(5);
 
+  private static final Protocol<byte[], Support> PROTOCOL =
+      Protocol.control(
+          WireFormat.BYTES, new WireFormat<>(Support::encode, Support::decode), PATIENCE);
+
+  /** The answer to an empty request: the level in one byte, then the wall time in eight. */
+  record Support(int level, OptionalLong wallMillis) {
+    byte[] encode() {
+      return new ByteWriter().int8(level).int64(wallMillis.orElseThrow()).toByteArray();
+    }
+
+    /** Earlier releases send the level alone, or nothing. */
+    static Support decode(byte[] answer) {
+      ByteReader in = new ByteReader(answer);
+      return new Support(
+          answer.length == 0 ? 0 : in.uint8(),
+          in.remaining() >= Long.BYTES ? OptionalLong.of(in.int64()) : OptionalLong.empty());
+    }
+  }
+
   private final NodeId self;
   private final Supplier<Configuration> members;
   private final Clock clock;
-  private final Endpoint endpoint;
+  private final PeerService<byte[], Support> peers;
 
   /** The level in the last answer of each member. */
   private final Map<NodeId, Integer> levels = new ConcurrentSkipListMap<>();
@@ -84,28 +103,21 @@ final class Releases implements AutoCloseable {
     this.self = environment.self();
     this.members = members;
     this.clock = environment.clock();
-    this.endpoint =
-        environment
-            .transport()
-            .open(
-                "topics-" + group,
-                environment.eventLoop("topics"),
-                new Handler() {
-                  @Override
-                  public void onConnected(NodeId peer) {
-                    // The member may have restarted with another release.
-                    probed.remove(peer);
-                  }
+    this.peers =
+        PeerService.open(
+            environment, "topics-" + group, environment.eventLoop("topics"), PROTOCOL, this);
+  }
 
-                  @Override
-                  public void onRequest(Request request) {
-                    request.respond(
-                        new ByteWriter(1 + Long.BYTES)
-                            .int8(READ_AHEAD)
-                            .int64(clock.wallMillis())
-                            .toByteArray());
-                  }
-                });
+  @Override
+  public CompletableFuture<Support> answer(NodeId from, byte[] request) {
+    return CompletableFuture.completedFuture(
+        new Support(READ_AHEAD, OptionalLong.of(clock.wallMillis())));
+  }
+
+  @Override
+  public void onConnected(NodeId peer) {
+    // The member may have restarted with another release.
+    probed.remove(peer);
   }
 
   /** Returns whether some release does not support {@code command}. */
@@ -168,12 +180,12 @@ final class Releases implements AutoCloseable {
     }
     for (NodeId member : others()) {
       if (probed.add(member)) {
-        endpoint
-            .request(member, new byte[0], PATIENCE)
+        peers
+            .ask(member, new byte[0], PATIENCE)
             .whenComplete(
-                (answer, failure) -> {
-                  note(member, answer, failure);
-                  if (failure != null) {
+                (result, never) -> {
+                  note(member, result);
+                  if (result instanceof Result.Unanswered) {
                     probed.remove(member);
                   }
                 });
@@ -199,30 +211,31 @@ final class Releases implements AutoCloseable {
     for (NodeId member : others()) {
       boolean confirmed = levels.getOrDefault(member, 0) >= level;
       answers.add(
-          endpoint
-              .request(member, new byte[0], confirmed ? SHORT_PATIENCE : PATIENCE)
-              .handle(
-                  (answer, failure) ->
-                      silentToo
-                              || failure == null
-                              || Failures.cause(failure) instanceof NoServiceException
-                          ? requireLevel(level, member, answer, failure)
-                          : null));
+          peers
+              .ask(member, new byte[0], confirmed ? SHORT_PATIENCE : PATIENCE)
+              .thenAccept(
+                  result -> {
+                    if (note(member, result) || silentToo) {
+                      requireLevel(level, member, result);
+                    }
+                  }));
     }
     return Futures.all(answers);
   }
 
-  private void note(NodeId member, byte[] answer, Throwable failure) {
-    if (failure == null) {
-      levels.put(member, answer.length == 0 ? 0 : (int) answer[0]);
-    } else if (Failures.cause(failure) instanceof NoServiceException) {
+  /** Returns whether {@code result} shows the level of {@code member}. */
+  private boolean note(NodeId member, Result<Support> result) {
+    if (result instanceof Result.NotOpen) {
       levels.remove(member);
+      return true;
     }
+    result.answer().ifPresent(support -> levels.put(member, support.level()));
+    return result.answer().isPresent();
   }
 
-  private Void requireLevel(int level, NodeId member, byte[] answer, Throwable failure) {
-    note(member, answer, failure);
+  private void requireLevel(int level, NodeId member, Result<Support> result) {
     if (levels.getOrDefault(member, 0) < level) {
+      Throwable failure = result instanceof Result.Unanswered<?> its ? its.failure() : null;
       String why = failure == null ? "it runs an older release" : failure.getMessage();
       String what =
           switch (level) {
@@ -236,14 +249,13 @@ final class Releases implements AutoCloseable {
           what + " once all members support it; " + member + " has not confirmed it: " + why,
           failure);
     }
-    return null;
   }
 
   /** The present wall clocks of this node and of the members that answer at once. */
   CompletableFuture<List<Long>> clocks() {
     List<CompletableFuture<OptionalLong>> leads = new ArrayList<>();
     for (NodeId member : others()) {
-      leads.add(endpoint.request(member, new byte[0], SHORT_PATIENCE).handle(this::leadMillis));
+      leads.add(peers.ask(member, new byte[0], SHORT_PATIENCE).thenApply(this::leadMillis));
     }
     return Futures.all(leads)
         .thenApply(
@@ -264,14 +276,13 @@ final class Releases implements AutoCloseable {
    * The least time by which the clock in an answer is ahead of the monotonic clock. This node's
    * wall clock may be set before all answers are there, which must not move the others.
    */
-  private OptionalLong leadMillis(byte[] answer, Throwable failure) {
-    return failure == null && answer.length > Long.BYTES
-        ? OptionalLong.of(new ByteReader(answer, 1, Long.BYTES).int64() - monotonicMillis())
-        : OptionalLong.empty();
+  private OptionalLong leadMillis(Result<Support> result) {
+    OptionalLong its = result.answer().map(Support::wallMillis).orElse(OptionalLong.empty());
+    return its.isPresent() ? OptionalLong.of(its.getAsLong() - monotonicMillis()) : its;
   }
 
   @Override
   public void close() {
-    endpoint.close();
+    peers.close();
   }
 }

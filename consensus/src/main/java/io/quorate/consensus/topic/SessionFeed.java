@@ -10,8 +10,8 @@ import io.quorate.core.codec.MalformedException;
 import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.host.ClientSessions;
 import io.quorate.core.pubsub.host.SessionOutbox;
+import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.rights.ServesClients;
-import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Request;
 import java.util.ArrayList;
 import java.util.List;
@@ -28,7 +28,7 @@ final class SessionFeed implements ServesClients, AutoCloseable {
   private final RaftBroker broker;
   private final ClientSessions sessions;
   private final Scope scope;
-  private final Endpoint endpoint;
+  private final PeerChannel endpoint;
 
   SessionFeed(
       Environment environment,
@@ -41,7 +41,7 @@ final class SessionFeed implements ServesClients, AutoCloseable {
     this.broker = broker;
     this.sessions = sessions;
     this.scope = new Scope(loop, environment.clock(), "topics " + group);
-    this.endpoint = environment.transport().open(FeedFrames.serviceOf(group), loop, this);
+    this.endpoint = PeerChannel.open(environment, FeedFrames.serviceOf(group), loop, this);
   }
 
   @Override

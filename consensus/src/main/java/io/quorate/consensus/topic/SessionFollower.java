@@ -4,13 +4,12 @@ import io.quorate.consensus.topic.FeedFrames.Position;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.flow.RoundTrip;
 import io.quorate.core.pubsub.Broker;
-import io.quorate.core.transport.Endpoint;
+import io.quorate.core.remote.PeerChannel;
+import io.quorate.core.remote.Result;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -42,7 +41,7 @@ final class SessionFollower {
   }
 
   private final Scope scope;
-  private final Endpoint endpoint;
+  private final PeerChannel endpoint;
   private final Supplier<List<NodeId>> members;
   private final String session;
   private final Broker.Listener listener;
@@ -74,7 +73,7 @@ final class SessionFollower {
 
   SessionFollower(
       Scope scope,
-      Endpoint endpoint,
+      PeerChannel endpoint,
       Supplier<List<NodeId>> members,
       String session,
       Broker.Listener listener) {
@@ -125,7 +124,7 @@ final class SessionFollower {
             answered(member, answer, scope.nowNanos() - sentNanos);
           } else {
             // Members of releases up to e35e56a9 lack the service.
-            failed(member, Failures.cause(failure) instanceof NoServiceException);
+            failed(member, Result.ofFailure(failure) instanceof Result.NotOpen);
           }
         });
   }

@@ -14,12 +14,12 @@ import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.identity.ActiveTransport;
 import io.quorate.core.identity.Identity;
+import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.rights.Rights;
 import io.quorate.core.rights.ServesClients;
 import io.quorate.core.status.Judge;
 import io.quorate.core.status.StatusCodec;
 import io.quorate.core.status.Survey;
-import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Request;
 import io.quorate.core.transport.Transport;
 import io.quorate.core.transport.rpc.ReportsListening;
@@ -62,7 +62,7 @@ public final class Admin {
   private final Probes probes;
   private final Transfers transfers;
   private final ActiveTransport transport;
-  private volatile Endpoint endpoint;
+  private volatile PeerChannel endpoint;
 
   /** Empty on a node without files, and in a simulation. */
   private final Optional<StoreIdentity> storeIdentity;
@@ -99,7 +99,7 @@ public final class Admin {
     if (endpoint != null) {
       endpoint.close();
     }
-    endpoint = next.open(SERVICE, loop, new Requests());
+    endpoint = PeerChannel.open(environment, next, SERVICE, loop, new Requests());
   }
 
   /** The service of a node. */

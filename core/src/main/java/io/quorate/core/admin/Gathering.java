@@ -2,7 +2,7 @@ package io.quorate.core.admin;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.NoServiceException;
+import io.quorate.core.remote.Result;
 import io.quorate.core.status.NodeStatus;
 import io.quorate.core.status.StatusCodec;
 import io.quorate.core.status.Survey;
@@ -50,7 +50,9 @@ final class Gathering {
   private static NodeStatus missing(String node, Throwable cause) {
     return StatusCodec.missing(
         node,
-        cause instanceof NoServiceException ? NodeStatus.State.OLDER : NodeStatus.State.SILENT,
+        Result.ofFailure(cause) instanceof Result.NotOpen
+            ? NodeStatus.State.OLDER
+            : NodeStatus.State.SILENT,
         Failures.reason(cause));
   }
 

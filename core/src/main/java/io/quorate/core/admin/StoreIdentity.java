@@ -6,15 +6,15 @@ import io.quorate.core.NodeId;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.codec.MalformedException;
-import io.quorate.core.flow.Timeouts;
 import io.quorate.core.identity.ClusterId;
 import io.quorate.core.identity.Identity;
+import io.quorate.core.remote.PeerService;
+import io.quorate.core.remote.Protocol;
+import io.quorate.core.remote.Responder;
+import io.quorate.core.remote.Result;
+import io.quorate.core.remote.WireFormat;
 import io.quorate.core.status.Part;
 import io.quorate.core.status.StatusCodec;
-import io.quorate.core.transport.Endpoint;
-import io.quorate.core.transport.Handler;
-import io.quorate.core.transport.Request;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
  * others have answered that they have none. Requests and answers hold the sender's {@link
  * ClusterId}, or nothing. Owned by the scope.
  */
-final class StoreIdentity implements Handler {
+final class StoreIdentity {
   private static final Logger log = LoggerFactory.getLogger(Identity.class);
   private static final String SERVICE = "quorate.identity";
   private static final long FIRST_PAUSE_NANOS = 20_000_000L;
@@ -43,8 +43,7 @@ final class StoreIdentity implements Handler {
   private final Identity identity;
   private final Scope scope;
   private final Components components;
-  private final Timeouts timeouts;
-  private final Endpoint endpoint;
+  private final PeerService<Optional<ClusterId>, Optional<ClusterId>> peers;
 
   private EventLoop.Timer next = () -> {};
   private long pauseNanos;
@@ -56,8 +55,14 @@ final class StoreIdentity implements Handler {
     this.identity = identity;
     this.scope = new Scope(loop, environment.clock(), "identity");
     this.components = components;
-    this.timeouts = new Timeouts(environment.clock(), Duration.ofSeconds(2));
-    this.endpoint = environment.transport().open(SERVICE, loop, this);
+    WireFormat<Optional<ClusterId>> format = WireFormat.of(ClusterId.CODEC).orEmpty();
+    this.peers =
+        PeerService.open(
+            environment,
+            SERVICE,
+            loop,
+            Protocol.control(format, format, Duration.ofSeconds(2)),
+            Responder.immediate(this::answer));
   }
 
   /** Any thread: asks the members soon, since they or their ids may have changed. */
@@ -96,25 +101,15 @@ final class StoreIdentity implements Handler {
     }
     draws = environment.self().compareTo(members.first()) < 0;
     List<NodeId> asked = members.stream().limit(draws ? members.size() : FEW).toList();
-    List<CompletableFuture<Optional<ClusterId>>> answers = asked.stream().map(this::ask).toList();
-    return Futures.all(answers)
-        .handle((all, silent) -> choose(answers, silent == null))
+    return Futures.values(asked.stream().map(member -> peers.ask(member, identity.id())).toList())
+        .thenApply(this::choose)
         .thenCompose(id -> id.map(it -> keep(it, asked)).orElse(CompletableFuture.allOf()));
   }
 
-  private CompletableFuture<Optional<ClusterId>> ask(NodeId member) {
-    return timeouts
-        .ask(member, timeout -> endpoint.request(member, own(), timeout))
-        .thenApply(StoreIdentity::decode);
-  }
-
-  private Optional<ClusterId> choose(
-      List<CompletableFuture<Optional<ClusterId>>> answers, boolean complete) {
+  private Optional<ClusterId> choose(List<Result<Optional<ClusterId>>> results) {
     List<ClusterId> ids =
-        answers.stream()
-            .filter(answer -> !answer.isCompletedExceptionally())
-            .flatMap(answer -> answer.join().stream())
-            .toList();
+        results.stream().flatMap(result -> result.answer().flatMap(id -> id).stream()).toList();
+    boolean complete = results.stream().allMatch(result -> result instanceof Result.Answered);
     if (ids.isEmpty() && complete && draws) {
       return Optional.of(ClusterId.draw(environment, environment.self().value(), 0));
     }
@@ -133,27 +128,13 @@ final class StoreIdentity implements Handler {
               }
               return id;
             })
-        .thenRun(() -> members.forEach(this::ask));
+        .thenRun(() -> members.forEach(member -> peers.ask(member, identity.id())));
   }
 
-  private byte[] own() {
-    return identity.id().map(ClusterId.CODEC::encode).orElse(new byte[0]);
-  }
-
-  private static Optional<ClusterId> decode(byte[] bytes) {
-    return bytes.length == 0 ? Optional.empty() : Optional.of(ClusterId.CODEC.decode(bytes));
-  }
-
-  @Override
-  public void onRequest(Request request) {
-    try {
-      boolean news = decode(request.payload()).isPresent();
-      if (news || draws && environment.self().compareTo(request.from()) < 0) {
-        lookAfter(FIRST_PAUSE_NANOS);
-      }
-      request.respond(own());
-    } catch (MalformedException e) {
-      request.refuse(e.getMessage());
+  private Optional<ClusterId> answer(NodeId from, Optional<ClusterId> its) {
+    if (its.isPresent() || draws && environment.self().compareTo(from) < 0) {
+      lookAfter(FIRST_PAUSE_NANOS);
     }
+    return identity.id();
   }
 }

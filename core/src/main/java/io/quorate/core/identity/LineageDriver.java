@@ -8,9 +8,9 @@ import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
-import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import java.util.List;
 import java.util.Set;
@@ -51,7 +51,7 @@ public final class LineageDriver implements Handler {
 
   private Scope scope;
   private Executor blocking;
-  private volatile Endpoint endpoint;
+  private volatile PeerChannel endpoint;
   private Environment environment;
   private boolean renewsAtClose;
   private long ticks;
@@ -86,11 +86,11 @@ public final class LineageDriver implements Handler {
       environment = node;
       scope = new Scope(loop, clock, SERVICE);
       blocking = node.blockingExecutor("identity");
-      endpoint = node.transport().open(SERVICE, loop, this);
+      endpoint = PeerChannel.open(node, SERVICE, loop, this);
       scope.execute(this::tick);
     } else {
       endpoint.close();
-      endpoint = node.transport().open(SERVICE, environment.eventLoop("admin"), this);
+      endpoint = PeerChannel.open(node, SERVICE, environment.eventLoop("admin"), this);
     }
   }
 

@@ -10,6 +10,7 @@ import io.quorate.core.callback.Scope;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
+import io.quorate.core.transport.Transport;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
@@ -31,12 +32,17 @@ public final class PeerChannel implements AutoCloseable {
   private final TrafficGate gate;
   private final Endpoint endpoint;
 
-  private PeerChannel(Environment environment, String service, EventLoop loop, Handler handler) {
+  private PeerChannel(
+      Environment environment,
+      Transport transport,
+      String service,
+      EventLoop loop,
+      Handler handler) {
     this.self = environment.self();
     this.scope = new Scope(loop, environment.clock(), service);
     this.handler = handler;
     this.gate = new TrafficGate(environment, scope);
-    this.endpoint = environment.transport().open(service, loop, handler);
+    this.endpoint = transport.open(service, loop, handler);
   }
 
   /**
@@ -47,12 +53,27 @@ public final class PeerChannel implements AutoCloseable {
    */
   public static PeerChannel open(
       Environment environment, String service, EventLoop loop, Handler handler) {
-    return new PeerChannel(environment, service, loop, handler);
+    return open(environment, environment.transport(), service, loop, handler);
+  }
+
+  /** As the other method, on a transport that has replaced the one of {@code environment}. */
+  public static PeerChannel open(
+      Environment environment,
+      Transport transport,
+      String service,
+      EventLoop loop,
+      Handler handler) {
+    return new PeerChannel(environment, transport, service, loop, handler);
   }
 
   /** As {@link Endpoint#request}, for {@link Traffic#CONTROL}. */
   public CompletableFuture<byte[]> request(NodeId to, byte[] payload, Duration timeout) {
     return request(to, payload, timeout, Traffic.CONTROL, 0);
+  }
+
+  /** As {@link #request(NodeId, byte[], Duration)}, with the time-out that the peer needs. */
+  public CompletableFuture<byte[]> request(NodeId to, byte[] payload, RequestTimeouts timeouts) {
+    return request(to, payload, timeouts, Traffic.CONTROL, 0);
   }
 
   /**
@@ -97,7 +118,10 @@ public final class PeerChannel implements AutoCloseable {
 
   /** As {@link Endpoint#request}, for bytes that the caller has counted against a budget. */
   public CompletableFuture<byte[]> requestAdmitted(NodeId to, byte[] payload, Duration timeout) {
-    return to.equals(self) ? requestHere(payload, timeout) : endpoint.request(to, payload, timeout);
+    // Without a handler, a request to this node is a mistake, which the transport explains.
+    return to.equals(self) && handler != Handler.NONE
+        ? requestHere(payload, timeout)
+        : endpoint.request(to, payload, timeout);
   }
 
   private CompletableFuture<byte[]> requestHere(byte[] payload, Duration timeout) {
@@ -151,6 +175,11 @@ public final class PeerChannel implements AutoCloseable {
   /** See {@link Endpoint#level}. */
   public int level(NodeId peer) {
     return endpoint.level(peer);
+  }
+
+  /** The monotonic time of this node. */
+  public long nowNanos() {
+    return scope.nowNanos();
   }
 
   /** See {@link Endpoint#flush}. */

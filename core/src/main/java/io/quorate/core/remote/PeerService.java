@@ -3,7 +3,6 @@ package io.quorate.core.remote;
 import io.quorate.core.Clock;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
-import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
@@ -76,18 +75,27 @@ public final class PeerService<Q, A> implements AutoCloseable {
    * request to this node is neither encoded nor timed.
    *
    * @return completes in a later task of the loop, and never fails
-   * @throws IllegalArgumentException if the request is larger than {@link #maxPayloadBytes}
+   * @throws IllegalArgumentException if the request is larger than the transport allows
    */
   public CompletableFuture<Result<A>> ask(NodeId peer, Q request) {
-    return ask(peer, request, Optional.empty());
+    return ask(peer, request, Optional.empty(), false);
   }
 
   /** As {@link #ask(NodeId, Object)}, with a fixed time-out. */
   public CompletableFuture<Result<A>> ask(NodeId peer, Q request, Duration timeout) {
-    return ask(peer, request, Optional.of(timeout));
+    return ask(peer, request, Optional.of(timeout), false);
   }
 
-  private CompletableFuture<Result<A>> ask(NodeId peer, Q request, Optional<Duration> timeout) {
+  /**
+   * As {@link #ask(NodeId, Object, Duration)}, for a request that the caller has counted against a
+   * budget.
+   */
+  public CompletableFuture<Result<A>> askAdmitted(NodeId peer, Q request, Duration timeout) {
+    return ask(peer, request, Optional.of(timeout), true);
+  }
+
+  private CompletableFuture<Result<A>> ask(
+      NodeId peer, Q request, Optional<Duration> timeout, boolean isAdmitted) {
     if (peer.equals(self)) {
       return askHere(request);
     }
@@ -98,15 +106,21 @@ public final class PeerService<Q, A> implements AutoCloseable {
     synchronized (this) {
       answerBytes = measured.answers.bytes();
     }
+    CompletableFuture<byte[]> sent;
+    if (timeout.isEmpty()) {
+      sent = channel.request(peer, payload, measured.timeouts, kind.traffic(), answerBytes);
+    } else if (isAdmitted) {
+      sent = channel.requestAdmitted(peer, payload, timeout.get());
+    } else {
+      sent = channel.request(peer, payload, timeout.get(), kind.traffic(), answerBytes);
+    }
     CompletableFuture<Result<A>> result = new CompletableFuture<>();
     scope.then(
-        timeout.isPresent()
-            ? channel.request(peer, payload, timeout.get(), kind.traffic(), answerBytes)
-            : channel.request(peer, payload, measured.timeouts, kind.traffic(), answerBytes),
+        sent,
         (answer, failure) ->
             result.complete(
                 failure == null
-                    ? decode(peer, answer, measured)
+                    ? decode(answer, measured)
                     : classify(failure, timeout.isEmpty() && measured.timeouts.mayBeSlow(peer))));
     return result;
   }
@@ -126,16 +140,11 @@ public final class PeerService<Q, A> implements AutoCloseable {
     return result;
   }
 
-  private Result<A> decode(NodeId peer, byte[] answer, Measurements measured) {
+  private Result<A> decode(byte[] answer, Measurements measured) {
     synchronized (this) {
       measured.answers.saw(answer.length);
     }
-    try {
-      return new Result.Answered<>(protocol.answers().decoder().apply(answer));
-    } catch (RuntimeException e) {
-      String reason = "the answer of " + peer + " is malformed: " + Failures.reason(e);
-      return new Result.Unreachable<>(new IndeterminateException(reason, e), false);
-    }
+    return new Result.Answered<>(answer).map(protocol.answers().decoder());
   }
 
   private Result<A> classify(Throwable failure, boolean mayBeSlow) {
@@ -148,15 +157,18 @@ public final class PeerService<Q, A> implements AutoCloseable {
   private synchronized Measurements measurementsOf(RequestKind kind) {
     return measurements.computeIfAbsent(
         kind,
-        first ->
-            new Measurements(
-                new RequestTimeouts(clock, kind.minTimeout(), kind.maxTimeout()),
-                new AnswerSize()));
+        first -> {
+          // The first requests of a kind go to many peers, and must not wait for each other.
+          AnswerSize answers = new AnswerSize();
+          answers.saw(0);
+          return new Measurements(
+              new RequestTimeouts(clock, kind.minTimeout(), kind.maxTimeout()), answers);
+        });
   }
 
-  /** See {@link Endpoint#maxPayloadBytes}. */
-  public int maxPayloadBytes() {
-    return channel.maxPayloadBytes();
+  /** See {@link Endpoint#level}. */
+  public int level(NodeId peer) {
+    return channel.level(peer);
   }
 
   /** Stops answering; pending requests end as unreachable. */
@@ -184,13 +196,21 @@ public final class PeerService<Q, A> implements AutoCloseable {
         answering = CompletableFuture.failedFuture(e);
       }
       answering
-          .thenAccept(answer -> request.respond(protocol.answers().encoder().apply(answer)))
+          .thenAccept(answer -> respond(request, protocol.answers().encoder().apply(answer)))
           .whenComplete(
               (sent, failure) -> {
                 if (failure != null) {
                   reject(request, Failures.cause(failure));
                 }
               });
+    }
+
+    private void respond(Request request, byte[] answer) {
+      if (answer.length > channel.maxPayloadBytes()) {
+        request.fail("the answer has " + answer.length + " bytes, more than a message carries");
+      } else {
+        request.respond(answer);
+      }
     }
 
     private void reject(Request request, Throwable failure) {

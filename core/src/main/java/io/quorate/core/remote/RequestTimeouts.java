@@ -115,6 +115,11 @@ public final class RequestTimeouts {
     }
   }
 
+  /** The lower limit of all time-outs. */
+  public Duration min() {
+    return Duration.ofNanos(minNanos);
+  }
+
   /** The time-out of the next request to {@code to}. */
   public synchronized long timeoutNanos(NodeId to) {
     Peer peer = peers.get(to);

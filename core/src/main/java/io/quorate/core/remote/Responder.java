@@ -2,9 +2,12 @@ package io.quorate.core.remote;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.transport.Handler;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
+import java.util.function.Supplier;
 
 /** Answers the requests to a {@link PeerService}. Called on its event loop; must not block. */
 @FunctionalInterface
@@ -22,6 +25,15 @@ public interface Responder<Q, A> {
 
   /** See {@link Handler#onDisconnected}. */
   default void onDisconnected(NodeId peer) {}
+
+  /** Turns each failure of {@code answer} into a refusal, for a request that is safe to repeat. */
+  static <A> CompletableFuture<A> refusingOnFailure(Supplier<CompletableFuture<A>> answer) {
+    return Futures.begun(answer)
+        .exceptionally(
+            failure -> {
+              throw new RefusedException(Failures.reason(failure), Failures.cause(failure));
+            });
+  }
 
   /** A responder that has each answer at once. */
   static <Q, A> Responder<Q, A> immediate(BiFunction<NodeId, Q, A> answers) {

@@ -1,10 +1,12 @@
 package io.quorate.core.remote;
 
+import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.callback.PeerRefusedException;
 import java.util.Optional;
+import java.util.function.Function;
 
 /** The outcome of a request to a peer. Only {@link Answered} is a success. */
 public sealed interface Result<A> {
@@ -60,6 +62,20 @@ public sealed interface Result<A> {
       throw unanswered.failure();
     }
     return ((Answered<A>) this).value();
+  }
+
+  /** Decodes or converts the answer. If {@code decoder} throws, the answer counts as malformed. */
+  @SuppressWarnings("unchecked") // The other outcomes hold no answer.
+  default <B> Result<B> map(Function<A, B> decoder) {
+    if (!(this instanceof Answered<A> answered)) {
+      return (Result<B>) this;
+    }
+    try {
+      return new Answered<>(decoder.apply(answered.value()));
+    } catch (RuntimeException e) {
+      String reason = "the peer's answer is malformed: " + Failures.reason(e);
+      return new Unreachable<>(new IndeterminateException(reason, e), false);
+    }
   }
 
   /** Returns whether the peer may only have needed more time. */

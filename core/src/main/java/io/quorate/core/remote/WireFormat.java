@@ -4,6 +4,7 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.MalformedException;
+import java.util.Optional;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
 
@@ -20,6 +21,26 @@ public record WireFormat<T>(Function<T, byte[]> encoder, Function<byte[], T> dec
   /** The format of {@code codec}. */
   public static <T> WireFormat<T> of(Codec<T> codec) {
     return new WireFormat<>(codec::encode, codec::decode);
+  }
+
+  /** The format of {@code codec}, in which all messages but those of {@code type} are malformed. */
+  public static <M, T extends M> WireFormat<T> of(Codec<M> codec, Class<T> type) {
+    return new WireFormat<>(
+        codec::encode,
+        bytes -> {
+          M message = codec.decode(bytes);
+          if (!type.isInstance(message)) {
+            throw new MalformedException("the message is no " + type.getSimpleName());
+          }
+          return type.cast(message);
+        });
+  }
+
+  /** This format, with an empty payload for an absent message. */
+  public WireFormat<Optional<T>> orEmpty() {
+    return new WireFormat<>(
+        message -> message.map(encoder).orElse(new byte[0]),
+        bytes -> bytes.length == 0 ? Optional.empty() : Optional.of(decoder.apply(bytes)));
   }
 
   /**

@@ -116,7 +116,7 @@ class PeerServiceTest {
     onB.close();
 
     open(b, "echo", Protocol.control(TEXT, later, SECOND));
-    assertThat(failureOf(ask(B, "hi"))).hasMessageContaining("the answer of b is malformed");
+    assertThat(failureOf(ask(B, "hi"))).hasMessageContaining("answer is malformed");
   }
 
   @Test

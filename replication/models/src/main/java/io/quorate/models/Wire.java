@@ -5,12 +5,12 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Futures;
-import io.quorate.core.callback.Scope;
-import io.quorate.core.transport.Endpoint;
-import io.quorate.core.transport.Handler;
-import io.quorate.core.transport.Request;
+import io.quorate.core.remote.PeerService;
+import io.quorate.core.remote.Protocol;
+import io.quorate.core.remote.RequestKind;
+import io.quorate.core.remote.Responder;
+import io.quorate.core.remote.Result;
+import io.quorate.core.remote.WireFormat;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
@@ -32,18 +32,32 @@ final class Wire {
         throw new RefusedException("the node has no open model registry");
       };
 
+  private static final Duration MIN_TIMEOUT = Duration.ofSeconds(1);
+  private static final RequestKind CONTROL =
+      new RequestKind("control", io.quorate.core.remote.Traffic.CONTROL, MIN_TIMEOUT);
+  private static final RequestKind READ =
+      new RequestKind("read", io.quorate.core.remote.Traffic.FOREGROUND, MIN_TIMEOUT);
+  private static final Protocol<Message, Message> PROTOCOL =
+      new Protocol<>(
+          WireFormat.of(MessageCodec.INSTANCE),
+          WireFormat.of(MessageCodec.INSTANCE),
+          request ->
+              request instanceof Message.ReadCatalog || request instanceof Message.ReadManifest
+                  ? READ
+                  : CONTROL);
+
   private final NodeId self;
-  private final Scope scope;
-  private final Endpoint replicas;
-  private final Endpoint callers;
+  private final PeerService<Message, Message> replicas;
+  private final PeerService<Message, Message> callers;
   private volatile Receiver receiver = CLOSED;
 
   private Wire(Environment environment) {
     EventLoop loop = environment.eventLoop(ModelRegistry.KIND);
     this.self = environment.self();
-    this.scope = new Scope(loop, environment.clock(), "the model registry");
-    this.replicas = environment.transport().open("quorate.models", loop, new Service(false));
-    this.callers = environment.transport().open("quorate.replicas", loop, new Service(true));
+    this.replicas =
+        PeerService.open(environment, "quorate.models", loop, PROTOCOL, new Service(false));
+    this.callers =
+        PeerService.open(environment, "quorate.replicas", loop, PROTOCOL, new Service(true));
   }
 
   /** The wire that the registry and the directories of a node share. It closes with the node. */
@@ -59,21 +73,17 @@ final class Wire {
     return () -> receiver = CLOSED;
   }
 
-  /** Sends a request. The result completes on the registry's event loop, or at once. */
+  /** Sends a request. The result completes on the registry's event loop. */
   CompletableFuture<Message> ask(NodeId node, Message request, Duration timeout) {
-    if (node.equals(self)) {
-      return scope.call(() -> answer(self, request));
-    }
-    return (request instanceof Message.Resolve ? callers : replicas)
-        .request(node, MessageCodec.INSTANCE.encode(request), timeout)
-        .thenApply(MessageCodec.INSTANCE::decode);
+    PeerService<Message, Message> service = request instanceof Message.Resolve ? callers : replicas;
+    // A download counts its chunks against the node's budget itself.
+    return (request instanceof Message.ReadChunk
+            ? service.askAdmitted(node, request, timeout)
+            : service.ask(node, request, timeout))
+        .thenApply(Result::orThrow);
   }
 
-  private CompletableFuture<Message> answer(NodeId from, Message request) {
-    return receiver.answer(from, request).thenApply(Message.class::cast);
-  }
-
-  private final class Service implements Handler {
+  private final class Service implements Responder<Message, Message> {
     private final boolean isForCallers;
 
     Service(boolean isForCallers) {
@@ -81,23 +91,12 @@ final class Wire {
     }
 
     @Override
-    public void onRequest(Request request) {
-      Futures.begun(() -> answer(request.from(), permitted(request.payload())))
-          .thenAccept(answer -> request.respond(MessageCodec.INSTANCE.encode(answer)))
-          .whenComplete(
-              (sent, failure) -> {
-                if (failure != null) {
-                  request.refuse(Failures.reason(failure));
-                }
-              });
-    }
-
-    private Message permitted(byte[] payload) {
-      Message request = MessageCodec.INSTANCE.decode(payload);
+    public CompletableFuture<Message> answer(NodeId from, Message request) {
       if (isForCallers && !(request instanceof Message.Resolve)) {
         throw new RefusedException("this service only lists replicas");
       }
-      return request;
+      return Responder.refusingOnFailure(
+          () -> receiver.answer(from, request).thenApply(Message.class::cast));
     }
 
     @Override

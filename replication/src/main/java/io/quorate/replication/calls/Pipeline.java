@@ -4,9 +4,12 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.flow.Window;
 import io.quorate.core.remote.BulkTraffic;
+import io.quorate.core.remote.PeerChannel;
+import io.quorate.core.remote.RequestTimeouts;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.LinkedHashSet;
@@ -21,7 +24,8 @@ import java.util.function.Supplier;
  * event loop, on which all futures complete.
  */
 public final class Pipeline {
-  private final Requests requests;
+  private final PeerChannel channel;
+  private final RequestTimeouts timeouts;
   private final NodeId peer;
   private final Window window;
   private final DiskCredit credit;
@@ -45,9 +49,11 @@ public final class Pipeline {
       Optional<byte[]> receipt,
       CompletableFuture<byte[]> answer) {}
 
-  /** Creates a pipeline; {@code loop} is that of the endpoint of {@code requests}. */
-  public Pipeline(Requests requests, NodeId peer, Window window, EventLoop loop) {
-    this.requests = requests;
+  /** Creates a pipeline; {@code loop} is that of {@code channel}. */
+  public Pipeline(
+      PeerChannel channel, RequestTimeouts timeouts, NodeId peer, Window window, EventLoop loop) {
+    this.channel = channel;
+    this.timeouts = timeouts;
     this.peer = peer;
     this.window = window;
     this.credit = new DiskCredit(window);
@@ -123,7 +129,7 @@ public final class Pipeline {
         || !postponed.isEmpty()
         || !credit.hasRoom()
         || heldBytes + window.flyingBytes() >= window.maxBytes()
-        || !window.hasRoom(requests.isCrowded(peer))) {
+        || !window.hasRoom(channel.isCrowded(peer))) {
       return;
     }
     inTurn = true;
@@ -141,27 +147,28 @@ public final class Pipeline {
   /** Returns false if the call must wait for the answer to another one. */
   private boolean send(Call call) {
     boolean isAlone = window.flyingBytes() == 0;
-    if (!isAlone && !requests.isWritable(peer)) {
+    if (!isAlone && !channel.isWritable(peer)) {
       return false;
     }
     CompletableFuture<byte[]> asked;
     try {
-      asked = requests.send(peer, call.payload);
+      asked = timeouts.ask(peer, timeout -> channel.requestAdmitted(peer, call.payload, timeout));
     } catch (IllegalArgumentException tooLarge) {
       call.answer.completeExceptionally(tooLarge);
       return true;
     }
-    Window.Piece piece = window.sent(call.payload.length + call.answerBytes, requests.nowNanos());
+    Window.Piece piece = window.sent(call.payload.length + call.answerBytes, channel.nowNanos());
     if (asked.isCompletedExceptionally() && !isAlone) {
       // The transport's queue may be full of this transfer's own pieces.
       window.lost(piece);
       return false;
     }
-    boolean isFull = !isAlone && !requests.isWritable(peer);
+    boolean isFull = !isAlone && !channel.isWritable(peer);
     flying.add(piece);
     call.receipt.ifPresent(receipt -> askForReceipt(receipt, piece));
     asked.whenCompleteAsync(
-        (answer, failure) -> {
+        (answer, wrapped) -> {
+          Throwable failure = Failures.cause(wrapped);
           if (failure == null) {
             land(piece, call.payload.length + answer.length);
           } else if (flying.remove(piece)) {
@@ -182,8 +189,9 @@ public final class Pipeline {
   }
 
   private void askForReceipt(byte[] receipt, Window.Piece piece) {
-    requests
-        .sendUnmeasured(peer, receipt)
+    // Unmeasured, since its quick answer must not shorten the time-out of the pieces.
+    channel
+        .request(peer, receipt, timeouts.min())
         .whenCompleteAsync(
             (answer, failure) -> {
               // If the receipt fails, the outcome of the piece takes its place.
@@ -197,7 +205,7 @@ public final class Pipeline {
 
   private void land(Window.Piece piece, int carriedBytes) {
     if (flying.remove(piece)) {
-      window.answered(piece, carriedBytes, requests.nowNanos());
+      window.answered(piece, carriedBytes, channel.nowNanos());
     }
   }
 

@@ -1,12 +1,17 @@
 package io.quorate.replication.calls;
 
+import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
+import io.quorate.core.NodeId;
 import io.quorate.core.Text;
-import io.quorate.core.transport.Endpoint;
+import io.quorate.core.remote.PeerChannel;
+import io.quorate.core.remote.PeerService;
+import io.quorate.core.remote.Protocol;
+import io.quorate.core.remote.Responder;
 import io.quorate.core.transport.Handler;
-import io.quorate.core.transport.Transport;
 import java.util.Arrays;
 import java.util.HexFormat;
+import java.util.function.Function;
 
 /**
  * Identifies a store among others of its kind on the same node, in the names of its services and in
@@ -78,13 +83,31 @@ public record StoreName(String value, long generation) {
    * @throws IllegalStateException if a store of this name is open on the node; the message says
    *     what to do
    */
-  public Endpoint open(Transport transport, String kind, EventLoop loop, Handler handler) {
+  public PeerChannel open(Environment environment, String kind, EventLoop loop, Handler handler) {
+    return open(
+        environment.self(), kind, name -> PeerChannel.open(environment, name, loop, handler));
+  }
+
+  /** As the other method, for a service with a {@link Protocol}. */
+  public <Q, A> PeerService<Q, A> open(
+      Environment environment,
+      String kind,
+      EventLoop loop,
+      Protocol<Q, A> protocol,
+      Responder<Q, A> responder) {
+    return open(
+        environment.self(),
+        kind,
+        name -> PeerService.open(environment, name, loop, protocol, responder));
+  }
+
+  private <T> T open(NodeId self, String kind, Function<String, T> opener) {
     try {
-      return transport.open(service(kind), loop, handler);
+      return opener.apply(service(kind));
     } catch (IllegalStateException e) {
       throw new IllegalStateException(
           "node "
-              + transport.self()
+              + self
               + " cannot open the service "
               + service(kind)
               + ": give each of several stores of one kind a name of its own, by withName in its"

@@ -4,15 +4,16 @@ import io.quorate.core.Clock;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Futures;
-import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
-import io.quorate.core.codec.MalformedException;
-import io.quorate.core.transport.Endpoint;
-import io.quorate.core.transport.Handler;
-import io.quorate.core.transport.Request;
+import io.quorate.core.remote.PeerService;
+import io.quorate.core.remote.Protocol;
+import io.quorate.core.remote.RequestKind;
+import io.quorate.core.remote.Responder;
+import io.quorate.core.remote.Result;
+import io.quorate.core.remote.Traffic;
+import io.quorate.core.remote.WireFormat;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
@@ -38,14 +39,19 @@ public final class Zones implements AutoCloseable {
   private static final int VERSION = 1;
   private static final int MAX_NAME_BYTES = 64;
   private static final long OPENING_NANOS = 5_000_000_000L;
-  private static final Duration MIN_TIMEOUT = Duration.ofSeconds(1);
-  private static final Duration MAX_TIMEOUT = Duration.ofSeconds(8);
+  private static final RequestKind KIND =
+      new RequestKind("zones", Traffic.CONTROL, Duration.ofSeconds(1))
+          .withMaxTimeout(Duration.ofSeconds(8));
+  private static final Protocol<String, Map<NodeId, String>> PROTOCOL =
+      new Protocol<>(
+          WireFormat.versioned(
+              VERSION, "zone", ByteWriter::text, in -> in.text(MAX_NAME_BYTES, "zone")),
+          WireFormat.versioned(VERSION, "zones", Zones::write, Zones::read),
+          zone -> KIND);
 
   private final NodeId self;
-  private final EventLoop loop;
   private final Clock clock;
-  private final Optional<Endpoint> endpoint;
-  private final Optional<Requests> requests;
+  private final Optional<PeerService<String, Map<NodeId, String>>> peers;
 
   /** A node's own statement replaces the reports of other nodes. */
   private final Map<NodeId, String> known = new TreeMap<>();
@@ -58,25 +64,18 @@ public final class Zones implements AutoCloseable {
   /** Opens {@code service} if this node has a zone. */
   public Zones(Environment environment, String service, EventLoop loop) {
     this.self = environment.self();
-    this.loop = loop;
     this.clock = environment.clock();
     environment.zone().ifPresent(zone -> known.put(self, zone));
-    Handler handler =
-        new Handler() {
-          @Override
-          public void onRequest(Request request) {
-            answer(request);
-          }
-        };
-    this.endpoint =
-        environment.zone().map(z -> environment.transport().open(service, loop, handler));
-    this.requests =
-        endpoint.map(its -> new Requests(its, environment.clock(), MIN_TIMEOUT, MAX_TIMEOUT));
+    Responder<String, Map<NodeId, String>> responder = Responder.immediate(this::answer);
+    this.peers =
+        environment
+            .zone()
+            .map(zone -> PeerService.open(environment, service, loop, PROTOCOL, responder));
   }
 
   /** Returns whether this node has a zone. */
   public boolean isStated() {
-    return endpoint.isPresent();
+    return peers.isPresent();
   }
 
   /** The last known zone of {@code node}, which may be down now. */
@@ -126,53 +125,48 @@ public final class Zones implements AutoCloseable {
     if (node.equals(self)) {
       return CompletableFuture.completedFuture(of(self));
     }
-    return requests
-        .orElseThrow()
-        .send(node, new ByteWriter().int8(VERSION).text(known.get(self)).toByteArray())
-        .thenApplyAsync(answer -> learn(node, answer), loop)
-        .handleAsync(
-            (zone, failure) -> {
-              if (failure != null) {
-                log.debug("zone not learned node={}", node, failure);
-                if (Failures.cause(failure) instanceof NoServiceException) {
-                  withoutSinceNanos.putIfAbsent(node, clock.monotonicNanos());
-                }
-                return Optional.empty();
-              }
-              return zone;
-            },
-            loop);
+    return peers.orElseThrow().ask(node, known.get(self)).thenApply(result -> learn(node, result));
   }
 
-  private Optional<String> learn(NodeId from, byte[] answer) {
-    ByteReader in = new ByteReader(answer);
-    in.expectVersion(VERSION, "zones");
-    for (int left = in.count(2, "zones"); left > 0; left--) {
-      NodeId node = NodeId.of(in.text(MAX_NAME_BYTES, "node"));
-      String zone = in.text(MAX_NAME_BYTES, "zone");
-      if (node.equals(from) || !known.containsKey(node)) {
-        put(node, zone);
+  private Optional<String> learn(NodeId from, Result<Map<NodeId, String>> result) {
+    if (result instanceof Result.Unanswered<?> unanswered) {
+      log.debug("zone not learned node={}", from, unanswered.failure());
+      if (result instanceof Result.NotOpen) {
+        withoutSinceNanos.putIfAbsent(from, clock.monotonicNanos());
       }
+      return Optional.empty();
     }
+    result
+        .orThrow()
+        .forEach(
+            (node, zone) -> {
+              if (node.equals(from) || !known.containsKey(node)) {
+                put(node, zone);
+              }
+            });
     return of(from);
   }
 
-  private void answer(Request request) {
-    try {
-      ByteReader in = new ByteReader(request.payload());
-      in.expectVersion(VERSION, "zone");
-      put(request.from(), in.text(MAX_NAME_BYTES, "zone"));
-    } catch (MalformedException e) {
-      request.refuse(e.getMessage());
-      return;
+  private Map<NodeId, String> answer(NodeId from, String zone) {
+    put(from, zone);
+    return known;
+  }
+
+  private static void write(ByteWriter out, Map<NodeId, String> zones) {
+    out.varint(zones.size());
+    zones.forEach((node, zone) -> out.text(node.value()).text(zone));
+  }
+
+  private static Map<NodeId, String> read(ByteReader in) {
+    Map<NodeId, String> zones = new TreeMap<>();
+    for (int left = in.count(2, "zones"); left > 0; left--) {
+      zones.put(NodeId.of(in.text(MAX_NAME_BYTES, "node")), in.text(MAX_NAME_BYTES, "zone"));
     }
-    ByteWriter out = new ByteWriter().int8(VERSION).varint(known.size());
-    known.forEach((node, zone) -> out.text(node.value()).text(zone));
-    request.respond(out.toByteArray());
+    return zones;
   }
 
   @Override
   public void close() {
-    endpoint.ifPresent(Endpoint::close);
+    peers.ifPresent(PeerService::close);
   }
 }

@@ -13,14 +13,14 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.flow.Window;
+import io.quorate.core.remote.PeerChannel;
+import io.quorate.core.remote.RequestTimeouts;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.StorageException;
-import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.Pipeline;
-import io.quorate.replication.calls.Requests;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.calls.Values;
 import java.time.Duration;
@@ -56,7 +56,8 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   private final Executor disk;
   private final Consumer<CheckpointId> heard;
   private final IntSupplier keepLast;
-  private final Endpoint endpoint;
+  private final PeerChannel endpoint;
+
   /** As the options say, or as much as the transport takes. */
   private final int chunkBytes;
 
@@ -90,8 +91,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     this.scope = new Scope(loop, environment.clock(), "the copies of checkpoints");
     this.disk = disk;
     this.heard = heard;
-    this.endpoint =
-        new StoreName(options.name()).open(environment.transport(), SERVICE, loop, this);
+    this.endpoint = new StoreName(options.name()).open(environment, SERVICE, loop, this);
     this.chunkBytes =
         Math.min(options.chunkBytes(), endpoint.maxPayloadBytes() - Values.OVERHEAD_BYTES);
   }
@@ -321,9 +321,10 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     Copy(NodeId peer, CheckpointInfo info, boolean outward) {
       this.id = info.id();
       this.outward = outward;
-      Requests requests = new Requests(endpoint, environment.clock(), options.copyTimeout());
+      RequestTimeouts timeouts = new RequestTimeouts(environment.clock(), options.copyTimeout());
       this.pipeline =
-          new Pipeline(requests, peer, Window.of(environment), loop).inBackground(environment);
+          new Pipeline(endpoint, timeouts, peer, Window.of(environment), loop)
+              .inBackground(environment);
       info.shards().stream().filter(shard -> shard.bytes() > 0).forEach(shards::add);
     }
 

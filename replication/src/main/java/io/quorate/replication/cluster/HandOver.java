@@ -9,19 +9,17 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Futures;
-import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.cluster.Handoff;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
-import io.quorate.core.codec.MalformedException;
+import io.quorate.core.remote.PeerService;
+import io.quorate.core.remote.Protocol;
+import io.quorate.core.remote.Responder;
+import io.quorate.core.remote.Result;
+import io.quorate.core.remote.WireFormat;
 import io.quorate.core.status.NodeStatus;
 import io.quorate.core.status.StatusCodec;
-import io.quorate.core.transport.Endpoint;
-import io.quorate.core.transport.Handler;
-import io.quorate.core.transport.Request;
-import io.quorate.replication.calls.Requests;
-import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -55,7 +53,7 @@ import org.slf4j.LoggerFactory;
  * answer:   0 working, 1 finished, 2 failed, 3 impossible; then the reason for 2 and 3 (text)
  * </pre>
  */
-public final class HandOver implements Handler, AutoCloseable {
+public final class HandOver implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(HandOver.class);
 
   private static final int VERSION = 1;
@@ -71,11 +69,37 @@ public final class HandOver implements Handler, AutoCloseable {
   private static final long POLL_NANOS = 100_000_000L;
   private static final long SILENCE_NANOS = 5_000_000_000L;
 
+  private static final Protocol<Question, Answer> PROTOCOL =
+      Protocol.control(
+          WireFormat.versioned(
+              VERSION,
+              "hand-over",
+              (out, question) -> NodeLists.write(out.int64(question.change()), question.nodes()),
+              in -> new Question(in.int64(), NodeLists.read(in))),
+          WireFormat.versioned(
+              VERSION, "hand-over", (out, answer) -> answer.write(out), Answer::read),
+          Duration.ofSeconds(1));
+
+  private record Question(long change, List<NodeId> nodes) {}
+
+  private record Answer(int state, String reason) {
+    void write(ByteWriter out) {
+      out.int8(state);
+      if (state >= FAILED) {
+        out.text(reason);
+      }
+    }
+
+    static Answer read(ByteReader in) {
+      int state = in.uint8();
+      return new Answer(state, state >= FAILED ? in.text() : "");
+    }
+  }
+
   private final Environment environment;
   private final String service;
   private final Scope scope;
-  private final Endpoint endpoint;
-  private final Requests requests;
+  private final PeerService<Question, Answer> peers;
 
   private final Function<List<NodeId>, CompletableFuture<?>> work;
 
@@ -91,7 +115,7 @@ public final class HandOver implements Handler, AutoCloseable {
   private long lastChange;
 
   /** The work that the latest questions have begun. A former leader may ask beside the new one. */
-  private final Map<ByteBuffer, CompletableFuture<?>> begun = new LinkedHashMap<>();
+  private final Map<Question, CompletableFuture<?>> begun = new LinkedHashMap<>();
 
   private CompletableFuture<?> running = CompletableFuture.completedFuture(null);
 
@@ -122,8 +146,8 @@ public final class HandOver implements Handler, AutoCloseable {
     this.work = work;
 
     this.lastChange = environment.random(service).nextLong();
-    this.endpoint = environment.transport().open(service, loop, this);
-    this.requests = new Requests(endpoint, environment.clock(), Duration.ofSeconds(1));
+    this.peers =
+        PeerService.open(environment, service, loop, PROTOCOL, Responder.immediate(this::answer));
   }
 
   /** Records the present nodes of the component; an empty list says nothing. */
@@ -162,8 +186,7 @@ public final class HandOver implements Handler, AutoCloseable {
   public CompletableFuture<Handoff> await(Collection<NodeId> nodes, Predicate<NodeId> isAwaited) {
     track(nodes);
     List<NodeId> after = members;
-    byte[] asked =
-        NodeLists.write(new ByteWriter().int8(VERSION).int64(++lastChange), after).toByteArray();
+    Question asked = new Question(++lastChange, after);
     List<CompletableFuture<?>> all = new ArrayList<>();
     for (NodeId node : changed.stream().filter(isAwaited).toList()) {
       Call call = new Call(node, asked, !after.contains(node));
@@ -182,34 +205,30 @@ public final class HandOver implements Handler, AutoCloseable {
   /** The questions to one node. */
   private final class Call {
     private final NodeId node;
-    private final byte[] asked;
+    private final Question asked;
     private final boolean leaves;
     private final CompletableFuture<Void> done = new CompletableFuture<>();
     private long heardNanos = scope.nowNanos();
 
-    Call(NodeId node, byte[] asked, boolean leaves) {
+    Call(NodeId node, Question asked, boolean leaves) {
       this.node = node;
       this.asked = asked;
       this.leaves = leaves;
     }
 
     CompletableFuture<Void> run() {
-      scope.then(
-          node.equals(environment.self())
-              ? CompletableFuture.completedFuture(answer(asked))
-              : requests.send(node, asked),
-          (answer, failure) ->
-              Futures.orFail(done, failure == null ? () -> heard(answer) : () -> silent(failure)));
+      Futures.onSuccess(
+          peers.ask(node, asked),
+          done,
+          result -> result.answer().ifPresentOrElse(this::heard, () -> silent(result)));
       return done;
     }
 
-    private void heard(byte[] answer) {
+    private void heard(Answer answer) {
       heardNanos = scope.nowNanos();
-      ByteReader in = new ByteReader(answer);
-      in.expectVersion(VERSION, "hand-over");
-      int state = in.uint8();
+      int state = answer.state();
       switch (state == IMPOSSIBLE && !leaves ? FAILED : state) {
-        case IMPOSSIBLE -> leaveOut(in.text());
+        case IMPOSSIBLE -> leaveOut(answer.reason());
         case WORKING -> scope.later(POLL_NANOS, this::run);
         case FINISHED -> {
           missed.remove(node);
@@ -223,14 +242,14 @@ public final class HandOver implements Handler, AutoCloseable {
                 "node "
                     + node
                     + (leaves ? " has not handed its data over: " : " does not have its data: ")
-                    + in.text());
+                    + answer.reason());
       }
     }
 
-    private void silent(Throwable failure) {
-      if (scope.nowNanos() - heardNanos < SILENCE_NANOS || requests.mayBeSlow(node)) {
+    private void silent(Result<Answer> result) {
+      if (scope.nowNanos() - heardNanos < SILENCE_NANOS || result.mayBeSlow()) {
         scope.later(POLL_NANOS, this::run);
-      } else if (Failures.cause(failure) instanceof NoServiceException) {
+      } else if (result instanceof Result.NotOpen) {
         scope.then(
             Admin.of(environment)
                 .ask(node, "report", Report.EMPTY, Duration.ofNanos(SILENCE_NANOS)),
@@ -266,47 +285,33 @@ public final class HandOver implements Handler, AutoCloseable {
     }
   }
 
-  @Override
-  public void onRequest(Request request) {
-    try {
-      request.respond(answer(request.payload()));
-    } catch (MalformedException e) {
-      request.refuse(e.getMessage());
-    }
-  }
-
-  /** Only work that began after a question can answer it. */
-  private byte[] answer(byte[] asked) {
-    ByteBuffer question = ByteBuffer.wrap(asked);
+  /**
+   * Reports the work of this node. Earlier work may have missed writes, so each question has its
+   * own.
+   */
+  private Answer answer(NodeId from, Question question) {
     if (running.isDone() && !begun.containsKey(question)) {
-      ByteReader in = new ByteReader(asked);
-      in.expectVersion(VERSION, "hand-over");
-      in.int64();
-      List<NodeId> nodes = NodeLists.read(in);
-      running = scope.call(() -> work.apply(nodes).thenRun(() -> {}));
+      running = scope.call(() -> work.apply(question.nodes()).thenRun(() -> {}));
       begun.put(question, running);
       if (begun.size() > MAX_QUESTIONS) {
         begun.remove(begun.keySet().iterator().next());
       }
     }
     CompletableFuture<?> outcome = begun.get(question);
-    ByteWriter out = new ByteWriter().int8(VERSION);
     if (outcome == null || !outcome.isDone()) {
-      out.int8(WORKING);
-    } else if (outcome.isCompletedExceptionally()) {
-      Throwable cause = outcome.handle((none, failure) -> Failures.cause(failure)).join();
-      out.int8(cause instanceof Impossible ? IMPOSSIBLE : FAILED)
-          .text(Text.excerpt(Failures.reason(cause), MAX_REASON));
-    } else {
-      out.int8(FINISHED);
+      return new Answer(WORKING, "");
+    } else if (!outcome.isCompletedExceptionally()) {
+      return new Answer(FINISHED, "");
     }
-
-    return out.toByteArray();
+    Throwable cause = outcome.handle((none, failure) -> Failures.cause(failure)).join();
+    return new Answer(
+        cause instanceof Impossible ? IMPOSSIBLE : FAILED,
+        Text.excerpt(Failures.reason(cause), MAX_REASON));
   }
 
   @Override
   public void close() {
     scope.close();
-    endpoint.close();
+    peers.close();
   }
 }

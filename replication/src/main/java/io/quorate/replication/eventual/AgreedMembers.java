@@ -4,23 +4,22 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Futures;
-import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
-import io.quorate.core.codec.MalformedException;
-import io.quorate.core.transport.Endpoint;
-import io.quorate.core.transport.Handler;
-import io.quorate.core.transport.Request;
+import io.quorate.core.remote.PeerService;
+import io.quorate.core.remote.Protocol;
+import io.quorate.core.remote.Responder;
+import io.quorate.core.remote.Result;
+import io.quorate.core.remote.WireFormat;
 import io.quorate.replication.Tag;
-import io.quorate.replication.calls.Requests;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.clock.TagClock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongConsumer;
@@ -44,18 +43,21 @@ import org.slf4j.LoggerFactory;
  * varint    wall time of the sender, in milliseconds since 1970; likewise
  * </pre>
  */
-final class AgreedMembers implements Handler, AutoCloseable {
+final class AgreedMembers implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(AgreedMembers.class);
   private static final int VERSION = 1;
   private static final int DELETIONS = 1;
-  private static final Duration MIN_TIMEOUT = Duration.ofSeconds(2);
+  private static final WireFormat<Statement> FORMAT =
+      WireFormat.versioned(
+          VERSION, "list of members", (out, its) -> its.write(out), Statement::read);
+  private static final Protocol<Statement, Statement> PROTOCOL =
+      Protocol.control(FORMAT, FORMAT, Duration.ofSeconds(2));
   private static final long ROUND_NANOS = 5_000_000_000L;
 
   private final EventLoop loop;
   private final NodeId self;
   private final TagClock clock;
-  private final Endpoint endpoint;
-  private final Requests requests;
+  private final PeerService<Statement, Statement> peers;
   private final Steps steps;
 
   private Listing newest;
@@ -73,6 +75,20 @@ final class AgreedMembers implements Handler, AutoCloseable {
 
   /** The changes of this node's callers, which take effect in the order of the calls. */
   private CompletableFuture<?> lastChange = CompletableFuture.completedFuture(null);
+
+  /** A question or an answer. */
+  private record Statement(Listing listing, long abilities, OptionalLong wallMillis) {
+    void write(ByteWriter out) {
+      listing.write(out).varint(abilities).varint(wallMillis.orElseThrow());
+    }
+
+    static Statement read(ByteReader in) {
+      Listing listing = Listing.read(in);
+      return in.remaining() > 0
+          ? new Statement(listing, in.varint(), OptionalLong.of(in.varint()))
+          : new Statement(listing, 0, OptionalLong.empty());
+    }
+  }
 
   /** The effects of a list on this node. */
   interface Steps {
@@ -97,8 +113,9 @@ final class AgreedMembers implements Handler, AutoCloseable {
     this.clock = clock;
     this.steps = steps;
     this.newest = first;
-    this.endpoint = name.open(environment.transport(), kind + "-members", loop, this);
-    this.requests = new Requests(endpoint, clock, MIN_TIMEOUT);
+    this.peers =
+        name.open(
+            environment, kind + "-members", loop, PROTOCOL, Responder.immediate(this::answer));
     round();
   }
 
@@ -107,12 +124,8 @@ final class AgreedMembers implements Handler, AutoCloseable {
     return newest;
   }
 
-  private byte[] encode(Listing listing) {
-    return listing
-        .write(new ByteWriter().int8(VERSION))
-        .varint(DELETIONS)
-        .varint(Math.max(0, clock.ownWallMillis()))
-        .toByteArray();
+  private Statement statement() {
+    return new Statement(newest, DELETIONS, OptionalLong.of(Math.max(0, clock.ownWallMillis())));
   }
 
   /**
@@ -132,13 +145,13 @@ final class AgreedMembers implements Handler, AutoCloseable {
   }
 
   private void exchangeWith(NodeId peer) {
-    ask(peer).whenCompleteAsync((answered, failure) -> heard(peer, failure), loop);
+    ask(peer).thenAccept(result -> heard(peer, result));
   }
 
-  private void heard(NodeId peer, Throwable failure) {
-    if (failure != null) {
+  private void heard(NodeId peer, Result<Statement> result) {
+    if (result.answer().isEmpty()) {
       clock.notHeard(peer);
-      if (isUnknownService(failure)) {
+      if (result instanceof Result.NotOpen) {
         // The peer asks by itself once its store is open; release 0.1 only uses the members set by
         // users.
         departed.remove(peer);
@@ -204,58 +217,43 @@ final class AgreedMembers implements Handler, AutoCloseable {
    * service.
    */
   private CompletableFuture<Void> ask(Collection<NodeId> audience, Collection<NodeId> needed) {
-    List<CompletableFuture<Void>> answers = new ArrayList<>();
-    for (NodeId peer : audience) {
-      answers.add(
-          ask(peer)
-              .handleAsync(
-                  (answer, failure) -> {
-                    if (failure != null && isUnknownService(failure) && needed.contains(peer)) {
-                      throw new RefusedException(
-                          "node "
-                              + peer
-                              + " has not opened this store, or runs release 0.1: in that case,"
-                              + " call changeMembers on every node");
-                    }
-                    return null;
-                  },
-                  loop));
-    }
-    return Futures.all(answers);
+    return Futures.each(
+        audience,
+        peer ->
+            ask(peer)
+                .thenAccept(
+                    result -> {
+                      if (result instanceof Result.NotOpen && needed.contains(peer)) {
+                        String older =
+                            ", or runs release 0.1: in that case, call changeMembers on every node";
+                        throw new RefusedException(
+                            "node "
+                                + peer
+                                + " has not opened this store"
+                                + (peers.level(peer) > 1 ? "" : older));
+                      }
+                    }));
   }
 
   /** Sends this node's list to {@code peer}, and adopts the answer if it is newer. */
-  private CompletableFuture<Void> ask(NodeId peer) {
+  private CompletableFuture<Result<Statement>> ask(NodeId peer) {
     Listing told = newest;
     long askedNanos = clock.monotonicNanos();
-    return requests
-        .send(peer, encode(told))
-        .thenAcceptAsync(
-            answer -> {
-              Listing its =
-                  read(
-                      peer,
-                      answer,
-                      millis -> clock.heard(peer, millis, clock.monotonicNanos() - askedNanos));
-              if (told == newest) {
-                departed.remove(peer);
+    return peers
+        .ask(peer, statement())
+        .thenApply(
+            result -> {
+              if (result instanceof Result.Answered<Statement> its) {
+                if (told == newest) {
+                  departed.remove(peer);
+                }
+                take(
+                    peer,
+                    its.value(),
+                    millis -> clock.heard(peer, millis, clock.monotonicNanos() - askedNanos));
               }
-              take(its);
-            },
-            loop);
-  }
-
-  private Listing read(NodeId peer, byte[] payload, LongConsumer onWallMillis) {
-    ByteReader in = new ByteReader(payload);
-    in.expectVersion(VERSION, "list of members");
-    Listing its = Listing.read(in);
-    if (in.remaining() > 0) {
-      if ((in.varint() & DELETIONS) != 0) {
-        reading.add(peer);
-      }
-      onWallMillis.accept(in.varint());
-    }
-    return its;
+              return result;
+            });
   }
 
   /**
@@ -268,17 +266,17 @@ final class AgreedMembers implements Handler, AutoCloseable {
     List<CompletableFuture<Void>> answers = new ArrayList<>();
     for (NodeId peer : others) {
       if (!reading.contains(peer)) {
-        answers.add(ask(peer).handleAsync((told, e) -> requireReading(peer, e, hasStore), loop));
+        answers.add(ask(peer).thenAccept(result -> requireReading(peer, result, hasStore)));
       }
     }
     return Futures.all(answers);
   }
 
-  private Void requireReading(NodeId peer, Throwable failure, Predicate<NodeId> hasStore) {
+  private void requireReading(NodeId peer, Result<?> result, Predicate<NodeId> hasStore) {
     boolean isOlder =
-        failure == null
+        result.answer().isPresent()
             ? !reading.contains(peer)
-            : isUnknownService(failure) && hasStore.test(peer);
+            : result instanceof Result.NotOpen && hasStore.test(peer);
     if (isOlder) {
       throw new RefusedException(
           "node "
@@ -286,17 +284,15 @@ final class AgreedMembers implements Handler, AutoCloseable {
               + " runs an older release, which cannot read deletions and expiries of"
               + " mergeable values: upgrade it first");
     }
-    return null;
   }
 
-  /** Returns whether the peer has not opened the store, or runs release 0.1. */
-  private static boolean isUnknownService(Throwable failure) {
-    return Failures.cause(failure) instanceof NoServiceException;
-  }
-
-  private void take(Listing its) {
-    if (its.tag().compareTo(newest.tag()) > 0 && !closed) {
-      adopt(its);
+  private void take(NodeId peer, Statement its, LongConsumer onWallMillis) {
+    if ((its.abilities() & DELETIONS) != 0) {
+      reading.add(peer);
+    }
+    its.wallMillis().ifPresent(onWallMillis);
+    if (its.listing().tag().compareTo(newest.tag()) > 0 && !closed) {
+      adopt(its.listing());
     }
   }
 
@@ -311,17 +307,9 @@ final class AgreedMembers implements Handler, AutoCloseable {
     return steps.use(next);
   }
 
-  @Override
-  public void onRequest(Request request) {
-    Listing its;
-    try {
-      its = read(request.from(), request.payload(), millis -> checkTime(request.from(), millis));
-    } catch (MalformedException | IllegalArgumentException e) {
-      request.refuse(String.valueOf(e.getMessage()));
-      return;
-    }
-    take(its);
-    request.respond(encode(newest));
+  private Statement answer(NodeId from, Statement its) {
+    take(from, its, millis -> checkTime(from, millis));
+    return statement();
   }
 
   /** The age of a request is unknown, so its time can only prompt a measurement. */
@@ -334,6 +322,6 @@ final class AgreedMembers implements Handler, AutoCloseable {
   @Override
   public void close() {
     closed = true;
-    endpoint.close();
+    peers.close();
   }
 }

@@ -9,8 +9,8 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.flow.BudgetClaim;
+import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.remote.SendQueue;
-import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.replication.calls.StoreName;
@@ -58,7 +58,7 @@ final class News implements Handler, AutoCloseable {
   private final TagClock clock;
   private final Arrival arrival;
   private final LeftOut leftOut;
-  private final Endpoint endpoint;
+  private final PeerChannel endpoint;
   private final Map<NodeId, MemberSender> senders = new TreeMap<>();
   private final Metrics.Histogram staleness;
   private final ByteWriter frame = new ByteWriter();
@@ -89,7 +89,7 @@ final class News implements Handler, AutoCloseable {
         .metrics()
         .describe("eventual_staleness_millis", "Age of other members' writes when they arrive.");
     this.staleness = environment.metrics().histogram("eventual_staleness_millis", name.labels());
-    this.endpoint = name.open(environment.transport(), kind, loop, this);
+    this.endpoint = name.open(environment, kind, loop, this);
   }
 
   int maxPayloadBytes() {
@@ -142,7 +142,7 @@ final class News implements Handler, AutoCloseable {
     periodBytes += (long) message.length * receivers.size();
     for (NodeId member : receivers) {
       if (periodBytes <= FREE_BYTES) {
-        endpoint.send(member, message);
+        endpoint.sendAdmitted(member, message);
       } else {
         SendQueue<byte[]> queue = senders.computeIfAbsent(member, MemberSender::new).queue;
         if (queue.bytes() < MAX_QUEUE_BYTES) {
@@ -176,7 +176,7 @@ final class News implements Handler, AutoCloseable {
       int bytes = 0;
       for (byte[] message : batch) {
         bytes += message.length;
-        endpoint.send(member, message);
+        endpoint.sendAdmitted(member, message);
       }
       BudgetClaim claim = queue.sent(bytes);
       endpoint
@@ -236,7 +236,7 @@ final class News implements Handler, AutoCloseable {
     scope.close();
     for (MemberSender sender : senders.values()) {
       // No repair can fetch these cells from a closed store.
-      sender.queue.removeAll().forEach(message -> endpoint.send(sender.member, message));
+      sender.queue.removeAll().forEach(message -> endpoint.sendAdmitted(sender.member, message));
       sender.queue.restart();
     }
     endpoint.close();

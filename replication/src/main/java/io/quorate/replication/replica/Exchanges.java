@@ -4,9 +4,9 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.flow.Window;
-import io.quorate.core.transport.Endpoint;
+import io.quorate.core.remote.PeerChannel;
+import io.quorate.core.remote.RequestTimeouts;
 import io.quorate.replication.calls.Pipeline;
-import io.quorate.replication.calls.Requests;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Collection;
@@ -64,18 +64,18 @@ final class Exchanges {
     final CellTable table;
     final PendingWrites pending;
     final Arrival arrival;
-    final Endpoint endpoint;
+    final PeerChannel endpoint;
     final LeftOut leftOut;
     final Intake intake;
-    private final Requests summaries;
-    private final Requests cells;
+    private final RequestTimeouts summaries;
+    private final RequestTimeouts cells;
 
     Tools(
         Environment environment,
         EventLoop loop,
         PendingWrites pending,
         Arrival arrival,
-        Endpoint endpoint,
+        PeerChannel endpoint,
         LeftOut leftOut,
         Intake intake) {
       this.environment = environment;
@@ -86,8 +86,8 @@ final class Exchanges {
       this.endpoint = endpoint;
       this.leftOut = leftOut;
       this.intake = intake;
-      this.summaries = new Requests(endpoint, environment.clock(), MIN_TIMEOUT);
-      this.cells = new Requests(endpoint, environment.clock(), MIN_TIMEOUT);
+      this.summaries = new RequestTimeouts(environment.clock(), MIN_TIMEOUT);
+      this.cells = new RequestTimeouts(environment.clock(), MIN_TIMEOUT);
     }
   }
 
@@ -104,9 +104,11 @@ final class Exchanges {
     this.isOldCopy = isOldCopy;
     Window window = Window.of(tools.environment);
     this.cells =
-        new Pipeline(tools.cells, peer, window, tools.loop).inBackground(tools.environment);
+        new Pipeline(tools.endpoint, tools.cells, peer, window, tools.loop)
+            .inBackground(tools.environment);
     this.summaries =
         new Pipeline(
+                tools.endpoint,
                 tools.summaries,
                 peer,
                 new Window(Math.min(MAX_SUMMARY_BYTES, window.maxBytes())),

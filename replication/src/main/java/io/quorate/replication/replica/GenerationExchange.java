@@ -3,15 +3,12 @@ package io.quorate.replication.replica;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
-import io.quorate.core.codec.MalformedException;
-import io.quorate.core.transport.Endpoint;
-import io.quorate.core.transport.Handler;
-import io.quorate.core.transport.Request;
-import io.quorate.replication.calls.Requests;
+import io.quorate.core.remote.PeerService;
+import io.quorate.core.remote.Protocol;
+import io.quorate.core.remote.Result;
+import io.quorate.core.remote.WireFormat;
 import java.time.Duration;
 import java.util.Set;
 import java.util.TreeSet;
@@ -29,16 +26,25 @@ import java.util.function.Function;
  * 8 bytes   only in the answer: the highest known generation of the node that asked
  * </pre>
  */
-final class GenerationExchange implements Handler, AutoCloseable {
+final class GenerationExchange implements AutoCloseable {
   private static final int VERSION = 1;
-  private static final Duration MIN_TIMEOUT = Duration.ofSeconds(2);
+  private static final Protocol<Long, Answer> PROTOCOL =
+      Protocol.control(
+          WireFormat.versioned(
+              VERSION, "generation of a peer", ByteWriter::int64, ByteReader::int64),
+          WireFormat.versioned(
+              VERSION,
+              "generations of a peer",
+              (out, answer) -> out.int64(answer.own()).int64(answer.ofAsker()),
+              in -> new Answer(in.int64(), in.int64())),
+          Duration.ofSeconds(2));
+
+  private record Answer(long own, long ofAsker) {}
 
   private final Generations generations;
   private final boolean hadData;
   private final Function<NodeId, CompletableFuture<?>> probe;
-  private final EventLoop loop;
-  private final Endpoint endpoint;
-  private final Requests requests;
+  private final PeerService<Long, Answer> peers;
 
   /** Peers that know this directory as the latest, or that run release e35e56a9 or earlier. */
   private final Set<NodeId> settled = new TreeSet<>();
@@ -63,9 +69,8 @@ final class GenerationExchange implements Handler, AutoCloseable {
     this.generations = generations;
     this.hadData = hadData;
     this.probe = probe;
-    this.loop = loop;
-    this.endpoint = environment.transport().open("dir-" + repairService, loop, this);
-    this.requests = new Requests(endpoint, environment.clock(), MIN_TIMEOUT);
+    this.peers =
+        PeerService.open(environment, "dir-" + repairService, loop, PROTOCOL, this::answer);
   }
 
   /**
@@ -76,57 +81,40 @@ final class GenerationExchange implements Handler, AutoCloseable {
     if (settled.contains(peer)) {
       return CompletableFuture.completedFuture(false);
     }
-    // A peer also lacks the service before it has opened the store.
-    return ask(peer)
-        .exceptionallyCompose(
-            failure ->
-                lacksService(failure)
-                    ? probe.apply(peer).thenCompose(open -> askOpenStore(peer))
-                    : CompletableFuture.<Boolean>failedFuture(failure));
+    return ask(peer, false);
   }
 
-  private CompletableFuture<Boolean> askOpenStore(NodeId peer) {
-    return ask(peer)
-        .exceptionallyCompose(
-            failure -> {
-              if (!lacksService(failure)) {
-                return CompletableFuture.<Boolean>failedFuture(failure);
+  /** A peer lacks the service before it has opened the store, and in releases up to e35e56a9. */
+  private CompletableFuture<Boolean> ask(NodeId peer, boolean hasOpened) {
+    long stated = generations.own();
+    return peers
+        .ask(peer, stated)
+        .thenCompose(
+            result -> {
+              if (!(result instanceof Result.NotOpen)) {
+                return answered(peer, stated, result.orThrow());
+              } else if (!hasOpened) {
+                return probe.apply(peer).thenCompose(open -> ask(peer, true));
               }
               settled.add(peer);
               return CompletableFuture.completedFuture(false);
             });
   }
 
-  /** Releases up to e35e56a9 have no generations. */
-  private static boolean lacksService(Throwable failure) {
-    return Failures.cause(failure) instanceof NoServiceException;
-  }
-
-  private CompletableFuture<Boolean> ask(NodeId peer) {
-    long stated = generations.own();
-    byte[] question = new ByteWriter().int8(VERSION).int64(stated).toByteArray();
-    return requests
-        .send(peer, question)
-        .whenCompleteAsync((answer, failure) -> {}, loop)
-        .thenCompose(answer -> answered(peer, stated, new ByteReader(answer)));
-  }
-
-  private CompletableFuture<Boolean> answered(NodeId peer, long stated, ByteReader answer) {
-    answer.expectVersion(VERSION, "generations of a peer");
-    long its = answer.int64();
-    long known = answer.int64();
+  private CompletableFuture<Boolean> answered(NodeId peer, long stated, Answer answer) {
+    long known = answer.ofAsker();
     highest = Math.max(highest, known);
     if (known > generations.own()) {
       return hadData && !generations.isRenewed()
           ? CompletableFuture.completedFuture(true)
-          : renew().thenCompose(renewed -> ask(peer));
+          : renew().thenCompose(renewed -> ask(peer, false));
     }
     return generations
-        .record(peer, its)
+        .record(peer, answer.own())
         .thenCompose(
             recorded -> {
               if (stated != generations.own()) {
-                return ask(peer);
+                return ask(peer, false);
               }
               settled.add(peer);
               return CompletableFuture.completedFuture(false);
@@ -139,28 +127,14 @@ final class GenerationExchange implements Handler, AutoCloseable {
     return generations.renewAbove(Math.max(highest, generations.own()));
   }
 
-  @Override
-  public void onRequest(Request request) {
-    long its;
-    try {
-      ByteReader in = new ByteReader(request.payload());
-      in.expectVersion(VERSION, "generation of a peer");
-      its = in.int64();
-    } catch (MalformedException e) {
-      request.refuse(e.getMessage());
-      return;
-    }
-    generations
-        .record(request.from(), its)
-        .whenComplete(
-            (recorded, failure) -> {
-              ByteWriter out = new ByteWriter().int8(VERSION).int64(generations.own());
-              request.respond(out.int64(generations.of(request.from())).toByteArray());
-            });
+  private CompletableFuture<Answer> answer(NodeId from, long its) {
+    return generations
+        .record(from, its)
+        .handle((recorded, failure) -> new Answer(generations.own(), generations.of(from)));
   }
 
   @Override
   public void close() {
-    endpoint.close();
+    peers.close();
   }
 }

@@ -5,7 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Futures;
-import io.quorate.core.transport.Endpoint;
+import io.quorate.core.remote.PeerChannel;
 import io.quorate.replication.cluster.HandOver;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
@@ -42,7 +42,7 @@ public final class Repair implements AutoCloseable {
   private final Options options;
   private final EventLoop loop;
   private final NodeId self;
-  private final Endpoint endpoint;
+  private final PeerChannel endpoint;
   private final Optional<Roots> roots;
   private final DiskRecord disk;
   private final TombstonePurge purge;
@@ -154,23 +154,22 @@ public final class Repair implements AutoCloseable {
     Intake intake = new Intake(loop, environment.clock());
     PendingWrites pending = new PendingWrites(table, loop, disk);
     this.endpoint =
-        environment
-            .transport()
-            .open(
-                options.service(),
+        PeerChannel.open(
+            environment,
+            options.service(),
+            loop,
+            new RepairServer(
+                pending,
+                this::take,
+                sender -> sender,
+                this::standing,
+                this::firstContactWith,
+                catchUp::mayGiveTo,
+                peer -> onNewerTopology.accept(peer),
                 loop,
-                new RepairServer(
-                    pending,
-                    this::take,
-                    sender -> sender,
-                    this::standing,
-                    this::firstContactWith,
-                    catchUp::mayGiveTo,
-                    peer -> onNewerTopology.accept(peer),
-                    loop,
-                    leftOut,
-                    intake,
-                    this::maxPayloadBytes));
+                leftOut,
+                intake,
+                this::maxPayloadBytes));
     this.roots =
         options
             .rootsService()
@@ -392,11 +391,11 @@ public final class Repair implements AutoCloseable {
   public CompletableFuture<Void> handOff() {
     return strays
         .give()
+        .thenCompose(strays::explain)
         .thenAccept(
-            complete -> {
-              if (!complete) {
-                throw new HandOver.Impossible(
-                    "the other replicas have not opened the store, or run an older release");
+            reason -> {
+              if (reason.isPresent()) {
+                throw new HandOver.Impossible(reason.get());
               }
             });
   }

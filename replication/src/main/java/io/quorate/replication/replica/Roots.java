@@ -4,12 +4,10 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.codec.MalformedException;
-import io.quorate.core.transport.Endpoint;
-import io.quorate.core.transport.Handler;
-import io.quorate.core.transport.Request;
-import io.quorate.replication.calls.Requests;
+import io.quorate.core.remote.PeerService;
+import io.quorate.core.remote.Protocol;
+import io.quorate.core.remote.Responder;
+import io.quorate.core.remote.WireFormat;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -27,16 +25,18 @@ import java.util.function.Supplier;
  * 8c4e70f lack this service: they are asked about one tree after the other. Runs on the table's
  * event loop.
  */
-final class Roots implements Handler, AutoCloseable {
-  private static final Duration MIN_TIMEOUT = Duration.ofSeconds(5);
+final class Roots implements AutoCloseable {
+  private static final Protocol<RepairMessage.Groups, RepairMessage> PROTOCOL =
+      Protocol.control(
+          WireFormat.of(RepairMessage.CODEC, RepairMessage.Groups.class),
+          WireFormat.of(RepairMessage.CODEC),
+          Duration.ofSeconds(5));
 
   private final CellTable table;
   private final Supplier<RepairMessage.Standing> standing;
   private final Function<NodeId, CompletableFuture<Void>> firstContact;
   private final Consumer<NodeId> onNewerTopology;
-  private final EventLoop loop;
-  private final Endpoint endpoint;
-  private final Requests requests;
+  private final PeerService<RepairMessage.Groups, RepairMessage> peers;
 
   /**
    * The answer of a peer.
@@ -58,71 +58,48 @@ final class Roots implements Handler, AutoCloseable {
     this.standing = standing;
     this.firstContact = firstContact;
     this.onNewerTopology = onNewerTopology;
-    this.loop = loop;
-    this.endpoint = environment.transport().open(service, loop, this);
-    this.requests = new Requests(endpoint, environment.clock(), MIN_TIMEOUT);
+    this.peers = PeerService.open(environment, service, loop, PROTOCOL, this::answer);
   }
 
-  @Override
-  public void onRequest(Request request) {
-    RepairMessage message;
-    try {
-      message = RepairMessage.CODEC.decode(request.payload());
-    } catch (MalformedException e) {
-      request.refuse(e.getMessage());
-      return;
-    }
+  private CompletableFuture<RepairMessage> answer(NodeId from, RepairMessage.Groups question) {
     long epoch = table.topology().epoch();
     if (!table.isSummarized()) {
-      request.refuse(CellTable.NOT_SUMMARIZED);
-    } else if (!(message instanceof RepairMessage.Groups question)) {
-      request.refuse("not a question about roots");
+      throw new RefusedException(CellTable.NOT_SUMMARIZED);
     } else if (question.scope().epoch() != epoch) {
-      request.respond(RepairMessage.CODEC.encode(new RepairMessage.Elsewhere(epoch)));
       if (question.scope().epoch() > epoch) {
-        onNewerTopology.accept(request.from());
+        onNewerTopology.accept(from);
       }
-    } else {
-      // Equal roots let the peer drop tombstones, so it must know this directory first.
-      firstContact
-          .apply(request.from())
-          .whenComplete(
-              (known, failure) -> {
-                if (failure != null) {
-                  request.refuse(String.valueOf(Failures.cause(failure).getMessage()));
-                } else if (table.topology().epoch() != epoch) {
-                  request.refuse("the placement has changed since epoch " + epoch);
-                } else {
-                  respond(request);
-                }
-              });
+      return CompletableFuture.completedFuture(new RepairMessage.Elsewhere(epoch));
     }
+    // Equal roots let the peer drop tombstones, so it must know this directory first.
+    return Responder.refusingOnFailure(
+        () -> firstContact.apply(from).thenApply(known -> rootsFor(from, epoch)));
   }
 
-  private void respond(Request request) {
+  private RepairMessage rootsFor(NodeId peer, long epoch) {
+    if (table.topology().epoch() != epoch) {
+      throw new RefusedException("the placement has changed since epoch " + epoch);
+    }
     List<RepairMessage.SetRoot> roots = new ArrayList<>();
     table
-        .sharedWith(request.from())
+        .sharedWith(peer)
         .forEach((set, tree) -> roots.add(new RepairMessage.SetRoot(set, tree.root())));
-    request.respond(
-        RepairMessage.CODEC.encode(new RepairMessage.SharedRoots(standing.get(), roots)));
+    return new RepairMessage.SharedRoots(standing.get(), roots);
   }
 
   /** Asks {@code peer}; completes on the loop, and fails if the peer does not know this service. */
   CompletableFuture<Comparison> compare(NodeId peer) {
     long epoch = table.topology().epoch();
-    RepairMessage question = new RepairMessage.Groups(new RepairMessage.Scope(epoch, List.of()));
-    return requests
-        .send(peer, RepairMessage.CODEC.encode(question))
-        .thenApplyAsync(
-            bytes -> {
-              if (RepairMessage.CODEC.decode(bytes) instanceof RepairMessage.SharedRoots its
+    return peers
+        .ask(peer, new RepairMessage.Groups(new RepairMessage.Scope(epoch, List.of())))
+        .thenApply(
+            result -> {
+              if (result.orThrow() instanceof RepairMessage.SharedRoots its
                   && table.topology().epoch() == epoch) {
                 return new Comparison(its.standing(), differing(peer, its.roots()));
               }
               throw new RefusedException("peer " + peer + " is of another epoch");
-            },
-            loop);
+            });
   }
 
   private List<List<NodeId>> differing(NodeId peer, List<RepairMessage.SetRoot> theirs) {
@@ -137,6 +114,6 @@ final class Roots implements Handler, AutoCloseable {
 
   @Override
   public void close() {
-    endpoint.close();
+    peers.close();
   }
 }

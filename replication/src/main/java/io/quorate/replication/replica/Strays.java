@@ -4,13 +4,16 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.NoServiceException;
-import io.quorate.core.transport.Endpoint;
+import io.quorate.core.callback.Futures;
+import io.quorate.core.remote.PeerChannel;
+import io.quorate.core.remote.Result;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
@@ -27,6 +30,8 @@ import java.util.stream.Stream;
  * deleted keys would come back.
  */
 final class Strays implements AutoCloseable {
+  private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);
+
   private final Exchanges.Tools replica;
   private final Exchanges.Tools tools;
   private final CellTable table;
@@ -56,7 +61,7 @@ final class Strays implements AutoCloseable {
             replica.leftOut,
             replica.intake,
             replica.endpoint::maxPayloadBytes);
-    Endpoint endpoint = environment.transport().open(service, replica.loop, server);
+    PeerChannel endpoint = PeerChannel.open(environment, service, replica.loop, server);
     this.tools =
         new Exchanges.Tools(
             environment,
@@ -86,9 +91,9 @@ final class Strays implements AutoCloseable {
   /**
    * Completes once each stray is durable on one of its replicas; repair brings it to the others.
    *
-   * @return false if some keys remain here, because their replicas lack this service
+   * @return the replicas without this service for which keys remain here; empty if none remain
    */
-  CompletableFuture<Boolean> give() {
+  CompletableFuture<List<NodeId>> give() {
     if (!table.isSummarized()) {
       return CompletableFuture.failedFuture(new RefusedException(CellTable.NOT_SUMMARIZED));
     }
@@ -103,11 +108,40 @@ final class Strays implements AutoCloseable {
     return give(Stream.concat(table.sets().stream(), table.straySets().stream())
             .filter(set -> !othersIn(set).isEmpty())
             .toList())
+        .thenCompose(this::explain)
         .thenAccept(
-            complete -> {
-              if (!complete) {
-                throw new RefusedException("the other replicas have not opened the store");
+            reason -> {
+              if (reason.isPresent()) {
+                throw new RefusedException(reason.get());
               }
+            });
+  }
+
+  /** The reason why {@code replicas} lack this service; empty if there are no such replicas. */
+  CompletableFuture<Optional<String>> explain(List<NodeId> replicas) {
+    return Futures.values(replicas.stream().map(this::explain).toList())
+        .thenApply(reasons -> reasons.stream().reduce((first, next) -> first + "; " + next));
+  }
+
+  /** All releases open the repair service with the store, and refuse an empty request to it. */
+  private CompletableFuture<String> explain(NodeId peer) {
+    return replica
+        .endpoint
+        .request(peer, new byte[0], PROBE_TIMEOUT)
+        .handle(
+            (answer, failure) -> {
+              if (failure != null && Result.ofFailure(failure) instanceof Result.Unreachable) {
+                return "replica " + peer + " does not answer: " + Failures.reason(failure);
+              }
+              boolean isOlder =
+                  failure != null
+                      && Result.ofFailure(failure) instanceof Result.Refused
+                      && replica.endpoint.level(peer) == 1;
+              return "replica "
+                  + peer
+                  + (isOlder
+                      ? " runs an older release, which takes no such keys"
+                      : " has not opened the store");
             });
   }
 
@@ -115,7 +149,7 @@ final class Strays implements AutoCloseable {
     return set.stream().filter(node -> !node.equals(replica.environment.self())).toList();
   }
 
-  private CompletableFuture<Boolean> give(List<List<NodeId>> sets) {
+  private CompletableFuture<List<NodeId>> give(List<List<NodeId>> sets) {
     List<List<NodeId>> left = new ArrayList<>(sets);
     Map<NodeId, Throwable> failures = new TreeMap<>();
     CompletableFuture<Void> all = CompletableFuture.completedFuture(null);
@@ -130,7 +164,12 @@ final class Strays implements AutoCloseable {
             return give(left);
           }
           left.forEach(set -> requireOlder(othersIn(set), failures));
-          return CompletableFuture.completedFuture(left.isEmpty());
+          return CompletableFuture.completedFuture(
+              left.stream()
+                  .flatMap(set -> othersIn(set).stream())
+                  .filter(owner -> lacksService(failures.get(owner)))
+                  .distinct()
+                  .toList());
         });
   }
 
@@ -151,10 +190,13 @@ final class Strays implements AutoCloseable {
             });
   }
 
+  private static boolean lacksService(Throwable failure) {
+    return Result.ofFailure(failure) instanceof Result.NotOpen;
+  }
+
   /** Replicas of release 4aa5a810 take no strays, and must not block a change. */
   private static void requireOlder(List<NodeId> set, Map<NodeId, Throwable> failures) {
-    long older =
-        set.stream().filter(its -> failures.get(its) instanceof NoServiceException).count();
+    long older = set.stream().filter(its -> lacksService(failures.get(its))).count();
     if (2 * older <= set.size()) {
       throw new RefusedException(
           "none of "

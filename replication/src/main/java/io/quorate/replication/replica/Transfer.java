@@ -4,8 +4,8 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.NoServiceException;
-import io.quorate.replication.calls.Requests;
+import io.quorate.core.remote.RequestTimeouts;
+import io.quorate.core.remote.Result;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -38,7 +38,7 @@ final class Transfer {
   private final Exchanges.Tools tools;
   private final CellTable table;
   private final CatchUp catchUp;
-  private final Requests requests;
+  private final RequestTimeouts timeouts;
   private final EventLoop loop;
   private final Pace pace;
   private final Consumer<RepairExchange.Result> exchanged;
@@ -73,7 +73,7 @@ final class Transfer {
       Runnable onCompared) {
     this.tools = tools;
     this.table = tools.table;
-    this.requests = new Requests(tools.endpoint, tools.environment.clock(), MIN_TIMEOUT);
+    this.timeouts = new RequestTimeouts(tools.environment.clock(), MIN_TIMEOUT);
     this.loop = tools.loop;
     this.catchUp = catchUp;
     this.pace = pace;
@@ -142,17 +142,16 @@ final class Transfer {
     return running.isEmpty()
         || running.size() < MAX_DISTANT_PEERS
             && !catchUp.isOldCopy()
-            && running.stream().allMatch(peer -> requests.shortestNanos(peer) >= DISTANT_NANOS);
+            && running.stream().allMatch(peer -> timeouts.shortestNanos(peer) >= DISTANT_NANOS);
   }
 
   /** Returns whether {@code peer} answers, and under which topology; on the loop. */
   CompletableFuture<Repair.Contact> contact(NodeId peer) {
-    return requests
-        .send(peer, question(table.topology().epoch()))
+    return ask(peer, table.topology().epoch())
         .handleAsync(
             (answer, failure) -> {
               if (failure != null) {
-                return requests.mayBeSlow(peer) ? Repair.Contact.SLOW : Repair.Contact.SILENT;
+                return timeouts.mayBeSlow(peer) ? Repair.Contact.SLOW : Repair.Contact.SILENT;
               }
               return RepairMessage.CODEC.decode(answer) instanceof RepairMessage.Shared
                   ? Repair.Contact.COMPARABLE
@@ -163,8 +162,7 @@ final class Transfer {
 
   /** The degree to which {@code peer} can be relied on; on the loop. */
   CompletableFuture<RepairMessage.Standing> standing(NodeId peer) {
-    return requests
-        .send(peer, question(table.topology().epoch()))
+    return ask(peer, table.topology().epoch())
         .thenApplyAsync(
             answer -> {
               if (RepairMessage.CODEC.decode(answer) instanceof RepairMessage.Shared shared) {
@@ -175,16 +173,15 @@ final class Transfer {
             loop);
   }
 
-  private static byte[] question(long epoch) {
-    return RepairMessage.CODEC.encode(
-        new RepairMessage.Groups(new RepairMessage.Scope(epoch, List.of())));
+  private CompletableFuture<byte[]> ask(NodeId peer, long epoch) {
+    RepairMessage question = new RepairMessage.Groups(new RepairMessage.Scope(epoch, List.of()));
+    return tools.endpoint.request(peer, RepairMessage.CODEC.encode(question), timeouts);
   }
 
   private CompletableFuture<RepairMessage.Shared> hear(NodeId peer) {
     long epoch = table.topology().epoch();
     CompletableFuture<RepairMessage.Shared> heard = new CompletableFuture<>();
-    requests
-        .send(peer, question(epoch))
+    ask(peer, epoch)
         .whenCompleteAsync(
             (answer, failure) -> {
               if (failure != null) {
@@ -205,8 +202,8 @@ final class Transfer {
   }
 
   private void unanswered(NodeId peer, Throwable cause) {
-    catchUp.failed(peer, !requests.mayBeSlow(peer), isNeighbour.test(peer), nowNanos());
-    if (cause instanceof NoServiceException) {
+    catchUp.failed(peer, !timeouts.mayBeSlow(peer), isNeighbour.test(peer), nowNanos());
+    if (Result.ofFailure(cause) instanceof Result.NotOpen) {
       unopenedSinceNanos.putIfAbsent(peer, nowNanos());
     } else {
       unopenedSinceNanos.remove(peer);

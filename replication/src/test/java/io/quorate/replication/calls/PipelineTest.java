@@ -6,8 +6,9 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.flow.Window;
+import io.quorate.core.remote.PeerChannel;
+import io.quorate.core.remote.RequestTimeouts;
 import io.quorate.core.sim.Simulation;
-import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.core.transport.TransportLimits;
@@ -32,10 +33,11 @@ class PipelineTest {
   private final Environment sender = sim.environment(NodeId.of("a"));
   private final Environment receiver = sim.environment(NodeId.of("b"));
   private final EventLoop loop = sender.eventLoop("bulk");
-  private final Endpoint endpoint = sender.transport().open("bulk", loop, Handler.NONE);
-  private final Requests requests = new Requests(endpoint, sender.clock(), Duration.ofSeconds(10));
+  private final PeerChannel endpoint = PeerChannel.open(sender, "bulk", loop, Handler.NONE);
+  private final RequestTimeouts timeouts =
+      new RequestTimeouts(sender.clock(), Duration.ofSeconds(10));
   private final Window window = Window.of(sender);
-  private final Pipeline pipeline = new Pipeline(requests, receiver.self(), window, loop);
+  private final Pipeline pipeline = new Pipeline(endpoint, timeouts, receiver.self(), window, loop);
   private final List<CompletableFuture<byte[]>> answers = new ArrayList<>();
 
   /** The requests that wait for the receiver's disk. */

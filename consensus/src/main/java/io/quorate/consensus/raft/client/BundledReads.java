@@ -4,7 +4,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.transport.Endpoint;
+import io.quorate.core.remote.PeerChannel;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -21,8 +21,8 @@ final class BundledReads {
   private static final long PAUSE_NANOS = 10_000_000_000L;
 
   private final Scope scope;
-  private final Endpoint single;
-  private final Endpoint bundles;
+  private final PeerChannel single;
+  private final PeerChannel bundles;
   private final List<Waiting> gathered = new ArrayList<>();
   private long resumeNanos;
 
@@ -33,18 +33,18 @@ final class BundledReads {
       long deadlineNanos,
       CompletableFuture<byte[]> answer) {}
 
-  BundledReads(Scope scope, Endpoint single, Endpoint bundles) {
+  BundledReads(Scope scope, PeerChannel single, PeerChannel bundles) {
     this.scope = scope;
     this.single = single;
     this.bundles = bundles;
     this.resumeNanos = scope.nowNanos();
   }
 
-  /** As {@link Endpoint#request}, for a request that may be repeated. */
+  /** As {@link PeerChannel#requestAdmitted}, for a request that may be repeated. */
   CompletableFuture<byte[]> request(NodeId member, byte[] payload, Duration timeout) {
     long nowNanos = scope.nowNanos();
     if (payload.length > Bundles.MAX_REQUEST_BYTES || nowNanos - resumeNanos < 0) {
-      return single.request(member, payload, timeout);
+      return single.requestAdmitted(member, payload, timeout);
     }
     if (gathered.size() == Bundles.MAX_REQUESTS
         || !gathered.isEmpty() && !gathered.get(0).member.equals(member)) {
@@ -66,12 +66,13 @@ final class BundledReads {
     if (reads.size() < 2) {
       reads.forEach(
           read ->
-              Futures.pipe(single.request(read.member, read.payload, read.timeout), read.answer));
+              Futures.pipe(
+                  single.requestAdmitted(read.member, read.payload, read.timeout), read.answer));
       return;
     }
     Duration timeout = Collections.max(reads.stream().map(Waiting::timeout).toList());
     bundles
-        .request(
+        .requestAdmitted(
             reads.get(0).member,
             Bundles.encode(reads.stream().map(Waiting::payload).toList()),
             timeout)
@@ -95,7 +96,7 @@ final class BundledReads {
   }
 
   private void sendAlone(Waiting read) {
-    Futures.pipe(single.request(read.member, read.payload, timeLeft(read)), read.answer);
+    Futures.pipe(single.requestAdmitted(read.member, read.payload, timeLeft(read)), read.answer);
   }
 
   private Duration timeLeft(Waiting read) {

@@ -1,7 +1,6 @@
 package io.quorate.consensus.raft.client;
 
 import io.quorate.consensus.raft.Raft;
-import io.quorate.consensus.replica.LoopbackEndpoint;
 import io.quorate.core.Clock;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
@@ -13,8 +12,8 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.identity.Identity;
+import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.rights.ServesClients;
-import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Request;
 import java.util.List;
 import java.util.Map;
@@ -71,8 +70,8 @@ public final class ClientService {
   private final String zone;
   private final Identity identity;
   private final Clock clock;
-  private final Endpoint endpoint;
-  private final Endpoint bundles;
+  private final PeerChannel endpoint;
+  private final PeerChannel bundles;
   private final Map<NodeId, Long> silentSinceNanos = new ConcurrentSkipListMap<>();
   private final List<Follower> followers = new CopyOnWriteArrayList<>();
 
@@ -88,7 +87,7 @@ public final class ClientService {
     this.identity = Identity.of(environment);
     this.clock = environment.clock();
     this.endpoint =
-        LoopbackEndpoint.open(
+        PeerChannel.open(
             environment,
             SERVICE,
             loop,
@@ -104,7 +103,7 @@ public final class ClientService {
               }
             });
     this.bundles =
-        LoopbackEndpoint.open(
+        PeerChannel.open(
             environment,
             Bundles.SERVICE,
             loop,
@@ -123,12 +122,12 @@ public final class ClientService {
   }
 
   /** The endpoint for requests to members; answers arrive on the loop of {@link Raft}. */
-  public Endpoint endpoint() {
+  public PeerChannel endpoint() {
     return endpoint;
   }
 
   /** The endpoint for {@link Bundles}. */
-  Endpoint bundles() {
+  PeerChannel bundles() {
     return bundles;
   }
 

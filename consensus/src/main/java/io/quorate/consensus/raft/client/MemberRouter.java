@@ -470,7 +470,7 @@ public final class MemberRouter {
   }
 
   private CompletableFuture<byte[]> request(NodeId member, byte[] payload, Duration timeout) {
-    return observe(member, service.endpoint().request(member, payload, timeout));
+    return observe(member, service.endpoint().requestAdmitted(member, payload, timeout));
   }
 
   private CompletableFuture<byte[]> observe(NodeId member, CompletableFuture<byte[]> request) {

@@ -5,8 +5,9 @@ import io.quorate.core.NodeId;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
-import io.quorate.core.flow.Timeouts;
-import io.quorate.core.transport.Endpoint;
+import io.quorate.core.remote.PeerChannel;
+import io.quorate.core.remote.RequestTimeouts;
+import io.quorate.core.remote.Result;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -21,14 +22,14 @@ public final class NodeQueries {
   private static final Duration MIN_TIMEOUT = Duration.ofSeconds(2);
 
   private final NodeId self;
-  private final Endpoint endpoint;
-  private final Timeouts timeouts;
+  private final PeerChannel endpoint;
+  private final RequestTimeouts timeouts;
 
   /** Creates queries whose results complete on the loop of Raft. */
   public NodeQueries(Environment environment) {
     this.self = environment.self();
     this.endpoint = ClientService.of(environment).endpoint();
-    this.timeouts = new Timeouts(environment.clock(), MIN_TIMEOUT);
+    this.timeouts = new RequestTimeouts(environment.clock(), MIN_TIMEOUT);
   }
 
   /** The members and the leader that {@code node} knows; fails if it has not opened the group. */
@@ -39,6 +40,23 @@ public final class NodeQueries {
   /** The state of the group on {@code node}; nodes of {@code 4aa5a810} and earlier refuse this. */
   public CompletableFuture<ReplicaState> state(long group, NodeId node) {
     return request(node, ClientService.STATE, group).thenApply(ReplicaState::read);
+  }
+
+  /**
+   * Returns whether the group runs on {@code node}, with a disk that answers. Nodes of {@code
+   * 4aa5a810} and earlier refuse the query, and count as working. Fails if there is no answer.
+   */
+  public CompletableFuture<Boolean> works(long group, NodeId node) {
+    return state(group, node)
+        .handle(
+            (state, failure) -> {
+              if (failure == null) {
+                return state.works();
+              }
+              Result<ReplicaState> result = Result.ofFailure(failure);
+              boolean isOlder = result instanceof Result.Refused && endpoint.level(node) == 1;
+              return isOlder || result.orThrow().works();
+            });
   }
 
   /** The present time-out of a query to {@code node}. */
@@ -93,6 +111,6 @@ public final class NodeQueries {
   }
 
   private CompletableFuture<byte[]> request(NodeId node, byte[] payload) {
-    return timeouts.ask(node, timeout -> endpoint.request(node, payload, timeout));
+    return endpoint.request(node, payload, timeouts);
   }
 }

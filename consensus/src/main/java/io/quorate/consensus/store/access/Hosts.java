@@ -6,7 +6,7 @@ import io.quorate.consensus.raft.client.MemberRouter;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.NoServiceException;
+import io.quorate.core.remote.Result;
 import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -43,7 +43,7 @@ final class Hosts {
 
   /**
    * Sends a request; tries each member once while they refuse. If all do, and one runs release
-   * 8c4e70f or earlier, fails with a {@link NoServiceException}.
+   * 8c4e70f or earlier, fails with the cause of a {@link Result.NotOpen}.
    */
   CompletableFuture<byte[]> request(byte[] payload, Duration timeout) {
     return request(new Call(payload, timeout, host -> {}));
@@ -94,7 +94,7 @@ final class Hosts {
           }
           leave(host);
           Throwable cause = Failures.cause(error);
-          Throwable earlier = cause instanceof NoServiceException ? cause : noService;
+          Throwable earlier = Result.ofFailure(cause) instanceof Result.NotOpen ? cause : noService;
           if (!(cause instanceof RefusedException)) {
             answer.completeExceptionally(cause);
           } else if (attempts > 1) {

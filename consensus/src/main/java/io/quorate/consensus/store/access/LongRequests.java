@@ -6,8 +6,8 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.flow.Timeouts;
-import io.quorate.core.transport.Endpoint;
+import io.quorate.core.remote.PeerChannel;
+import io.quorate.core.remote.RequestTimeouts;
 import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -31,17 +31,17 @@ public final class LongRequests {
   /** Names no store, so every member that runs refuses it at once. */
   private static final byte[] PROBE = StoreService.header(StoreService.LOG, 0).toByteArray();
 
-  private final Endpoint endpoint;
+  private final PeerChannel endpoint;
   private final Scope scope;
-  private final Timeouts timeouts;
+  private final RequestTimeouts timeouts;
 
   /** The pending requests by member. A member is probed while it has an entry. */
   private final Map<NodeId, Set<CompletableFuture<byte[]>>> pending = new TreeMap<>();
 
-  LongRequests(Endpoint endpoint, Scope scope, Clock clock) {
+  LongRequests(PeerChannel endpoint, Scope scope, Clock clock) {
     this.endpoint = endpoint;
     this.scope = scope;
-    this.timeouts = new Timeouts(clock, MIN_TIMEOUT);
+    this.timeouts = new RequestTimeouts(clock, MIN_TIMEOUT);
   }
 
   /** Returns whether more requests to {@code member} would crowd out commands and reads. */

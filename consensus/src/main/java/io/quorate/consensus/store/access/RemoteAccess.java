@@ -19,9 +19,9 @@ import io.quorate.core.Registration;
 import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Futures;
-import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.codec.ByteReader;
+import io.quorate.core.remote.Result;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
@@ -152,7 +152,7 @@ public final class RemoteAccess implements Access {
   /** Members of releases up to 8c4e70f lack the service, and so cannot name their log. */
   private static CompletableFuture<Long> unknownLogId(Throwable error) {
     Throwable cause = Failures.cause(error);
-    return cause instanceof NoServiceException
+    return Result.ofFailure(cause) instanceof Result.NotOpen
         ? CompletableFuture.completedFuture(StoreCommand.ANY_LOG)
         : CompletableFuture.failedFuture(new RefusedException(cause.getMessage(), cause));
   }

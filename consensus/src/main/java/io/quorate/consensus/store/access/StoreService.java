@@ -1,6 +1,5 @@
 package io.quorate.consensus.store.access;
 
-import io.quorate.consensus.replica.LoopbackEndpoint;
 import io.quorate.consensus.store.state.KeyFilter;
 import io.quorate.consensus.store.state.Question;
 import io.quorate.consensus.store.state.Turn;
@@ -9,9 +8,9 @@ import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.rights.Rights;
 import io.quorate.core.rights.ServesClients;
-import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Request;
 import java.time.Duration;
 import java.util.Map;
@@ -53,7 +52,7 @@ public final class StoreService {
 
   private final Rights rights;
   private final Scope scope;
-  private final Endpoint endpoint;
+  private final PeerChannel endpoint;
   private final LongRequests longRequests;
   private final LongRequests callers;
   private final Map<Long, StoreMember> members = new ConcurrentHashMap<>();
@@ -66,7 +65,7 @@ public final class StoreService {
     this.scope = new Scope(environment.eventLoop(LOOP), environment.clock(), SERVICE);
     this.callerIds = new AtomicLong(environment.random(SERVICE).nextLong());
     this.endpoint =
-        LoopbackEndpoint.open(
+        PeerChannel.open(
             environment,
             SERVICE,
             environment.eventLoop(LOOP),
@@ -86,7 +85,7 @@ public final class StoreService {
   }
 
   /** The endpoint for requests to members; answers arrive on the loop {@value #LOOP}. */
-  public Endpoint endpoint() {
+  public PeerChannel endpoint() {
     return endpoint;
   }
 

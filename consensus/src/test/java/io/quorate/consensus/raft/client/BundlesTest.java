@@ -7,9 +7,9 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
-import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import java.time.Duration;
@@ -31,7 +31,7 @@ class BundlesTest {
   private final Environment member = sim.environment(MEMBER);
   private final Environment client = sim.environment(NodeId.of("client"));
   private final EventLoop loop = client.eventLoop("raft");
-  private final Endpoint bundles = client.transport().open(Bundles.SERVICE, loop, Handler.NONE);
+  private final PeerChannel bundles = PeerChannel.open(client, Bundles.SERVICE, loop, Handler.NONE);
   private final List<Integer> alone = new ArrayList<>();
 
   @AfterEach
@@ -89,7 +89,7 @@ class BundlesTest {
     BundledReads reads =
         new BundledReads(
             new Scope(loop, client.clock(), "reads"),
-            client.transport().open("single", loop, Handler.NONE),
+            PeerChannel.open(client, "single", loop, Handler.NONE),
             bundles);
     List<CompletableFuture<byte[]>> answers = new ArrayList<>();
     loop.execute(

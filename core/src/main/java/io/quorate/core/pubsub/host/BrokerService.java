@@ -13,9 +13,9 @@ import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.BrokerHost;
 import io.quorate.core.pubsub.TopicStatus;
 import io.quorate.core.pubsub.broker.StatusCodec;
+import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.rights.Rights;
 import io.quorate.core.rights.ServesClients;
-import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Request;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -54,7 +54,7 @@ public final class BrokerService {
   private final ClientSessions sessions;
   private final Scope scope;
   private volatile boolean closed;
-  private final Endpoint endpoint;
+  private final PeerChannel endpoint;
   private final long incarnation;
 
   /** The reason why this host cannot serve now; empty if it can. */
@@ -83,17 +83,16 @@ public final class BrokerService {
     RandomGenerator random = environment.random("broker-host-" + name);
     this.incarnation = random.nextLong(1, Long.MAX_VALUE);
     this.endpoint =
-        environment
-            .transport()
-            .open(
-                serviceOf(name),
-                loop,
-                new ServesClients() {
-                  @Override
-                  public void onRequest(Request request) {
-                    requested(request);
-                  }
-                });
+        PeerChannel.open(
+            environment,
+            serviceOf(name),
+            loop,
+            new ServesClients() {
+              @Override
+              public void onRequest(Request request) {
+                requested(request);
+              }
+            });
   }
 
   /** The sessions of clients, which all services of this broker share. */

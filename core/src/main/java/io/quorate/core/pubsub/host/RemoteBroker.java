@@ -10,7 +10,6 @@ import io.quorate.core.Registration;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.InFlight;
-import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.callback.Wakeup;
 import io.quorate.core.codec.MalformedException;
@@ -20,7 +19,8 @@ import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
-import io.quorate.core.transport.Endpoint;
+import io.quorate.core.remote.PeerChannel;
+import io.quorate.core.remote.Result;
 import io.quorate.core.transport.Handler;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -90,7 +90,7 @@ public final class RemoteBroker implements Broker {
   private final Supplier<List<NodeId>> hosts;
   private final Duration timeout;
   private final String client;
-  private final Endpoint endpoint;
+  private final PeerChannel endpoint;
   private final Registration registration;
   private final InFlight<Pending> commands;
   private final Wakeup roomFreed;
@@ -144,7 +144,8 @@ public final class RemoteBroker implements Broker {
     this.commands =
         new InFlight<>(loop, this::begin, this::end).expiring(this::nowNanos, this::expire);
     this.roomFreed = new Wakeup(loop, this::drain);
-    this.endpoint = environment.transport().open(BrokerService.serviceOf(name), loop, Handler.NONE);
+    this.endpoint =
+        PeerChannel.open(environment, BrokerService.serviceOf(name), loop, Handler.NONE);
     this.registration =
         ClosingStage.COMPONENTS.add(
             environment,
@@ -271,7 +272,7 @@ public final class RemoteBroker implements Broker {
 
   /** Describes a failed request; {@code cause} may be null. */
   private String explain(String what, Throwable cause) {
-    if (cause instanceof NoServiceException) {
+    if (cause != null && Result.ofFailure(cause) instanceof Result.NotOpen) {
       return "node "
           + host
           + " has no broker called "

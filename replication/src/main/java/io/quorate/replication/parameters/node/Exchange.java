@@ -1,24 +1,22 @@
 package io.quorate.replication.parameters.node;
 
-import io.quorate.core.Clock;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.core.codec.MalformedException;
-import io.quorate.core.transport.Endpoint;
-import io.quorate.core.transport.Handler;
-import io.quorate.core.transport.Request;
-import io.quorate.replication.calls.Requests;
+import io.quorate.core.remote.PeerService;
+import io.quorate.core.remote.Protocol;
+import io.quorate.core.remote.RequestKind;
+import io.quorate.core.remote.Result;
+import io.quorate.core.remote.Traffic;
+import io.quorate.core.remote.WireFormat;
 import io.quorate.replication.calls.Zones;
 import io.quorate.replication.parameters.core.Answer;
 import io.quorate.replication.parameters.core.Job;
 import io.quorate.replication.parameters.core.Question;
 import java.time.Duration;
-import java.util.LinkedHashMap;
-import java.util.Map;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
 
 /**
@@ -36,15 +34,28 @@ final class Exchange implements AutoCloseable {
   /** Short enough to find the new owner of a slot soon after a node has hung. */
   private static final Duration MAX_TIMEOUT = Duration.ofSeconds(16);
 
-  private final Job job;
-  private final NodeId self;
-  private final EventLoop loop;
-  private final Endpoint endpoint;
-  private final Clock clock;
-  private final Zones zones;
+  /** A node answers only after it has written its part of the cut. */
+  private static final Duration MIN_CUT_TIMEOUT = Duration.ofSeconds(10);
 
-  /** One for each kind of question, since their costs differ. */
-  private final Map<Class<?>, Requests> requests = new LinkedHashMap<>();
+  /** One kind for each type of question, since their costs differ. */
+  private static final ClassValue<RequestKind> KINDS =
+      new ClassValue<>() {
+        @Override
+        protected RequestKind computeValue(Class<?> type) {
+          Duration min = type == Question.Cut.class ? MIN_CUT_TIMEOUT : MIN_TIMEOUT;
+          return new RequestKind(type.getSimpleName(), trafficOf(type), min)
+              .withMaxTimeout(MAX_TIMEOUT);
+        }
+      };
+
+  private static final List<Class<?>> ROWS =
+      List.of(Question.Fetch.class, Question.Add.class, Question.Look.class, Question.Renew.class);
+  private static final List<Class<?>> TRANSFERS =
+      List.of(Question.Copy.class, Question.Scan.class, Question.Put.class);
+
+  private final NodeId self;
+  private final PeerService<Question, Answer> peers;
+  private final Zones zones;
 
   private Optional<Role> leader = Optional.empty();
   private Optional<Role> server = Optional.empty();
@@ -55,18 +66,14 @@ final class Exchange implements AutoCloseable {
    * @throws IllegalStateException if this node has already opened one for the same job
    */
   Exchange(Environment environment, Job job, EventLoop loop) {
-    this.job = job;
     this.self = environment.self();
-    this.loop = loop;
-    this.clock = environment.clock();
-    Handler handler =
-        new Handler() {
-          @Override
-          public void onRequest(Request request) {
-            asked(request);
-          }
-        };
-    this.endpoint = environment.transport().open("parameters." + job.name, loop, handler);
+    Protocol<Question, Answer> protocol =
+        new Protocol<>(
+            new WireFormat<>(Question::encode, bytes -> Question.decode(bytes, job)),
+            new WireFormat<>(Answer::encode, Answer::decode),
+            question -> KINDS.get(question.getClass()));
+    this.peers =
+        PeerService.open(environment, "parameters." + job.name, loop, protocol, this::answer);
     this.zones = new Zones(environment, "parameter-zones." + job.name, loop);
   }
 
@@ -82,44 +89,24 @@ final class Exchange implements AutoCloseable {
     server = Optional.of(role);
   }
 
-  CompletableFuture<Answer> ask(NodeId to, Question question) {
-    return ask(to, question, MIN_TIMEOUT);
-  }
-
   /**
    * Sends a question; fails if there is no answer within a time-out that follows the round trips.
-   *
-   * @param minTimeout the same for all questions of one kind
    */
-  CompletableFuture<Answer> ask(NodeId to, Question question, Duration minTimeout) {
-    if (to.equals(self)) {
-      CompletableFuture<Answer> answer = new CompletableFuture<>();
-      dispatch(question, self, reply -> loop.execute(() -> answer.complete(reply)));
-      return answer;
-    }
-    return requests
-        .computeIfAbsent(
-            question.getClass(), kind -> new Requests(endpoint, clock, minTimeout, MAX_TIMEOUT))
-        .send(to, question.encode())
-        .thenApply(
-            bytes -> {
-              try {
-                return Answer.decode(bytes);
-              } catch (MalformedException e) {
-                throw new CompletionException(e);
-              }
-            });
+  CompletableFuture<Answer> ask(NodeId to, Question question) {
+    return peers.ask(to, question).thenApply(Result::orThrow);
   }
 
-  private void asked(Request request) {
-    Question question;
-    try {
-      question = Question.decode(request.payload(), job);
-    } catch (MalformedException e) {
-      request.refuse(e.getMessage());
-      return;
+  private static Traffic trafficOf(Class<?> type) {
+    if (ROWS.contains(type)) {
+      return Traffic.FOREGROUND;
     }
-    dispatch(question, request.from(), answer -> request.respond(answer.encode()));
+    return TRANSFERS.contains(type) ? Traffic.BULK : Traffic.CONTROL;
+  }
+
+  private CompletableFuture<Answer> answer(NodeId from, Question question) {
+    CompletableFuture<Answer> answer = new CompletableFuture<>();
+    dispatch(question, from, answer::complete);
+    return answer;
   }
 
   private void dispatch(Question question, NodeId from, Consumer<Answer> reply) {
@@ -138,7 +125,7 @@ final class Exchange implements AutoCloseable {
 
   @Override
   public void close() {
-    endpoint.close();
+    peers.close();
     zones.close();
   }
 }

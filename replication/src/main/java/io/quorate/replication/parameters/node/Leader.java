@@ -34,7 +34,6 @@ final class Leader implements Exchange.Role {
   private static final long TICK_NANOS = 50_000_000;
   private static final long SAY_NANOS = 5_000_000_000L;
   private static final long ZONE_NANOS = 5_000_000_000L;
-  private static final Duration CUT_PATIENCE = Duration.ofSeconds(10);
   private static final int CUT_ATTEMPTS = 100;
 
   /** Time limit for a cut; a slower disk is unusable for checkpoints. */
@@ -234,7 +233,7 @@ final class Leader implements Exchange.Role {
     for (NodeId member : members) {
       all.add(
           exchange
-              .ask(member, core.question(cut, member), CUT_PATIENCE)
+              .ask(member, core.question(cut, member))
               .handle(
                   (answer, failure) -> {
                     if (answer instanceof Answer.Written written) {

@@ -7,6 +7,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Listeners;
+import io.quorate.core.remote.Result;
 import io.quorate.partitioning.Member;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.Zones;
@@ -281,6 +282,7 @@ final class Changes {
       NodeId node, int attempts, boolean mustAnswer, CompletableFuture<Void> ready) {
     mover
         .ask(node)
+        .thenApply(Result::orThrow)
         .whenCompleteAsync(
             (report, failure) -> {
               if (failure == null && report.writable()) {

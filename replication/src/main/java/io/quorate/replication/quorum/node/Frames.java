@@ -4,7 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteWriter;
-import io.quorate.core.transport.Endpoint;
+import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.transport.Handler;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.calls.Values;
@@ -31,7 +31,7 @@ final class Frames implements AutoCloseable {
   private final EventLoop loop;
   private final long incarnation;
   private final LeftOut leftOut;
-  private final Endpoint endpoint;
+  private final PeerChannel endpoint;
   private final Map<NodeId, Lane> lanes = new TreeMap<>();
   private boolean planned;
 
@@ -52,7 +52,7 @@ final class Frames implements AutoCloseable {
     this.loop = loop;
     this.incarnation = incarnation;
     this.leftOut = leftOut;
-    this.endpoint = name.open(environment.transport(), SERVICE, loop, handler);
+    this.endpoint = name.open(environment, SERVICE, loop, handler);
   }
 
   boolean isCrowded(NodeId to) {
@@ -152,7 +152,7 @@ final class Frames implements AutoCloseable {
 
   private void flush(NodeId to, ByteWriter frame) {
     if (frame.size() > EMPTY_BYTES) {
-      endpoint.send(to, frame.toByteArray());
+      endpoint.sendAdmitted(to, frame.toByteArray());
     }
     frame.clear();
   }

@@ -3,16 +3,15 @@ package io.quorate.replication.quorum.node;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.codec.MalformedException;
-import io.quorate.core.transport.Endpoint;
-import io.quorate.core.transport.Handler;
-import io.quorate.core.transport.Request;
+import io.quorate.core.remote.PeerService;
+import io.quorate.core.remote.Protocol;
+import io.quorate.core.remote.Responder;
+import io.quorate.core.remote.Result;
+import io.quorate.core.remote.WireFormat;
 import io.quorate.replication.calls.Calls;
-import io.quorate.replication.calls.Requests;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.merkle.MerkleTree;
 import io.quorate.replication.quorum.MoveOptions;
@@ -40,10 +39,14 @@ import org.slf4j.LoggerFactory;
  * the {@link MoveCore} decides. The register lets one of them settle the change. Belongs to the
  * loop.
  */
-final class Mover implements Handler, AutoCloseable {
+final class Mover implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger("io.quorate.replication.quorum.Mover");
   private static final String SERVICE = "quorum-moves";
-  private static final Duration MIN_TIMEOUT = Duration.ofSeconds(1);
+  private static final Protocol<MoveMessage.Ask, MoveMessage.Report> PROTOCOL =
+      Protocol.control(
+          WireFormat.of(MoveMessage.CODEC, MoveMessage.Ask.class),
+          WireFormat.of(MoveMessage.CODEC, MoveMessage.Report.class),
+          Duration.ofSeconds(1));
   private static final int MAX_PROBLEM = 500;
 
   private final Scope scope;
@@ -55,8 +58,7 @@ final class Mover implements Handler, AutoCloseable {
   private final Consumer<NodeId> onNewerPlacement;
   private final Runnable readAgain;
   private final MoveOptions options;
-  private final Endpoint endpoint;
-  private final Requests requests;
+  private final PeerService<MoveMessage.Ask, MoveMessage.Report> peers;
   private final MoveCore core;
   private final List<Consumer<MoveProgress>> listeners = new ArrayList<>();
   private boolean polling;
@@ -88,8 +90,7 @@ final class Mover implements Handler, AutoCloseable {
     this.options = options.moves();
     this.core =
         new MoveCore(self, QuorumSizes.of(options), Calls.nanosOf(this.options.dropDelay()));
-    this.endpoint = name.open(environment.transport(), SERVICE, loop, this);
-    this.requests = new Requests(endpoint, environment.clock(), MIN_TIMEOUT);
+    this.peers = name.open(environment, SERVICE, loop, PROTOCOL, Responder.immediate(this::report));
     scope.every(Calls.nanosOf(this.options.pollInterval()), this::pollIfDue);
   }
 
@@ -117,26 +118,10 @@ final class Mover implements Handler, AutoCloseable {
     listeners.remove(listener);
   }
 
-  @Override
-  public void onRequest(Request request) {
-    MoveMessage message;
-    try {
-      message = MoveMessage.CODEC.decode(request.payload());
-    } catch (MalformedException e) {
-      request.refuse(e.getMessage());
-      return;
+  private MoveMessage.Report report(NodeId from, MoveMessage.Ask ask) {
+    if (ask.epoch() > table.topology().epoch()) {
+      onNewerPlacement.accept(from);
     }
-    if (message instanceof MoveMessage.Ask ask) {
-      request.respond(MoveMessage.CODEC.encode(report()));
-      if (ask.epoch() > table.topology().epoch()) {
-        onNewerPlacement.accept(request.from());
-      }
-    } else {
-      request.refuse("not a question");
-    }
-  }
-
-  private MoveMessage.Report report() {
     boolean writable = table.store().isWritable();
     String problem = writable ? repair.problem() : "the disk is full or has failed";
     return new MoveMessage.Report(
@@ -168,20 +153,7 @@ final class Mover implements Handler, AutoCloseable {
     PlacementTopology topology = topology();
     List<CompletableFuture<Void>> answers = new ArrayList<>();
     for (NodeId node : core.nodesToAsk(topology, table.strayOwners())) {
-      answers.add(
-          ask(node)
-              .handleAsync(
-                  (report, failure) -> {
-                    if (failure == null) {
-                      core.answered(node, report);
-                    } else if (requests.mayBeSlow(node)) {
-                      core.slow(node);
-                    } else {
-                      core.silent(node, scope.nowNanos());
-                    }
-                    return null;
-                  },
-                  scope));
+      answers.add(ask(node).thenAccept(result -> record(node, result)));
     }
     Futures.all(answers)
         .whenComplete(
@@ -193,20 +165,19 @@ final class Mover implements Handler, AutoCloseable {
             });
   }
 
-  /** The progress of {@code node}; fails if it does not answer in time. */
-  CompletableFuture<MoveMessage.Report> ask(NodeId node) {
-    if (node.equals(self)) {
-      return CompletableFuture.completedFuture(report());
+  private void record(NodeId node, Result<MoveMessage.Report> result) {
+    if (result.answer().isPresent()) {
+      core.answered(node, result.orThrow());
+    } else if (result.mayBeSlow()) {
+      core.slow(node);
+    } else {
+      core.silent(node, scope.nowNanos());
     }
-    return requests
-        .send(node, MoveMessage.CODEC.encode(new MoveMessage.Ask(table.topology().epoch())))
-        .thenApply(
-            bytes -> {
-              if (MoveMessage.CODEC.decode(bytes) instanceof MoveMessage.Report report) {
-                return report;
-              }
-              throw new RefusedException("node " + node + " answered with an unexpected message");
-            });
+  }
+
+  /** Asks {@code node} for its progress. */
+  CompletableFuture<Result<MoveMessage.Report>> ask(NodeId node) {
+    return peers.ask(node, new MoveMessage.Ask(table.topology().epoch()));
   }
 
   private void act(PlacementTopology topology) {
@@ -252,7 +223,9 @@ final class Mover implements Handler, AutoCloseable {
     for (NodeId node : all.join() ? nodes : List.<NodeId>of()) {
       all =
           all.thenCombineAsync(
-              ask(node).handle((report, silent) -> report == null || !report.serving()),
+              ask(node)
+                  .thenApply(
+                      result -> result.answer().filter(MoveMessage.Report::serving).isEmpty()),
               Boolean::logicalAnd,
               scope);
     }
@@ -312,6 +285,6 @@ final class Mover implements Handler, AutoCloseable {
   @Override
   public void close() {
     scope.close();
-    endpoint.close();
+    peers.close();
   }
 }

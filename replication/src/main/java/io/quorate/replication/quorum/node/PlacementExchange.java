@@ -5,11 +5,11 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
-import io.quorate.core.codec.MalformedException;
-import io.quorate.core.transport.Endpoint;
-import io.quorate.core.transport.Handler;
-import io.quorate.core.transport.Request;
-import io.quorate.replication.calls.Requests;
+import io.quorate.core.remote.PeerService;
+import io.quorate.core.remote.Protocol;
+import io.quorate.core.remote.Responder;
+import io.quorate.core.remote.Result;
+import io.quorate.core.remote.WireFormat;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.quorum.PlacementState;
 import java.time.Duration;
@@ -28,66 +28,46 @@ import java.util.function.Supplier;
  *           PlacementState}; otherwise 0
  * </pre>
  */
-final class PlacementExchange implements Handler, AutoCloseable {
+final class PlacementExchange implements AutoCloseable {
   private static final String SERVICE = "quorum-placement";
   private static final int VERSION = 1;
-  private static final Duration MIN_TIMEOUT = Duration.ofSeconds(1);
+  private static final Protocol<Long, Optional<PlacementState>> PROTOCOL =
+      Protocol.control(
+          WireFormat.<Long>versioned(
+              VERSION, "question for a placement", ByteWriter::varint, ByteReader::varint),
+          WireFormat.versioned(
+              VERSION, "placement of a peer", PlacementExchange::write, PlacementExchange::read),
+          Duration.ofSeconds(1));
 
-  private final EventLoop loop;
   private final Supplier<PlacementState> state;
-  private final Endpoint endpoint;
-  private final Requests requests;
+  private final PeerService<Long, Optional<PlacementState>> peers;
 
   PlacementExchange(
       Environment environment, StoreName name, EventLoop loop, Supplier<PlacementState> state) {
-    this.loop = loop;
     this.state = state;
-    this.endpoint = name.open(environment.transport(), SERVICE, loop, this);
-    this.requests = new Requests(endpoint, environment.clock(), MIN_TIMEOUT);
+    this.peers = name.open(environment, SERVICE, loop, PROTOCOL, Responder.immediate(this::newer));
   }
 
-  @Override
-  public void onRequest(Request request) {
-    long epoch;
-    try {
-      ByteReader in = new ByteReader(request.payload());
-      in.expectVersion(VERSION, "question for a placement");
-      epoch = in.varint();
-    } catch (MalformedException e) {
-      request.refuse(e.getMessage());
-      return;
-    }
-    ByteWriter out = new ByteWriter().int8(VERSION);
-    boolean isNewer = state.get().epoch() > epoch;
-    out.bool(isNewer);
-    if (isNewer) {
-      out.block(PlacementState.CODEC.encode(state.get()));
-    }
-    if (out.size() > endpoint.maxPayloadBytes()) {
-      request.refuse("the placement has " + out.size() + " bytes, more than a message carries");
-    } else {
-      request.respond(out.toByteArray());
-    }
+  private Optional<PlacementState> newer(NodeId from, long epoch) {
+    return Optional.of(state.get()).filter(own -> own.epoch() > epoch);
+  }
+
+  private static void write(ByteWriter out, Optional<PlacementState> newer) {
+    out.bool(newer.isPresent());
+    newer.ifPresent(state -> out.block(PlacementState.CODEC.encode(state)));
+  }
+
+  private static Optional<PlacementState> read(ByteReader in) {
+    return in.bool() ? Optional.of(PlacementState.CODEC.decode(in.block())) : Optional.empty();
   }
 
   /** The state of {@code peer} if it is newer than that of this node; completes on the loop. */
   CompletableFuture<Optional<PlacementState>> ask(NodeId peer) {
-    byte[] question = new ByteWriter().int8(VERSION).varint(state.get().epoch()).toByteArray();
-    return requests
-        .send(peer, question)
-        .thenApplyAsync(
-            answer -> {
-              ByteReader in = new ByteReader(answer);
-              in.expectVersion(VERSION, "placement of a peer");
-              return in.bool()
-                  ? Optional.of(PlacementState.CODEC.decode(in.block()))
-                  : Optional.empty();
-            },
-            loop);
+    return peers.ask(peer, state.get().epoch()).thenApply(Result::orThrow);
   }
 
   @Override
   public void close() {
-    endpoint.close();
+    peers.close();
   }
 }

@@ -8,13 +8,15 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
-import io.quorate.core.codec.MalformedException;
-import io.quorate.core.transport.Endpoint;
-import io.quorate.core.transport.Handler;
-import io.quorate.core.transport.Request;
+import io.quorate.core.remote.PeerService;
+import io.quorate.core.remote.Protocol;
+import io.quorate.core.remote.RequestKind;
+import io.quorate.core.remote.Responder;
+import io.quorate.core.remote.Result;
+import io.quorate.core.remote.Traffic;
+import io.quorate.core.remote.WireFormat;
 import io.quorate.replication.calls.Bulk;
 import io.quorate.replication.calls.BulkPace;
-import io.quorate.replication.calls.Requests;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
@@ -66,12 +68,17 @@ import java.util.stream.Stream;
  * answer:   its cell
  * </pre>
  */
-final class QuorumPages implements Handler, AutoCloseable {
+final class QuorumPages implements AutoCloseable {
   private static final String SERVICE = "quorum-scan";
   private static final int VERSION = 1;
   private static final int ONE_VALUE = 2;
-  private static final Duration MIN_TIMEOUT = Duration.ofSeconds(2);
-  private static final Duration MAX_TIMEOUT = Duration.ofSeconds(30);
+  private static final RequestKind LISTS = kind("list", Traffic.BULK);
+  private static final RequestKind PINGS = kind("ping", Traffic.CONTROL);
+  private static final RequestKind VALUES = kind("value", Traffic.FOREGROUND);
+
+  /** The format of an answer depends on its request, so the callers decode it. */
+  private static final Protocol<Query, byte[]> PROTOCOL =
+      new Protocol<>(new WireFormat<>(Query::encode, Query::decode), WireFormat.BYTES, Query::kind);
 
   /** A page is refused once its requests have failed for so long, unless a node is only slow. */
   private static final long PATIENCE_NANOS = 10_000_000_000L;
@@ -97,11 +104,36 @@ final class QuorumPages implements Handler, AutoCloseable {
   private final CellTable table;
   private final TablePages own;
   private final QuorumSizes sizes;
-  private final Endpoint endpoint;
-  private final Requests lists;
+  private final PeerService<Query, byte[]> peers;
 
-  /** Separate, so that quick pings do not shorten the time-out of lists. */
-  private final Requests pings;
+  /** Asks for the value of {@code key}, or without one for the keys of a range of leaves. */
+  private record Query(Optional<Key> key, long epoch, int from, int to) {
+    RequestKind kind() {
+      return key.isPresent() ? VALUES : from == MerkleTree.LEAVES ? PINGS : LISTS;
+    }
+
+    byte[] encode() {
+      ByteWriter out = new ByteWriter();
+      key.ifPresentOrElse(
+          its -> out.int8(ONE_VALUE).block(its.bytes()),
+          () -> out.int8(VERSION).varint(epoch).varint(from).varint(to));
+      return out.toByteArray();
+    }
+
+    static Query decode(byte[] payload) {
+      ByteReader in = new ByteReader(payload);
+      if (payload.length > 0 && payload[0] == ONE_VALUE) {
+        in.uint8();
+        return new Query(Optional.of(new Key(in.block())), 0, 0, 0);
+      }
+      in.expectVersion(VERSION, "page");
+      return new Query(
+          Optional.empty(),
+          in.varint(),
+          in.varint(MerkleTree.LEAVES, "leaf"),
+          in.remaining() > 0 ? in.varint(MerkleTree.LEAVES, "end") : MerkleTree.LEAVES);
+    }
+  }
 
   QuorumPages(
       Environment environment,
@@ -119,73 +151,38 @@ final class QuorumPages implements Handler, AutoCloseable {
     this.table = table;
     this.own = new TablePages(table, loop);
     this.sizes = QuorumSizes.of(options);
-    this.endpoint = name.open(environment.transport(), SERVICE, loop, this);
-    this.lists = new Requests(endpoint, environment.clock(), MIN_TIMEOUT, MAX_TIMEOUT);
-    this.pings = new Requests(endpoint, environment.clock(), MIN_TIMEOUT, MAX_TIMEOUT);
+    this.peers =
+        name.open(
+            environment,
+            SERVICE,
+            loop,
+            PROTOCOL,
+            (from, query) -> Responder.refusingOnFailure(() -> answer(query)));
   }
 
-  @Override
-  public void onRequest(Request request) {
-    long epoch;
-    int from;
-    int to;
-    try {
-      ByteReader in = new ByteReader(request.payload());
-      if (in.remaining() > 0 && request.payload()[0] == ONE_VALUE) {
-        in.uint8();
-        tellValue(request, new Key(in.block()));
-        return;
-      }
-      in.expectVersion(VERSION, "page");
-      epoch = in.varint();
-      from = in.varint(MerkleTree.LEAVES, "leaf");
-      to = in.remaining() > 0 ? in.varint(MerkleTree.LEAVES, "end") : MerkleTree.LEAVES;
-    } catch (MalformedException e) {
-      request.refuse(e.getMessage());
-      return;
+  private static RequestKind kind(String name, Traffic traffic) {
+    return new RequestKind(name, traffic, Duration.ofSeconds(2))
+        .withMaxTimeout(Duration.ofSeconds(30));
+  }
+
+  private CompletableFuture<byte[]> answer(Query query) {
+    if (query.key.isEmpty()) {
+      return tell(query.epoch, query.from, query.to).thenApply(QuorumPages::encode);
     }
-    tell(epoch, from, to)
-        .whenComplete(
-            (page, failure) -> {
-              if (failure != null) {
-                request.refuse(Failures.cause(failure).getMessage());
-                return;
-              }
-              ByteWriter out = new ByteWriter().int8(VERSION).varint(page.nextLeaf());
-              out.varint(page.found().size());
-              page.found().forEach(its -> its.cell().write(out.block(its.key().bytes())));
-              if (out.size() > endpoint.maxPayloadBytes()) {
-                request.refuse("the keys of leaf " + from + " are more than a message carries");
-              } else {
-                request.respond(out.toByteArray());
-              }
-            });
-  }
-
-  private void tellValue(Request request, Key key) {
-    valueOn(self, key)
-        .thenAccept(
-            cell -> {
+    return table
+        .read(query.key.get())
+        .thenApply(
+            held -> {
               ByteWriter out = new ByteWriter();
-              cell.write(out);
-              request.respond(out.toByteArray());
-            })
-        .exceptionally(
-            failure -> {
-              request.refuse(Failures.reason(failure));
-              return null;
+              held.orElseThrow(() -> new RefusedException("the key is gone")).write(out);
+              return out.toByteArray();
             });
   }
 
   private CompletableFuture<Cell> valueOn(NodeId holder, Key key) {
-    if (holder.equals(self)) {
-      return table
-          .read(key)
-          .thenApply(held -> held.orElseThrow(() -> new RefusedException("the key is gone")));
-    }
-    byte[] question = new ByteWriter().int8(ONE_VALUE).block(key.bytes()).toByteArray();
-    return endpoint
-        .request(holder, question, Duration.ofNanos(READ_NANOS))
+    return peers
+        .ask(holder, new Query(Optional.of(key), 0, 0, 0), Duration.ofNanos(READ_NANOS))
+        .thenApply(Result::orThrow)
         .thenApply(answer -> Cell.read(new ByteReader(answer), answer.length));
   }
 
@@ -201,15 +198,10 @@ final class QuorumPages implements Handler, AutoCloseable {
     return CompletableFuture.failedFuture(new RefusedException(reason));
   }
 
-  private CompletableFuture<Page> ask(NodeId peer, long epoch, int from, int to) {
-    if (peer.equals(self)) {
-      return tell(epoch, from, to);
-    }
-    byte[] question =
-        new ByteWriter().int8(VERSION).varint(epoch).varint(from).varint(to).toByteArray();
-    return (from == MerkleTree.LEAVES ? pings : lists)
-        .send(peer, question)
-        .thenApply(QuorumPages::read);
+  private CompletableFuture<Result<Page>> ask(NodeId peer, long epoch, int from, int to) {
+    return peers
+        .ask(peer, new Query(Optional.empty(), epoch, from, to))
+        .thenApply(result -> result.map(QuorumPages::read));
   }
 
   /**
@@ -218,7 +210,14 @@ final class QuorumPages implements Handler, AutoCloseable {
    */
   CompletableFuture<Page> ping(NodeId peer) {
     return ask(peer, table.topology().epoch(), MerkleTree.LEAVES, MerkleTree.LEAVES)
-        .whenCompleteAsync((page, failure) -> {}, loop);
+        .thenApply(Result::orThrow);
+  }
+
+  private static byte[] encode(Page page) {
+    ByteWriter out = new ByteWriter().int8(VERSION).varint(page.nextLeaf());
+    out.varint(page.found().size());
+    page.found().forEach(its -> its.cell().write(out.block(its.key().bytes())));
+    return out.toByteArray();
   }
 
   private static Page read(byte[] answer) {
@@ -398,10 +397,10 @@ final class QuorumPages implements Handler, AutoCloseable {
     int to = table.rangeEnd(from, Math.max(1, KEYS_PER_ROUND / left.size()));
     for (NodeId peer : state.nodes()) {
       ask(peer, state.epoch(), from, to)
-          .whenCompleteAsync(
-              (page, failure) -> {
+          .thenAccept(
+              listed -> {
                 left.remove(peer);
-                if (failure == null && !awaited.isEmpty()) {
+                if (listed.answer().isPresent() && !awaited.isEmpty()) {
                   awaited.add(peer);
                 } else if (!peer.equals(self)) {
                   awaited.remove(peer);
@@ -409,14 +408,12 @@ final class QuorumPages implements Handler, AutoCloseable {
                 if (answers.isUsed()) {
                   return;
                 }
-                if (failure == null) {
-                  answers.add(peer, page);
+                if (listed instanceof Result.Unanswered<Page> unanswered) {
+                  answers.add(peer, unanswered.failure().getMessage());
                 } else {
-                  answers.add(peer, String.valueOf(Failures.cause(failure).getMessage()));
+                  answers.add(peer, listed.orThrow());
                 }
-                if (failure != null && lists.mayBeSlow(peer)) {
-                  slow[0] = true;
-                }
+                slow[0] |= listed.mayBeSlow();
                 if (answers.suffice() && Collections.disjoint(left, awaited)) {
                   answers.use();
                   result.complete(answers);
@@ -426,8 +423,7 @@ final class QuorumPages implements Handler, AutoCloseable {
                 } else if (left.isEmpty()) {
                   loop.schedule(RETRY_NANOS, () -> ask(from, endNanos, awaited, result));
                 }
-              },
-              loop);
+              });
     }
   }
 
@@ -449,6 +445,6 @@ final class QuorumPages implements Handler, AutoCloseable {
 
   @Override
   public void close() {
-    endpoint.close();
+    peers.close();
   }
 }

@@ -2,10 +2,10 @@ package io.quorate.replication.training.node;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.core.remote.PeerChannel;
+import io.quorate.core.remote.RequestTimeouts;
 import io.quorate.core.transport.Address;
-import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Transport;
-import io.quorate.replication.calls.Requests;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.PeerMessage;
@@ -28,23 +28,23 @@ final class Channels {
   /** Short enough to find a new master soon after a long outage. */
   private static final Duration MAX_TIMEOUT = Duration.ofSeconds(8);
 
-  private final Endpoint endpoint;
+  private final PeerChannel endpoint;
   private final Transport transport;
-  private final Requests requests;
+  private final RequestTimeouts timeouts;
   private final Duration stepTimeout;
 
   /** The other members of the newest roster. */
   private Set<NodeId> suggested = new TreeSet<>();
 
-  Channels(Environment environment, Endpoint endpoint, TrainingOptions options) {
+  Channels(Environment environment, PeerChannel endpoint, TrainingOptions options) {
     this.transport = environment.transport();
     this.endpoint = endpoint;
     this.stepTimeout = options.limits().stepTimeout();
     Duration maxTimeout = Collections.max(List.of(MAX_TIMEOUT, options.limits().workerTimeout()));
-    this.requests = new Requests(endpoint, environment.clock(), MIN_TIMEOUT, maxTimeout);
+    this.timeouts = new RequestTimeouts(environment.clock(), MIN_TIMEOUT, maxTimeout);
   }
 
-  Endpoint endpoint() {
+  PeerChannel endpoint() {
     return endpoint;
   }
 
@@ -58,7 +58,7 @@ final class Channels {
 
   /** The shortest round trip to {@code peer} so far; 0 before its first answer. */
   long shortestNanos(NodeId peer) {
-    return requests.shortestNanos(peer);
+    return timeouts.shortestNanos(peer);
   }
 
   /** Makes the members of {@code roster} reachable, in place of those of the last roster. */
@@ -72,17 +72,21 @@ final class Channels {
     }
     suggested.removeAll(members);
     suggested.forEach(transport::forgetPeer);
-    suggested.forEach(requests::remove);
+    suggested.forEach(timeouts::remove);
     suggested = members;
   }
 
   /** Sends a request for a segment, whose caller judges the progress of the whole transfer. */
   CompletableFuture<TrainingMessage> askPatiently(NodeId to, PeerMessage message) {
-    return endpoint.request(to, message.encode(), stepTimeout).thenApply(TrainingMessage::decode);
+    return endpoint
+        .requestAdmitted(to, message.encode(), stepTimeout)
+        .thenApply(TrainingMessage::decode);
   }
 
   CompletableFuture<TrainingMessage> ask(NodeId to, byte[] message) {
-    return requests.send(to, message).thenApply(TrainingMessage::decode);
+    return timeouts
+        .ask(to, timeout -> endpoint.requestAdmitted(to, message, timeout))
+        .thenApply(TrainingMessage::decode);
   }
 
   /** The content of an answer that should be {@link TrainingMessage.Floats}. */

@@ -2,7 +2,7 @@ package io.quorate.replication.training.node;
 
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
-import io.quorate.core.transport.Endpoint;
+import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.transport.Handler;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.TrainingMessage;
@@ -34,7 +34,7 @@ final class JobServices {
    *
    * @throws IllegalStateException if the service is in use
    */
-  CompletableFuture<Endpoint> open(TrainingOptions options, EventLoop loop, Handler handler) {
+  CompletableFuture<PeerChannel> open(TrainingOptions options, EventLoop loop, Handler handler) {
     String service = TrainingMessage.service(options);
     CompletableFuture<Void> free;
     synchronized (this) {
@@ -45,9 +45,9 @@ final class JobServices {
         : free.thenApplyAsync(left -> open(service, loop, handler), loop);
   }
 
-  private Endpoint open(String service, EventLoop loop, Handler handler) {
+  private PeerChannel open(String service, EventLoop loop, Handler handler) {
     try {
-      return environment.transport().open(service, loop, handler);
+      return PeerChannel.open(environment, service, loop, handler);
     } catch (IllegalStateException e) {
       throw new IllegalStateException(
           "node "

@@ -9,8 +9,8 @@ import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.transport.Address;
-import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.replication.checkpoint.CheckpointInfo;
@@ -104,7 +104,7 @@ public final class MasterDriver {
   /** True while the effects of an input are performed. */
   private boolean performing;
 
-  private Endpoint endpoint;
+  private PeerChannel endpoint;
   private MasterCore core;
   private EventLoop.Timer timer;
 
@@ -290,7 +290,7 @@ public final class MasterDriver {
             stepIfLeading(new MasterCore.Disconnected(peer, nowNanos()));
           }
         };
-    CompletableFuture<Endpoint> opening;
+    CompletableFuture<PeerChannel> opening;
     try {
       opening = JobServices.of(environment).open(options, events, handler);
     } catch (IllegalStateException e) {
@@ -301,7 +301,7 @@ public final class MasterDriver {
     opening.whenComplete((opened, problem) -> lead(first, opened, problem));
   }
 
-  private void lead(long step, Endpoint opened, Throwable problem) {
+  private void lead(long step, PeerChannel opened, Throwable problem) {
     if (problem != null) {
       stop(Failures.cause(problem));
       return;

@@ -9,7 +9,7 @@ import io.quorate.core.argument.Bounds;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.transport.Endpoint;
+import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.replication.callback.LeaderLookup;
@@ -36,7 +36,7 @@ public final class WorkerDriver {
   private final List<WorkerLane<?>> lanes = new ArrayList<>();
   private final Environment environment;
   private final CompletableFuture<Void> finished = new CompletableFuture<>();
-  private final CompletableFuture<Endpoint> endpoint;
+  private final CompletableFuture<PeerChannel> endpoint;
 
   /** Present once the endpoint is open. */
   private Optional<PeerService> peers = Optional.empty();
@@ -118,7 +118,7 @@ public final class WorkerDriver {
         new WorkerLane<>(environment, loop, link, computer, lane.stages(), number, this::end));
   }
 
-  private void begin(Endpoint opened, Throwable failure) {
+  private void begin(PeerChannel opened, Throwable failure) {
     if (failure != null) {
       end(Optional.of(Failures.cause(failure)));
       return;
@@ -183,7 +183,7 @@ public final class WorkerDriver {
   }
 
   /** Closes {@code opened}, which is null if it could not be opened. */
-  private void leave(Endpoint opened, CompletableFuture<Void> free) {
+  private void leave(PeerChannel opened, CompletableFuture<Void> free) {
     if (opened == null) {
       free.complete(null);
       return;
