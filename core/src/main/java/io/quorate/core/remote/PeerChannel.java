@@ -177,6 +177,19 @@ public final class PeerChannel implements AutoCloseable {
     return endpoint.level(peer);
   }
 
+  /**
+   * Completes if {@code peer} understands the messages of {@code level}; at once if the handshake
+   * has shown that. Send such a message only after this call. The failure for an older peer is a
+   * {@link Result.NotOpen} that {@linkplain Result.NotOpen#isOlder says so}.
+   *
+   * @param timeout for the {@link LevelProbe}, if one is needed
+   */
+  public CompletableFuture<Void> requireLevel(NodeId peer, int level, Duration timeout) {
+    return peer.equals(self) || level(peer) >= level
+        ? CompletableFuture.completedFuture(null)
+        : LevelProbe.require(this, peer, level, timeout);
+  }
+
   /** The monotonic time of this node. */
   public long nowNanos() {
     return scope.nowNanos();

@@ -19,6 +19,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 
 /**
  * Sends the requests of a {@link Protocol} to any node, including this one, and answers those of
@@ -106,14 +107,21 @@ public final class PeerService<Q, A> implements AutoCloseable {
     synchronized (this) {
       answerBytes = measured.answers.bytes();
     }
-    CompletableFuture<byte[]> sent;
-    if (timeout.isEmpty()) {
-      sent = channel.request(peer, payload, measured.timeouts, kind.traffic(), answerBytes);
-    } else if (isAdmitted) {
-      sent = channel.requestAdmitted(peer, payload, timeout.get());
-    } else {
-      sent = channel.request(peer, payload, timeout.get(), kind.traffic(), answerBytes);
-    }
+    Supplier<CompletableFuture<byte[]>> send =
+        () -> {
+          if (timeout.isEmpty()) {
+            return channel.request(peer, payload, measured.timeouts, kind.traffic(), answerBytes);
+          }
+          return isAdmitted
+              ? channel.requestAdmitted(peer, payload, timeout.get())
+              : channel.request(peer, payload, timeout.get(), kind.traffic(), answerBytes);
+        };
+    CompletableFuture<byte[]> sent =
+        kind.level() == 1
+            ? send.get()
+            : channel
+                .requireLevel(peer, kind.level(), timeout.orElse(kind.minTimeout()))
+                .thenCompose(known -> send.get());
     CompletableFuture<Result<A>> result = new CompletableFuture<>();
     scope.then(
         sent,
@@ -181,6 +189,9 @@ public final class PeerService<Q, A> implements AutoCloseable {
   private final class RequestHandler implements Handler {
     @Override
     public void onRequest(Request request) {
+      if (LevelProbe.answer(request)) {
+        return;
+      }
       Q message;
       try {
         message = protocol.requests().decoder().apply(request.payload());

@@ -26,7 +26,12 @@ public sealed interface Result<A> {
    * The peer runs, but does not serve such requests: it has not opened the service, or its release
    * lacks the service or the kind of request. The request has had no effect.
    */
-  record NotOpen<A>(OperationException failure) implements Unanswered<A> {}
+  record NotOpen<A>(OperationException failure) implements Unanswered<A> {
+    /** Returns whether the request was not sent because its kind is above the peer's level. */
+    public boolean isOlder() {
+      return failure instanceof LevelProbe.OlderPeerException;
+    }
+  }
 
   /**
    * No usable answer has arrived. The peer may be down, cut off or slow, or it has failed while
@@ -39,7 +44,7 @@ public sealed interface Result<A> {
   /** Classifies the failure of a request on a {@link PeerChannel}. */
   static <A> Unanswered<A> ofFailure(Throwable failure) {
     OperationException cause = Failures.ofOperation("the request failed", failure);
-    if (cause instanceof NoServiceException) {
+    if (cause instanceof NoServiceException || cause instanceof LevelProbe.OlderPeerException) {
       return new NotOpen<>(cause);
     }
     return cause instanceof PeerRefusedException

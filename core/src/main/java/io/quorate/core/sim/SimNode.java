@@ -3,6 +3,7 @@ package io.quorate.core.sim;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.transport.Address;
+import io.quorate.core.transport.rpc.Carrier;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Optional;
@@ -30,8 +31,8 @@ public final class SimNode<T> {
   private T service;
   private Throwable bootFailure;
   private String cluster = "";
-  private int lowestVersion = 1;
-  private int highestVersion = 1;
+  private int lowestVersion = Carrier.LOWEST_LEVEL;
+  private int highestVersion = Carrier.NEWEST_LEVEL;
   private int incarnation;
   private boolean closesGradually;
   private long pausedSinceNanos;
@@ -107,7 +108,8 @@ public final class SimNode<T> {
   /**
    * Which protocol versions the release speaks that is started next, as real nodes tell each other:
    * those without a common one refuse to connect, others see the {@linkplain
-   * io.quorate.core.transport.Endpoint#level newest common one}. 1 alone at first.
+   * io.quorate.core.transport.Endpoint#level newest common one}. At first, a node speaks the
+   * versions of this release, 1 and 2.
    *
    * @throws IllegalStateException if the process is running
    */

@@ -18,6 +18,7 @@ import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
@@ -34,6 +35,10 @@ class PeerServiceTest {
   private static final WireFormat<String> TEXT =
       WireFormat.versioned(1, "text", ByteWriter::text, ByteReader::text);
   private static final Protocol<String, String> ECHO = Protocol.control(TEXT, TEXT, SECOND);
+
+  private static final Protocol<String, String> LEVEL_2 =
+      new Protocol<>(
+          TEXT, TEXT, request -> new RequestKind("new", Traffic.CONTROL, SECOND).withLevel(2));
 
   private final Simulation sim = Simulation.seeded(1);
   private final Environment a = sim.environment(A);
@@ -131,6 +136,72 @@ class PeerServiceTest {
     }
 
     assertThat(outcomes).containsExactly("1 s true", "2 s true", "4 s false");
+  }
+
+  @Test
+  void a_kind_of_level_2_reaches_a_new_peer_even_before_the_handshake() {
+    open(b, "new", LEVEL_2);
+    PeerService<String, String> service = open(a, "new", LEVEL_2);
+    assertThat(service.level(B)).isEqualTo(1);
+
+    assertThat(sim.await(service.ask(B, "hi"), LONG).answer()).contains("a sent 2");
+    assertThat(service.level(B)).isEqualTo(2);
+  }
+
+  @Test
+  void a_kind_of_level_2_is_never_sent_to_an_older_peer() {
+    sim.node(B).kill();
+    sim.node(B).speaks(1, 1);
+    sim.node(B).restart();
+    Environment older = sim.node(B).environment();
+    List<String> received = new ArrayList<>();
+    older
+        .transport()
+        .open(
+            "new",
+            older.eventLoop("test"),
+            new Handler() {
+              @Override
+              public void onRequest(Request request) {
+                received.add(HexFormat.of().formatHex(request.payload()));
+                request.refuse("version 255 is not known here");
+              }
+            });
+
+    Result<String> result = sim.await(open(a, "new", LEVEL_2).ask(B, "hi"), LONG);
+
+    assertThat(isOlder(result)).isTrue();
+    assertThat(received).containsExactly("ff");
+  }
+
+  @Test
+  void a_peer_that_is_down_or_has_not_opened_the_service_is_not_taken_for_an_older_one() {
+    PeerService<String, String> service = open(a, "new", LEVEL_2);
+
+    Result<String> notOpen = sim.await(service.ask(B, "hi"), LONG);
+    assertThat(notOpen).isInstanceOf(Result.NotOpen.class);
+    assertThat(isOlder(notOpen)).isFalse();
+
+    sim.node(B).kill();
+    sim.run(SECOND);
+    assertThat(sim.await(service.ask(B, "hi"), LONG)).isInstanceOf(Result.Unreachable.class);
+  }
+
+  @Test
+  void a_new_peer_states_its_level_if_the_transport_does_not() {
+    sim.node(B).kill();
+    sim.node(B).speaks(1, 1);
+    sim.node(B).restart();
+    open(sim.node(B).environment(), "new", LEVEL_2);
+    PeerChannel channel = PeerChannel.open(a, "new", a.eventLoop("test"), Handler.NONE);
+
+    assertThat(sim.await(channel.request(B, new byte[] {-1}, SECOND), LONG)).containsExactly(-1, 2);
+    assertThat(channel.level(B)).isEqualTo(1);
+    sim.await(channel.requireLevel(B, 2, SECOND), LONG);
+  }
+
+  private static boolean isOlder(Result<String> result) {
+    return result instanceof Result.NotOpen<?> notOpen && notOpen.isOlder();
   }
 
   @ParameterizedTest

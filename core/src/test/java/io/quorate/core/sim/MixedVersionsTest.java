@@ -124,6 +124,9 @@ class MixedVersionsTest {
     for (NodeId id : IDS) {
       int[] version = {1};
       SimNode<Greeter> node = sim.node(id, env -> new Greeter(env, version[0], writing));
+      node.kill();
+      node.speaks(1, 1);
+      node.restart();
       sim.every(
           Duration.ofMillis(200 + random.nextInt(300)),
           () -> {

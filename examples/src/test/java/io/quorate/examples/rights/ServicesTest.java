@@ -43,7 +43,6 @@ class ServicesTest {
   private static final List<String> FOR_MEMBERS =
       List.of(
           "raft",
-          "raft-outcomes",
           "topics-quorate-topics",
           "quorate\\.(founders|identity|lineage|list\\.\\w+)",
           "checkpoint(s|-handover)\\.ranker",

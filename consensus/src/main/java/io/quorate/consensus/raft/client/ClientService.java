@@ -12,6 +12,7 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.identity.Identity;
+import io.quorate.core.remote.LevelProbe;
 import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.rights.ServesClients;
 import io.quorate.core.transport.Request;
@@ -30,17 +31,19 @@ import java.util.function.Consumer;
  * 1      version, 1 or 2
  * 1      kind of request: 1 commands, 2 a question, 3 members, 4 nodes to ask, 5 a part of a file,
  *        6 a full disk, 7 as 4, but refused by a member that cannot lead, 8 the zone of the node,
- *        9 the state of the group, 10 a member that cannot reach the leader
+ *        9 the state of the group, 10 a member that cannot reach the leader;
+ *        from level 2 on: 11 a comparison of outcomes, 12 a snapshot for a diverged replica
  * 8      id of the group
  * 4      only in version 2: the digest of the client's {@link Roster}
  * rest   1: as in {@link Forwarding}; 2: see {@link Questions}; 3: see {@link MemberRequest};
  *        4: nothing, answered with a {@link Roster}; 5: see {@code SnapshotDownload};
  *        6: nothing, see {@code FullDisks}; 7: as 4; 8: nothing, answered with the
  *        zone as a text, which is empty if the node has none; 9: nothing, answered with a
- *        {@link ReplicaState}; 10: that member, in a list as in a roster; see {@code BrokenLinks}
+ *        {@link ReplicaState}; 10: that member, in a list as in a roster; see {@code BrokenLinks};
+ *        11, 12: see {@code OutcomeService}
  * </pre>
  *
- * <p>An answer has the same kind as its request. Released nodes have no such service.
+ * <p>An answer has the same kind as its request. Nodes of {@code fd33471} have no such service.
  *
  * <p>If the digest is not that of the member's own roster, the member also sends a one-way message
  * of version 1 and kind 4, and the client asks again. So clients need not poll for changes.
@@ -60,6 +63,8 @@ public final class ClientService {
   static final int ZONE = 8;
   static final int STATE = 9;
   public static final int CUT_OFF = 10;
+  public static final int OUTCOMES = 11;
+  public static final int REPAIR_SNAPSHOT = 12;
   private static final int VERSION = 1;
   private static final int VERSION_WITH_DIGEST = 2;
   private static final long SILENT_NANOS = 30_000_000_000L;
@@ -262,6 +267,9 @@ public final class ClientService {
   }
 
   private void requested(Request request) {
+    if (LevelProbe.answer(request)) {
+      return;
+    }
     Server groups = server;
     try {
       ByteReader in = new ByteReader(request.payload());

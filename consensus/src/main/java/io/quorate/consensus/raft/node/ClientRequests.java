@@ -12,7 +12,6 @@ import io.quorate.consensus.raft.client.Roster;
 import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.transport.Request;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongFunction;
 
@@ -80,20 +79,10 @@ final class ClientRequests implements ClientService.Server {
           driver.brokenLinks().reported(request, NodeQueries.readCutOff(in));
       case ClientService.FILE -> driver.snapshots().sender().sendPart(request, in);
       case ClientService.FULL -> driver.fullDisks().reported(request);
+      case ClientService.OUTCOMES, ClientService.REPAIR_SNAPSHOT ->
+          OutcomeService.serve(driver, request, kind, in);
       default -> request.refuse("nothing here answers requests of kind " + kind);
     }
-  }
-
-  /** Reads the group of an {@link OutcomeService} request; empty if the request is refused. */
-  Optional<OutcomeComparison> comparisonFor(Request request, ByteReader in) {
-    RaftDriver<?, ?> driver = drivers.apply(in.int64());
-    if (driver == null || !driver.state().isRunning()) {
-      request.refuse("the group does not run here");
-      return Optional.empty();
-    }
-    return GroupRights.refuse(driver, request, ClientService.FILE, in)
-        ? Optional.empty()
-        : Optional.of(driver.comparison());
   }
 
   private static byte[] roster(StatusBoard<?, ?> board) {

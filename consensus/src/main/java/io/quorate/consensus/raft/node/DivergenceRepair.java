@@ -95,8 +95,7 @@ final class DivergenceRepair {
   private void fetch(NodeId source, long appliedIndex) {
     byte[] request = OutcomeService.snapshot(state.group().id(), appliedIndex);
     scope.then(
-        OutcomeService.of(state.node().environment())
-            .request(source, request, SNAPSHOT_TIMEOUT)
+        OutcomeService.request(state.node().environment(), source, request, SNAPSHOT_TIMEOUT)
             .thenApply(OutcomeService::decodeSnapshot)
             .thenComposeAsync(id -> download(source, id), scope)
             .thenComposeAsync(this::whenCommitted, scope)

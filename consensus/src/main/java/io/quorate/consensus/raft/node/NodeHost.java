@@ -131,7 +131,6 @@ public final class NodeHost {
 
   private void join() {
     if (!closed) {
-      OutcomeService.of(environment).serve(requests);
       node.openEndpoint(new Messages());
       ClientService.of(environment).serve(requests);
       onLoop(this::openLog);

@@ -30,6 +30,8 @@ import java.util.concurrent.Executor;
  * NodeHost} opens and closes them. Owned by the host's loop, unless stated otherwise.
  */
 final class NodeResources {
+  static final String SERVICE = "raft";
+
   /** Frees the memory and the disk space that the logs of all groups take. */
   interface Compaction {
     /** As {@link DiskSpace#isLow}. */
@@ -93,7 +95,7 @@ final class NodeResources {
 
   /** Opens the endpoint of all groups. */
   void openEndpoint(Handler handler) {
-    endpoint = environment.transport().open("raft", loop, handler);
+    endpoint = environment.transport().open(SERVICE, loop, handler);
   }
 
   /** Makes the groups write to {@code opened}. */

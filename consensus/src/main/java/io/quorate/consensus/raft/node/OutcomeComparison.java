@@ -6,9 +6,8 @@ import io.quorate.consensus.raft.apply.Applier;
 import io.quorate.consensus.raft.apply.FailureHistory.Checksum;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.remote.Result;
 import io.quorate.core.transport.Request;
 import java.util.ArrayList;
 import java.util.List;
@@ -248,7 +247,6 @@ final class OutcomeComparison {
         tally.vote(state.self(), 0);
       }
       byte[] request = OutcomeService.compare(state.group().id(), own);
-      OutcomeService service = OutcomeService.of(node.environment());
       long newsIndex =
           Math.max(gate.history().lastFailureIndex(), Math.min(checkIndex, gate.commandIndex()));
       for (NodeId member : state.log().configuration().membersBesides(state.self())) {
@@ -256,7 +254,8 @@ final class OutcomeComparison {
           state
               .scope()
               .then(
-                  service.request(member, request, node.options().operationTimeout()),
+                  OutcomeService.request(
+                      node.environment(), member, request, node.options().operationTimeout()),
                   (answer, failure) -> answered(member, answer, failure));
         }
       }
@@ -267,7 +266,7 @@ final class OutcomeComparison {
       boolean abstains =
           failure == null
               ? answer.length == 0
-              : Failures.cause(failure) instanceof NoServiceException;
+              : Result.ofFailure(failure) instanceof Result.NotOpen<?> closed && closed.isOlder();
       if (abstains || failure == null) {
         slow.remove(voter);
         if (ofGeneration == generation) {

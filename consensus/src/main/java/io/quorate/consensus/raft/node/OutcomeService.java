@@ -7,37 +7,24 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
-import io.quorate.core.codec.MalformedException;
-import io.quorate.core.transport.Endpoint;
-import io.quorate.core.transport.Handler;
+import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.transport.Request;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Carries the requests of {@link OutcomeComparison} and {@link DivergenceRepair}. Earlier releases
- * lack the service, which is how their nodes are recognized. It therefore stays open for as long as
- * the environment.
- *
- * <pre>
- * bytes  field
- * 1      version, 1
- * 1      kind: 1 compare, 2 take a snapshot
- * 8      id of the group
- * rest   1: a checksum; 2: the lowest index of the snapshot, as a varint
- * </pre>
+ * Encodes and sends the requests of {@link OutcomeComparison} and {@link DivergenceRepair}, which
+ * are two kinds of the {@link ClientService} from level 2 on. A comparison carries a checksum. A
+ * request for a snapshot carries the snapshot's lowest index, as a varint.
  *
  * <p>A checksum has index, origin and lowest known index as varints, then the sum in 8 bytes. The
- * answer to kind 1 is empty if the state machine has stopped. Otherwise it has the replica's
+ * answer to a comparison is empty if the state machine has stopped. Otherwise it has the replica's
  * checksum, in 8 bytes the sum of the failures after the higher of both lowest known indexes, and a
- * boolean that is true if a majority has confirmed the replica up to that index. The answer to kind
- * 2 has index, term and length of the snapshot as varints, then its CRC32C.
+ * boolean that is true if a majority has confirmed the replica up to that index. The answer to a
+ * request for a snapshot has index, term and length of the snapshot as varints, then its CRC32C.
  */
-final class OutcomeService implements Handler {
-  private static final String SERVICE = "raft-outcomes";
-  private static final int VERSION = 1;
-  private static final int COMPARE = 1;
-  private static final int SNAPSHOT = 2;
+final class OutcomeService {
+  private static final int LEVEL = 2;
 
   /** The answer of a replica whose state machine runs. */
   record Answer(Checksum checksum, long recentSum, boolean confirmed) {
@@ -51,43 +38,23 @@ final class OutcomeService implements Handler {
     }
   }
 
-  private Endpoint endpoint;
-
-  /** Null until a host has opened. */
-  private volatile ClientRequests groups;
-
   private OutcomeService() {}
 
-  static OutcomeService of(Environment environment) {
-    return environment.shared(
-        OutcomeService.class,
-        () -> {
-          OutcomeService service = new OutcomeService();
-          service.endpoint =
-              environment
-                  .transport()
-                  .open(SERVICE, environment.eventLoop(ClientService.LOOP), service);
-          return service;
-        });
-  }
-
-  void serve(ClientRequests ofHost) {
-    groups = ofHost;
-  }
-
-  CompletableFuture<byte[]> request(NodeId member, byte[] request, Duration timeout) {
-    return endpoint.request(member, request, timeout);
+  /** Sends {@code request}, unless {@code member} runs an older release. */
+  static CompletableFuture<byte[]> request(
+      Environment environment, NodeId member, byte[] request, Duration timeout) {
+    PeerChannel channel = ClientService.of(environment).endpoint();
+    return channel
+        .requireLevel(member, LEVEL, timeout)
+        .thenCompose(known -> channel.request(member, request, timeout));
   }
 
   static byte[] compare(long group, Checksum own) {
-    return write(new ByteWriter().int8(VERSION).int8(COMPARE).int64(group), own).toByteArray();
+    return write(ClientService.header(ClientService.OUTCOMES, group), own).toByteArray();
   }
 
   static byte[] snapshot(long group, long minIndex) {
-    return new ByteWriter()
-        .int8(VERSION)
-        .int8(SNAPSHOT)
-        .int64(group)
+    return ClientService.header(ClientService.REPAIR_SNAPSHOT, group)
         .varint(minIndex)
         .toByteArray();
   }
@@ -111,27 +78,17 @@ final class OutcomeService implements Handler {
     return new Checksum(in.varint(), in.varint(), in.varint(), in.int64());
   }
 
-  @Override
-  public void onRequest(Request request) {
-    try {
-      ByteReader in = new ByteReader(request.payload());
-      int version = in.uint8();
-      int kind = in.uint8();
-      if (version != VERSION || (kind != COMPARE && kind != SNAPSHOT)) {
-        request.refuse("version " + version + " and kind " + kind + " are not known here");
-        return;
-      }
-      ClientRequests open = groups;
-      if (open == null) {
-        request.refuse("no group runs here");
-      } else if (kind == COMPARE) {
-        open.comparisonFor(request, in).ifPresent(its -> its.requested(request, readChecksum(in)));
-      } else {
-        open.comparisonFor(request, in)
-            .ifPresent(its -> its.snapshotRequested(request, in.varint()));
-      }
-    } catch (MalformedException e) {
-      request.refuse(e.getMessage());
+  /** Answers a request of either kind. Only members may send them, as for Raft's own messages. */
+  static void serve(RaftDriver<?, ?> driver, Request request, int kind, ByteReader in) {
+    String refusal = driver.state().node().rights().refusal(request.from(), NodeResources.SERVICE);
+    if (!refusal.isEmpty()) {
+      request.refuse(refusal);
+    } else if (!driver.state().isRunning()) {
+      request.refuse("the group does not run here");
+    } else if (kind == ClientService.OUTCOMES) {
+      driver.comparison().requested(request, readChecksum(in));
+    } else {
+      driver.comparison().snapshotRequested(request, in.varint());
     }
   }
 }

@@ -41,10 +41,10 @@ class OutcomeTallyTest {
     HexFormat hex = HexFormat.of();
     Checksum checksum = new Checksum(9, 2, 3, 4);
     assertThat(hex.formatHex(OutcomeService.compare(7, checksum)))
-        .isEqualTo("0101" + "0000000000000007" + "090203" + "0000000000000004");
+        .isEqualTo("010b" + "0000000000000007" + "090203" + "0000000000000004");
     assertThat(hex.formatHex(new OutcomeService.Answer(checksum, 5, true).encode()))
         .isEqualTo("090203" + "0000000000000004" + "0000000000000005" + "01");
-    assertThat(hex.formatHex(OutcomeService.snapshot(7, 9))).isEqualTo("0102000000000000000709");
+    assertThat(hex.formatHex(OutcomeService.snapshot(7, 9))).isEqualTo("010c000000000000000709");
     assertThat(hex.formatHex(OutcomeService.encode(new SnapshotId(9, 2, 3, 4))))
         .isEqualTo("09020300000004");
   }

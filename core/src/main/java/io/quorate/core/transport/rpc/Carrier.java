@@ -6,8 +6,11 @@ import io.quorate.core.transport.Endpoint;
 
 /** Functions that a {@link ServiceEndpoint} needs from its transport. Thread-safe. */
 public interface Carrier extends ChecksPeers {
-  /** The newest {@linkplain Endpoint#level level} of this release. */
-  int NEWEST_LEVEL = 1;
+  /** The {@linkplain Endpoint#level level} that every release speaks. */
+  int LOWEST_LEVEL = 1;
+
+  /** The newest level of this release. A release that adds a kind of message raises it by one. */
+  int NEWEST_LEVEL = 2;
 
   /** See {@link io.quorate.core.transport.Transport#isReceivingSlowly}. */
   long SLOW_FRAME_NANOS = 50_000_000;

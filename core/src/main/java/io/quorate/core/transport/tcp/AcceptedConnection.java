@@ -124,11 +124,14 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
           + hello.minVersion()
           + " to "
           + hello.maxVersion()
-          + " are not supported; this node uses version "
+          + " are not supported; this node uses version 1 to "
           + shared.version();
     }
     if (!hello.cluster().equals(shared.cluster())) {
-      return "another cluster: " + Text.quote(shared.cluster()) + ", not " + Text.quote(hello.cluster());
+      return "another cluster: "
+          + Text.quote(shared.cluster())
+          + ", not "
+          + Text.quote(hello.cluster());
     }
     if (hello.node().equals(shared.self())) {
       return "node id " + hello.node() + " is this node's own";

@@ -38,12 +38,6 @@ record Hello(
     long echo,
     long features,
     byte[] credentials) {
-  /**
-   * The one protocol version there is. A node of a later one speaks this as well, and names both;
-   * see {@link Endpoint#level}.
-   */
-  static final int VERSION = Carrier.NEWEST_LEVEL;
-
   /** The feature bit of who only asks who is there: no connection of that node is to end for it. */
   static final long VISIT = 1;
 
@@ -145,6 +139,6 @@ record Hello(
   /** The newest version that it and a node with versions up to {@code highest} speak; 0 if none. */
   int versionWith(int highest) {
     int version = Math.min(maxVersion, highest);
-    return version >= Math.max(minVersion, VERSION) ? version : 0;
+    return version >= Math.max(minVersion, Carrier.LOWEST_LEVEL) ? version : 0;
   }
 }

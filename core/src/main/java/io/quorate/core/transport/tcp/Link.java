@@ -5,6 +5,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.callback.NotListeningException;
 import io.quorate.core.callback.Wakeup;
 import io.quorate.core.transport.Address;
+import io.quorate.core.transport.rpc.Carrier;
 import io.quorate.core.transport.rpc.OutgoingRequest;
 import io.quorate.core.transport.rpc.ServiceEndpoint;
 import io.quorate.core.transport.rpc.WriteBudget;
@@ -52,7 +53,7 @@ final class Link {
   /**
    * Protocol version that the peer understands; the oldest version while there is no connection.
    */
-  private volatile int level = Hello.VERSION;
+  private volatile int level = Carrier.LOWEST_LEVEL;
 
   /** Where the peer is connected; null if nowhere. */
   private volatile SocketAddress connectedTo;
@@ -298,7 +299,7 @@ final class Link {
 
   private void forgetConnection() {
     connection = null;
-    level = Hello.VERSION;
+    level = Carrier.LOWEST_LEVEL;
     connectedTo = null;
     dialled = null;
   }

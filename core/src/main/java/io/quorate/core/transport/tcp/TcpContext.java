@@ -6,6 +6,7 @@ import io.quorate.core.transport.Network;
 import io.quorate.core.transport.TransportLimits;
 import io.quorate.core.transport.TransportOptions;
 import io.quorate.core.transport.TransportTimeouts;
+import io.quorate.core.transport.rpc.Carrier;
 import io.quorate.core.transport.rpc.Services;
 import java.util.random.RandomGenerator;
 
@@ -46,7 +47,7 @@ record TcpContext(
 
   Hello hello(long nonce, long echo, long features) {
     return new Hello(
-        Hello.VERSION,
+        Carrier.LOWEST_LEVEL,
         version,
         cluster,
         self,

@@ -72,7 +72,7 @@ public final class TcpTransport
 
   public TcpTransport(
       Network.Node node, TransportOptions options, NettyLoops loops, Background background) {
-    this(node, options, loops, background, Hello.VERSION);
+    this(node, options, loops, background, NEWEST_LEVEL);
   }
 
   /** One that speaks all protocol versions up to {@code version}. */
@@ -337,7 +337,7 @@ public final class TcpTransport
   @Override
   public int level(NodeId peer) {
     Link link = links.get(peer);
-    return link == null ? Hello.VERSION : link.level();
+    return link == null ? LOWEST_LEVEL : link.level();
   }
 
   @Override
