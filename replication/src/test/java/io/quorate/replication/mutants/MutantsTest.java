@@ -366,8 +366,8 @@ class MutantsTest {
         new Bug(
             "of two lists of members the last to arrive wins",
             "eventual/AgreedMembers",
-            "its.tag().compareTo(newest.tag()) > 0",
-            "!its.tag().equals(newest.tag())",
+            "its.listing().tag().compareTo(newest.tag()) > 0",
+            "!its.listing().tag().equals(newest.tag())",
             "eventual.EventualMembersTest#"
                 + "who_was_down_or_starts_with_the_members_of_before_hears_of_the_new_ones"),
         new Bug(
