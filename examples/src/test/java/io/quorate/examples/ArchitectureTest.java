@@ -9,8 +9,12 @@ import com.tngtech.archunit.core.domain.JavaModifier;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import io.quorate.core.Environment;
+import io.quorate.core.NodeId;
+import io.quorate.core.flow.LinkBudget;
 import io.quorate.core.membership.MembershipEvent;
 import io.quorate.core.membership.MembershipListener;
+import io.quorate.core.remote.PeerChannel;
+import io.quorate.core.transport.Endpoint;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
@@ -39,6 +43,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiFunction;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -58,6 +63,15 @@ class ArchitectureTest {
               "io.quorate.resilience",
               "io.quorate.consensus",
               "io.quorate.replication");
+
+  private static final List<JavaClass> LIBRARIES_AND_MODELS =
+      Stream.concat(
+              LIBRARIES.stream(),
+              new ClassFileImporter()
+                      .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
+                      .importPackages("io.quorate.models")
+                      .stream())
+          .toList();
 
   /**
    * A call that is forbidden.
@@ -323,6 +337,7 @@ class ArchitectureTest {
   /** Classes that drop futures of which nothing can be learned, and why. */
   private static final Map<String, String> NOTHING_TO_SEE =
       Map.ofEntries(
+          Map.entry("io.quorate.core.admin.StoreIdentity", "members that miss the id ask for it"),
           Map.entry("io.quorate.core.peers.PeerFinder", "a meeting does not fail"),
           Map.entry("io.quorate.core.pubsub.bus.BrokerBus", "unregisters itself at its end"),
           Map.entry("io.quorate.core.pubsub.host.BrokerService", "answers, or time ends"),
@@ -525,6 +540,92 @@ class ArchitectureTest {
             .distinct();
 
     assertThat(users).containsOnly("ClientRequests", "GroupRights", "LeaderZone", "NodeHost");
+  }
+
+  /**
+   * Packages that are the network itself: the transports, their handshake, and the remote layer.
+   */
+  private static final String NETWORK =
+      "io\\.quorate\\.core\\.(remote|flow|transport(\\..*)?|sim)\\.\\w+(\\$.*)?";
+
+  private static final Ban RAW_SEND =
+      Ban.of("io\\.quorate\\.core\\..*Endpoint", "send|request", "a raw send");
+  private static final Ban ADMITTED_SEND =
+      Ban.of("io\\.quorate\\.core\\.remote\\.Peer(Channel|Service)", ".*Admitted", "no budget");
+  private static final Ban BUDGET =
+      Ban.of("io\\.quorate\\.core\\.flow\\.(Link|Transfer)Budget.*", ".*", "a budget");
+
+  /** Classes that send on a raw endpoint, and why. SWIM sends datagrams, and has no endpoint. */
+  private static final Map<String, String> RAW_SENDERS =
+      Map.of(
+          "io.quorate.core.identity.Handshakes", "the handshake of an application's transport",
+          "io.quorate.core.identity.CheckedEndpoint", "holds messages until that handshake",
+          "io.quorate.core.peers.PeerFinder", "gossips the addresses that the transport needs",
+          "io.quorate.consensus.raft.node.Sender", "Raft's messages, within the leader's windows",
+          "io.quorate.consensus.raft.node.Chains", "relays Raft's messages within a zone",
+          "io.quorate.consensus.raft.node.Relay", "forwards Raft's commands to the leader",
+          "io.quorate.consensus.raft.node.Pulse", "Raft's heartbeats",
+          "io.quorate.consensus.raft.node.SlowLinks", "a notice beside Raft's heartbeats");
+
+  /** Classes whose payloads have drawn on a budget before they are sent, and where. */
+  private static final Map<String, String> ADMITTED_SENDERS =
+      Map.of(
+          "io.quorate.consensus.raft.client.MemberRouter", "the queues of its Raft client",
+          "io.quorate.consensus.raft.client.BundledReads", "the queue of reads of its client",
+          "io.quorate.replication.calls.Pipeline", "its window",
+          "io.quorate.replication.eventual.News", "a queue for each member",
+          "io.quorate.replication.quorum.node.Frames", "the coordinator's queues, and hints",
+          "io.quorate.replication.training.node.Channels", "range copies and segment windows",
+          "io.quorate.models.Wire", "the range copy of a download");
+
+  /** The top-level classes above the network that make a call of {@code ban}. */
+  private static Set<String> aboveNetwork(Iterable<JavaClass> classes, Ban ban) {
+    Set<String> found = new TreeSet<>();
+    for (JavaClass each : classes) {
+      if (!each.getName().matches(NETWORK)
+          && each.getAccessesFromSelf().stream().anyMatch(ban::matches)) {
+        found.add(topLevel(each));
+      }
+    }
+    return found;
+  }
+
+  @Test
+  void components_reach_other_nodes_only_through_the_remote_layer() {
+    assertThat(aboveNetwork(LIBRARIES_AND_MODELS, RAW_SEND))
+        .containsExactlyInAnyOrderElementsOf(RAW_SENDERS.keySet());
+    assertThat(aboveNetwork(LIBRARIES_AND_MODELS, ADMITTED_SEND))
+        .containsExactlyInAnyOrderElementsOf(ADMITTED_SENDERS.keySet());
+  }
+
+  @Test
+  void each_way_around_the_remote_layer_is_found_where_it_is_planted() {
+    for (Ban ban : List.of(RAW_SEND, ADMITTED_SEND, BUDGET)) {
+      assertThat(aboveNetwork(classes(Bypassing.class), ban)).as(ban.why()).hasSize(1);
+      assertThat(aboveNetwork(classes(Careless.class), ban)).as(ban.why()).isEmpty();
+    }
+  }
+
+  /** The command line is built after this module, so its sources stand in for its classes. */
+  @Test
+  void the_command_line_opens_no_service_and_holds_no_budget() throws IOException {
+    assertThat(sourcesThatSend("../consensus/adapters/cli/src/main/java")).isEmpty();
+    assertThat(sourcesThatSend("../consensus/src/main/java")).contains("NodeResources.java");
+  }
+
+  private static List<String> sourcesThatSend(String folder) throws IOException {
+    Pattern sends =
+        Pattern.compile(
+            "core\\.(transport\\.(Endpoint|Handler)|rights\\.ServesClients|flow|remote)\\b");
+    List<String> found = new ArrayList<>();
+    try (Stream<Path> files = Files.walk(Path.of(folder))) {
+      for (Path file : files.filter(each -> each.toString().endsWith(".java")).toList()) {
+        if (sends.matcher(Files.readString(file)).find()) {
+          found.add(file.getFileName().toString());
+        }
+      }
+    }
+    return found;
   }
 
   @Test
@@ -780,6 +881,17 @@ class ArchitectureTest {
 
     static Object others(Object object, InputStream in) throws Exception {
       return List.of(System.identityHashCode(object), new ObjectInputStream(in));
+    }
+  }
+
+  /** Only scanned, never run. */
+  static final class Bypassing {
+    private Bypassing() {}
+
+    static Object send(Endpoint endpoint, PeerChannel channel, Environment environment) {
+      BiFunction<NodeId, byte[], Boolean> raw = endpoint::send;
+      boolean sent = channel.sendAdmitted(environment.self(), new byte[0]);
+      return List.of(raw, sent, LinkBudget.sending(environment));
     }
   }
 

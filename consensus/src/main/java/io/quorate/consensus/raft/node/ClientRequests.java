@@ -80,7 +80,7 @@ final class ClientRequests implements ClientService.Server {
       case ClientService.FILE -> driver.snapshots().sender().sendPart(request, in);
       case ClientService.FULL -> driver.fullDisks().reported(request);
       case ClientService.OUTCOMES, ClientService.REPAIR_SNAPSHOT ->
-          OutcomeService.serve(driver, request, kind, in);
+          OutcomeService.serve(driver.state(), driver.comparison(), request, kind, in);
       default -> request.refuse("nothing here answers requests of kind " + kind);
     }
   }

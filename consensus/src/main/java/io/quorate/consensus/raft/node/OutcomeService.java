@@ -79,16 +79,21 @@ final class OutcomeService {
   }
 
   /** Answers a request of either kind. Only members may send them, as for Raft's own messages. */
-  static void serve(RaftDriver<?, ?> driver, Request request, int kind, ByteReader in) {
-    String refusal = driver.state().node().rights().refusal(request.from(), NodeResources.SERVICE);
+  static void serve(
+      GroupState<?, ?> state,
+      OutcomeComparison comparison,
+      Request request,
+      int kind,
+      ByteReader in) {
+    String refusal = state.node().rights().refusal(request.from(), NodeResources.SERVICE);
     if (!refusal.isEmpty()) {
       request.refuse(refusal);
-    } else if (!driver.state().isRunning()) {
+    } else if (!state.isRunning()) {
       request.refuse("the group does not run here");
     } else if (kind == ClientService.OUTCOMES) {
-      driver.comparison().requested(request, readChecksum(in));
+      comparison.requested(request, readChecksum(in));
     } else {
-      driver.comparison().snapshotRequested(request, in.varint());
+      comparison.snapshotRequested(request, in.varint());
     }
   }
 }

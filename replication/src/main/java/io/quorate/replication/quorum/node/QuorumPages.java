@@ -6,6 +6,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.remote.PeerService;
@@ -396,34 +397,35 @@ final class QuorumPages implements AutoCloseable {
     // Keys are spread evenly, so other nodes have about as many in this range.
     int to = table.rangeEnd(from, Math.max(1, KEYS_PER_ROUND / left.size()));
     for (NodeId peer : state.nodes()) {
-      ask(peer, state.epoch(), from, to)
-          .thenAccept(
-              listed -> {
-                left.remove(peer);
-                if (listed.answer().isPresent() && !awaited.isEmpty()) {
-                  awaited.add(peer);
-                } else if (!peer.equals(self)) {
-                  awaited.remove(peer);
-                }
-                if (answers.isUsed()) {
-                  return;
-                }
-                if (listed instanceof Result.Unanswered<Page> unanswered) {
-                  answers.add(peer, unanswered.failure().getMessage());
-                } else {
-                  answers.add(peer, listed.orThrow());
-                }
-                slow[0] |= listed.mayBeSlow();
-                if (answers.suffice() && Collections.disjoint(left, awaited)) {
-                  answers.use();
-                  result.complete(answers);
-                } else if (left.isEmpty() && !slow[0] && clock.monotonicNanos() - endNanos >= 0) {
-                  result.completeExceptionally(
-                      new RefusedException("too few nodes list their keys: " + answers.problems()));
-                } else if (left.isEmpty()) {
-                  loop.schedule(RETRY_NANOS, () -> ask(from, endNanos, awaited, result));
-                }
-              });
+      Futures.onSuccess(
+          ask(peer, state.epoch(), from, to),
+          result,
+          listed -> {
+            left.remove(peer);
+            if (listed.answer().isPresent() && !awaited.isEmpty()) {
+              awaited.add(peer);
+            } else if (!peer.equals(self)) {
+              awaited.remove(peer);
+            }
+            if (answers.isUsed()) {
+              return;
+            }
+            if (listed instanceof Result.Unanswered<Page> unanswered) {
+              answers.add(peer, unanswered.failure().getMessage());
+            } else {
+              answers.add(peer, listed.orThrow());
+            }
+            slow[0] |= listed.mayBeSlow();
+            if (answers.suffice() && Collections.disjoint(left, awaited)) {
+              answers.use();
+              result.complete(answers);
+            } else if (left.isEmpty() && !slow[0] && clock.monotonicNanos() - endNanos >= 0) {
+              result.completeExceptionally(
+                  new RefusedException("too few nodes list their keys: " + answers.problems()));
+            } else if (left.isEmpty()) {
+              loop.schedule(RETRY_NANOS, () -> ask(from, endNanos, awaited, result));
+            }
+          });
     }
   }
 
