@@ -41,6 +41,9 @@ final class Releases implements Responder<byte[], Releases.Support>, AutoCloseab
   /** Supports messages with a later delivery time. */
   private static final int MESSAGES_FOR_LATER = 2;
 
+  /** Reads snapshots that refer to files; they came with the same release. */
+  private static final int FILE_SNAPSHOTS = MESSAGES_FOR_LATER;
+
   /** Supports the trimming of topics. */
   private static final int TRIMS = 3;
 
@@ -171,6 +174,13 @@ final class Releases implements Responder<byte[], Releases.Support>, AutoCloseab
     return hasHadReaders.getAsBoolean()
         || !members.get().voters().isEmpty()
             && others().stream().allMatch(member -> levels.getOrDefault(member, 0) >= READERS);
+  }
+
+  /** Completes if all members read snapshots that refer to files; fails if one may not. */
+  CompletableFuture<Void> confirmFileSnapshots() {
+    return members.get().voters().isEmpty()
+        ? CompletableFuture.failedFuture(new RefusedException("the members are not known yet"))
+        : requireAll(FILE_SNAPSHOTS, true);
   }
 
   /** Learns the levels in advance, since a subscription cannot wait for the answers. */

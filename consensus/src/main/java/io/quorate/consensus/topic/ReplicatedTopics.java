@@ -139,6 +139,7 @@ public final class ReplicatedTopics extends TopicsBus {
     Releases releases =
         new Releases(
             environment, name, () -> node.status().configuration(), machine::hasHadReaders);
+    machine.consult(releases);
     RaftBroker broker =
         new RaftBroker(
             node,

@@ -54,6 +54,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A snapshot is {@code int8 1 | int32 length | Streams | BrokerSnapshot}. If it refers to files,
  * it is {@code int8 2 | int32 length | Streams | int32 length | RunFile* | BrokerSnapshot}.
+ * Releases up to 8c4e70f cannot read that, so snapshots copy the files until all members have
+ * confirmed a later release.
  */
 final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   private static final Logger log = LoggerFactory.getLogger(TopicMachine.class);
@@ -72,7 +74,6 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   private final Listeners listeners;
   private final Runnable afterNews;
   private final Optional<Executor> executor;
-  private final boolean onDisk;
   private BrokerCore core = new BrokerCore();
   private final EffectLog effects = new EffectLog(this::withWallTime);
   private Streams streams = new Streams();
@@ -95,6 +96,15 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
 
   /** True once messages are in files, or may be soon. From then on, no command runs on the loop. */
   private boolean usesFiles;
+
+  /** True once all members are known to read snapshots that refer to files. */
+  private volatile boolean mayRefer;
+
+  /** Asks the members for that; null until the topics are open. */
+  private volatile Releases releases;
+
+  /** True if the members have been asked since the last snapshot. */
+  private boolean hasAsked;
 
   /** Runs the tasks of {@link #executor()} while they cannot wait for the disk; otherwise null. */
   private volatile EventLoop loop;
@@ -123,14 +133,14 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
    *     log is cut behind it, a node can go back to that
    * @param executor applies the commands once older messages leave the heap, since it may wait for
    *     the disk; if it is empty, all stay
-   * @param onDisk whether snapshots refer to the files with older messages
+   * @param onDisk whether snapshots refer to files without asking the other members
    */
   TopicMachine(
       Listeners listeners, Runnable afterNews, Optional<Executor> executor, boolean onDisk) {
     this.listeners = listeners;
     this.afterNews = afterNews;
     this.executor = executor;
-    this.onDisk = onDisk;
+    this.mayRefer = onDisk;
   }
 
   @Override
@@ -180,6 +190,11 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
     clients = sessions;
   }
 
+  /** Begins to ask {@code members} for their support once messages go to files. */
+  void consult(Releases members) {
+    releases = members;
+  }
+
   /** Any thread. */
   boolean hasHadReaders() {
     return hasHadReaders;
@@ -218,7 +233,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
                   : Math.min(share.bytes(), budget.limitBytes() / PARTS_OF_BUDGET);
       core =
           BrokerCore.withHistory(
-              () -> history = new HistoryFiles(folder, restored, onDisk),
+              () -> history = new HistoryFiles(folder, restored, mayRefer),
               // On the loop, messages stay in the heap until the next task, which is not run there.
               () -> applyLoop.inLoop() ? Long.MAX_VALUE : heapLimitBytes.getAsLong());
     }
@@ -296,8 +311,16 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
       outcomes.add(step(at, command.decode()));
     }
     countMessages();
+    askForFileSupport();
     hasHadReaders = core.hasHadReaders();
     return new TopicResult.Applied(outcomes);
+  }
+
+  private void askForFileSupport() {
+    if (usesFiles && !mayRefer && !hasAsked && releases != null) {
+      hasAsked = true;
+      releases.confirmFileSnapshots().thenRun(() -> mayRefer = true);
+    }
   }
 
   @Override
@@ -389,17 +412,20 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
         broker.writeTo(out);
       };
     }
+    hasAsked = false;
     HistoryFiles.Sealed sealed = history.seal();
     List<RunFile> files = sealed.files();
+    boolean refers = mayRefer && !files.isEmpty();
+    if (refers) {
+      history.beginReferring();
+    }
     BrokerSnapshot broker = core.freeze();
     return new OwnFrozen() {
       @Override
       public void writeTo(OutputStream out) throws IOException {
-        begin(out, onDisk ? WITH_FILES : WHOLE, table);
-        if (onDisk) {
-          if (!files.isEmpty()) {
-            replica.environment().faults().reached("topics.snapshot-with-files");
-          }
+        begin(out, refers ? WITH_FILES : WHOLE, table);
+        if (refers) {
+          replica.environment().faults().reached("topics.snapshot-with-files");
           sealed.force();
           ByteWriter list = new ByteWriter();
           RunFile.LIST.write(list, files);
@@ -410,12 +436,12 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
 
       @Override
       public boolean refersToFiles() {
-        return onDisk;
+        return refers;
       }
 
       @Override
       public List<RunFile> files() {
-        return onDisk ? files : List.of();
+        return refers ? files : List.of();
       }
 
       @Override
@@ -452,6 +478,8 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
       ByteReader list = new ByteReader(data.readNBytes(data.readInt()));
       restored = RunFile.LIST.read(list);
       list.expectEnd();
+      // Its writer knew that all members read this format.
+      mayRefer = true;
     }
     if (folder != null) {
       folder.restore(restored);

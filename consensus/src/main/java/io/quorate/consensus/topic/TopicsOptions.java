@@ -14,7 +14,8 @@ import java.util.Objects;
  *     1,024, and 4 KiB less than {@link io.quorate.consensus.raft.RaftOptions#maxCommandBytes}
  * @param maxQueuedBytes commands that have no answer yet; more are refused
  * @param queueTimeout how long a command may wait for its turn before it is refused
- * @param onDisk whether snapshots refer to the files with older messages instead of copying them
+ * @param onDisk whether snapshots refer to the files with older messages at once, and not only
+ *     after all members have confirmed that they can read such snapshots
  */
 public record TopicsOptions(
     int batchBytes,
@@ -41,7 +42,7 @@ public record TopicsOptions(
     }
   }
 
-  /** Options whose snapshots contain all messages. */
+  /** Options with {@code onDisk} set to false. */
   public TopicsOptions(
       int batchBytes,
       int maxBatchesUnderWay,
@@ -79,10 +80,9 @@ public record TopicsOptions(
   }
 
   /**
-   * Sets whether snapshots refer to the files with older messages. Otherwise each snapshot contains
-   * all messages, which takes long and needs two to three times the disk space. Recommended for
-   * more than a few GB of messages. Can be changed at any restart, once all members run version 0.2
-   * or later.
+   * Sets whether snapshots refer to the files with older messages without asking the other members.
+   * Rarely needed: by default they do so once each member has confirmed that it runs version 0.2 or
+   * later, and copy the messages until then. Can be changed at any restart.
    */
   public TopicsOptions withOnDisk(boolean onDisk) {
     return new TopicsOptions(

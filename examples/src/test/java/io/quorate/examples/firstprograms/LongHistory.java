@@ -13,10 +13,7 @@ final class LongHistory {
   public static void main(String... args) throws Exception {
     int thousands = Integer.parseInt(args[0]);
     Environment node = Environment.local(Files.createTempDirectory("nodes"), "a").get(0);
-    TopicsOptions onDisk = TopicsOptions.defaults().withOnDisk(true);
-    MessageBus bus =
-        ReplicatedTopics.open(
-            Raft.open(node), "events", Set.of(node.self()), onDisk, ReplicatedTopics.busDefaults());
+    MessageBus bus = ReplicatedTopics.open(Raft.open(node), "events", Set.of(node.self()));
     Retention week = Retention.defaults().withMaxMessages(Integer.MAX_VALUE).withMaxBytes(1L << 40);
     bus.create("clicks", TopicOptions.of(TopicKind.DURABLE).withRetention(week)).get();
     for (int i = 0; i < thousands; i++) {

@@ -56,6 +56,18 @@ final class Chunk {
 
   private long lastMillis;
 
+  /** For entries in a block; null if dropping one must read the block. */
+  BlockOutline outline;
+
+  /** True for entries of a partition, which are sorted by time and dropped from the front. */
+  boolean ofPartition;
+
+  /** {@link MessageMemory#storedBytes} when this chunk was begun; far earlier if restored. */
+  long begunAtBytes = Long.MIN_VALUE / 2;
+
+  /** The age of the partition's oldest chunk at that moment, in the same unit. */
+  long lifetimeBytes;
+
   static long heapBytes(Entry entry) {
     int headers = entry.message().headers().size();
     return ENTRY_BYTES
@@ -70,6 +82,11 @@ final class Chunk {
 
   boolean isEmpty() {
     return from == to;
+  }
+
+  /** Returns whether a movable chunk accepts no more entries. */
+  boolean isFull() {
+    return to == MAX_ENTRIES || heapBytes >= MAX_BYTES;
   }
 
   int count() {
@@ -153,13 +170,11 @@ final class Chunk {
     entries[--to] = null;
   }
 
-  /** Removes the first entry; {@code loaded} are the entries of the block. */
-  void removeFirst(Entry[] loaded) {
-    messageBytes -= loaded[from].message().sizeBytes();
+  /** Removes the first entry of a block; {@code nextMillis} is the time of the next entry. */
+  void removeFirst(long sizeBytes, long nextMillis) {
+    messageBytes -= sizeBytes;
     from++;
-    if (from < to) {
-      firstMillis = loaded[from].timestampMillis();
-    }
+    firstMillis = nextMillis;
   }
 
   /**

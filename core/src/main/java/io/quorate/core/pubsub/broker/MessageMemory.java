@@ -15,6 +15,12 @@ import java.util.function.LongSupplier;
  * Tracks the heap used by the messages of a broker. With a {@link BrokerHistory}, the oldest chunks
  * are moved out of the heap at the limit, and chunks that are read are loaded for a while. Not part
  * of the state, since replicas may have different heaps.
+ *
+ * <p>Each snapshot copies the chunks in the heap, whereas a chunk is written to the history only
+ * once. So once the history is in use, chunks also leave by their age, counted in the bytes that
+ * the broker has stored since. A chunk stays for the length of the limit, in case retention drops
+ * it first. If its partition keeps messages for longer than that, it stays only for the subscribers
+ * that follow closely.
  */
 final class MessageMemory {
   /** Smaller chunks are not worth writing to the disk. */
@@ -25,6 +31,15 @@ final class MessageMemory {
 
   /** Loaded chunks may use this fraction of the limit, and always as much as one large message. */
   private static final int PARTS_LOADED = 4;
+
+  /** Chunks that would outlive the limit anyway stay for this fraction of it. */
+  private static final int PARTS_TAIL = 8;
+
+  /** The ages of chunks are checked whenever this fraction of the limit has been stored. */
+  private static final int PARTS_CHECKED = 64;
+
+  /** Outlines may use this fraction of the limit. */
+  private static final int PARTS_OUTLINED = 16;
 
   private static final int MIN_LOADED_BYTES = 1 << 20;
   private static final long RETRY_MILLIS = 1_000;
@@ -38,6 +53,15 @@ final class MessageMemory {
 
   private long movableBytes;
   private long fixedBytes;
+  private long outlineBytes;
+
+  /** The number of chunks in the history. */
+  private long blocks;
+
+  /** The size of all movable entries that were ever stored, and its value at the last check. */
+  private long storedBytes;
+
+  private long checkedAtBytes;
 
   /** The entries of loaded chunks, the least recently read first. */
   private final Map<Chunk, Entry[]> loaded = new LinkedHashMap<>(16, 0.75f, true);
@@ -79,9 +103,11 @@ final class MessageMemory {
     if (mayMove && history.isPresent()) {
       if (!chunk.movable) {
         chunk.movable = true;
+        chunk.begunAtBytes = storedBytes;
         movable.add(chunk);
       }
       movableBytes += bytes;
+      storedBytes += Math.max(0, bytes);
     } else {
       fixedBytes += bytes;
     }
@@ -95,6 +121,7 @@ final class MessageMemory {
 
   /** Records a restored chunk whose entries are in a block. */
   void restored() {
+    blocks++;
     fixedBytes += REST_BYTES;
   }
 
@@ -106,7 +133,9 @@ final class MessageMemory {
   /** Removes {@code chunk}. */
   void forget(Chunk chunk) {
     if (!chunk.isInHeap()) {
+      blocks--;
       fixedBytes -= REST_BYTES;
+      outlineBytes -= chunk.outline == null ? 0 : chunk.outline.heapBytes();
       chunk.block.release();
       unload(chunk);
     } else if (movable.remove(chunk)) {
@@ -115,6 +144,17 @@ final class MessageMemory {
     } else {
       fixedBytes -= chunk.heapBytes;
     }
+  }
+
+  /** Removes the first entry of {@code chunk}, which is in a block. */
+  void removeFirst(Chunk chunk) {
+    if (chunk.outline != null) {
+      chunk.outline.removeFirst(chunk);
+      return;
+    }
+    Entry[] entries = entriesOf(chunk);
+    Entry next = entries[Math.min(chunk.from + 1, chunk.to - 1)];
+    chunk.removeFirst(entries[chunk.from].message().sizeBytes(), next.timestampMillis());
   }
 
   /** Returns the entries of {@code chunk}, loaded if they were moved out of the heap. */
@@ -154,33 +194,50 @@ final class MessageMemory {
     }
   }
 
-  /** Moves the oldest chunks out of the heap while the limit is exceeded. */
+  /**
+   * Moves the oldest chunks out of the heap while the limit is exceeded, and those that are due.
+   */
   void makeRoom(long nowMillis) {
     long limit = limitBytes.getAsLong();
-    if (history.isEmpty() || movableBytes <= limit || nowMillis < retryAtMillis) {
+    boolean isOver = movableBytes > limit;
+    boolean checksAges = blocks > 0 && storedBytes - checkedAtBytes > limit / PARTS_CHECKED;
+    if (history.isEmpty() || !(isOver || checksAges) || nowMillis < retryAtMillis) {
       return;
     }
+    checkedAtBytes = storedBytes;
     // Frees a little more than necessary, so that not every message starts a new search.
-    long enough = limit / 8 * 7;
-    Iterator<Chunk> oldest = movable.iterator();
-    while (movableBytes > enough && oldest.hasNext()) {
+    long enough = isOver ? limit / 8 * 7 : limit;
+    for (Iterator<Chunk> oldest = movable.iterator(); oldest.hasNext(); ) {
       Chunk chunk = oldest.next();
-      if (chunk.heapBytes < MIN_CHUNK_BYTES) {
-        continue;
+      if (movableBytes > enough ? chunk.heapBytes >= MIN_CHUNK_BYTES : isDue(chunk, limit)) {
+        Optional<BrokerHistory.Block> block = write(chunk);
+        if (block.isEmpty()) {
+          break;
+        }
+        oldest.remove();
+        leaveHeap(chunk, block.get(), limit);
       }
-      Optional<BrokerHistory.Block> block = write(chunk);
-      if (block.isEmpty()) {
-        break;
-      }
-      oldest.remove();
-      chunk.movable = false;
-      movableBytes -= chunk.heapBytes;
-      fixedBytes += REST_BYTES;
-      chunk.leaveHeap(block.get());
     }
     if (movableBytes > limit) {
       retryAtMillis = nowMillis + RETRY_MILLIS;
     }
+  }
+
+  private boolean isDue(Chunk chunk, long limit) {
+    long stayBytes = chunk.lifetimeBytes > limit ? limit / PARTS_TAIL : limit;
+    return chunk.isFull() && storedBytes - chunk.begunAtBytes > stayBytes;
+  }
+
+  private void leaveHeap(Chunk chunk, BrokerHistory.Block block, long limit) {
+    if (chunk.ofPartition && outlineBytes < limit / PARTS_OUTLINED) {
+      chunk.outline = new BlockOutline(chunk);
+      outlineBytes += chunk.outline.heapBytes();
+    }
+    chunk.movable = false;
+    movableBytes -= chunk.heapBytes;
+    fixedBytes += REST_BYTES;
+    blocks++;
+    chunk.leaveHeap(block);
   }
 
   private Optional<BrokerHistory.Block> write(Chunk chunk) {

@@ -110,6 +110,8 @@ final class PartitionLog {
       chunks.put(entry.sequence(), new Chunk());
       findEnds();
       memory.changed(!compacted, last, last.heapBytes);
+      last.ofPartition = true;
+      last.lifetimeBytes = last.begunAtBytes - oldest.begunAtBytes;
     }
     last.append(entry);
     memory.changed(!compacted, last, Chunk.heapBytes(entry));
@@ -146,8 +148,7 @@ final class PartitionLog {
     if (!last.isInHeap() || last.to == Chunk.MAX_ENTRIES) {
       return false;
     }
-    return !memory.mayMove(this)
-        || (last.heapBytes < Chunk.MAX_BYTES && last.lastSequence() + 1 == entry.sequence());
+    return !memory.mayMove(this) || (!last.isFull() && last.lastSequence() + 1 == entry.sequence());
   }
 
   private Entry entryAt(Chunk chunk, int index) {
@@ -242,10 +243,10 @@ final class PartitionLog {
       return;
     }
     start = oldest.firstSequence() + 1;
-    Entry[] entries = memory.entriesOf(oldest);
+    long beforeBytes = oldest.messageBytes;
+    memory.removeFirst(oldest);
     count--;
-    bytes -= entries[oldest.from].message().sizeBytes();
-    oldest.removeFirst(entries);
+    bytes -= beforeBytes - oldest.messageBytes;
     if (oldest.isEmpty()) {
       memory.forget(oldest);
       chunks.pollFirstEntry();

@@ -27,9 +27,9 @@ import org.slf4j.LoggerFactory;
  * Stores blocks of messages in files, one after the other. Snapshots can refer to {@linkplain #seal
  * sealed} files; a starting broker deletes all others, since it gets their messages from the log.
  *
- * <p>A file ends with its last block, and is deleted once no snapshot refers to it. If only a few
- * blocks of a file are left, they move to the newest file, so that the files take at most about
- * twice the size of their blocks.
+ * <p>A file ends with its last block, and is deleted once no snapshot refers to it. Retention
+ * usually empties the oldest file by itself. Only if the files take more than twice the size of
+ * their blocks do the last blocks of nearly empty files move to the newest file.
  */
 public final class HistoryFiles implements BrokerHistory {
   private static final Logger log = LoggerFactory.getLogger(HistoryFiles.class);
@@ -54,7 +54,7 @@ public final class HistoryFiles implements BrokerHistory {
   private final Storage storage;
 
   /** True if snapshots refer to the files. */
-  private final boolean referring;
+  private boolean referring;
 
   private final Map<String, Segment> segments = new LinkedHashMap<>();
 
@@ -63,6 +63,9 @@ public final class HistoryFiles implements BrokerHistory {
 
   /** The size of all blocks. */
   private long usedBytes;
+
+  /** The size of all files in {@link #segments}. */
+  private long fileBytes;
 
   /** The size of all files that were dropped so far. */
   private long droppedBytes;
@@ -91,7 +94,13 @@ public final class HistoryFiles implements BrokerHistory {
     for (RunFile file : restored) {
       segments.put(
           file.name(), new Segment(file.name(), storage.openToRead(path(file.name())), file));
+      fileBytes += file.bytes();
     }
+  }
+
+  /** Lets the snapshots that begin from now on refer to the files. */
+  public void beginReferring() {
+    referring = true;
   }
 
   private String path(String name) {
@@ -126,6 +135,10 @@ public final class HistoryFiles implements BrokerHistory {
       this.size = restored.bytes();
       this.sealed = restored;
       this.durable = true;
+    }
+
+    boolean isSparse() {
+      return usedBytes < size / SPARSE;
     }
 
     byte[] read(long position, int length, int crc) {
@@ -178,6 +191,7 @@ public final class HistoryFiles implements BrokerHistory {
     public Pinned pin() {
       Segment pinned = segment;
       long at = position;
+      boolean refers = referring;
       AtomicBoolean closed = new AtomicBoolean();
       pinned.users.incrementAndGet();
       return new Pinned() {
@@ -188,10 +202,10 @@ public final class HistoryFiles implements BrokerHistory {
 
         @Override
         public boolean refer(ByteWriter out) {
-          if (referring) {
+          if (refers) {
             out.text(pinned.name).varint(at).varint(length).int32(crc);
           }
-          return referring;
+          return refers;
         }
 
         @Override
@@ -214,8 +228,12 @@ public final class HistoryFiles implements BrokerHistory {
       }
       if (former.blocks.isEmpty()) {
         drop(former);
-      } else if (former.usedBytes < former.size / SPARSE) {
-        moveAll(former);
+      }
+      if (former.isSparse() && fileBytes > 2 * usedBytes) {
+        segments.values().stream()
+            .filter(each -> each != newest && each.isSparse())
+            .toList()
+            .forEach(HistoryFiles.this::moveAll);
       }
     }
   }
@@ -293,6 +311,7 @@ public final class HistoryFiles implements BrokerHistory {
     newest.crc.update(bytes, 0, block.length);
     put(block, newest, newest.size);
     newest.size += block.length;
+    fileBytes += block.length;
   }
 
   /** Writes no more to the newest file. */
@@ -414,6 +433,7 @@ public final class HistoryFiles implements BrokerHistory {
 
   private void drop(Segment segment) {
     segments.remove(segment.name);
+    fileBytes -= segment.size;
     droppedBytes += segment.size;
     leave(segment);
   }
