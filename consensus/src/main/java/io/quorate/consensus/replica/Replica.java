@@ -76,6 +76,9 @@ public interface Replica<C, R> {
    */
   void damaged(CorruptionException damage);
 
+  /** The bytes of this node's commands that may be in flight; further ones wait. Thread-safe. */
+  long windowBytes();
+
   /** The size of the largest command. */
   int maxCommandBytes();
 

@@ -1,13 +1,15 @@
 package io.quorate.consensus.topic;
 
-import io.quorate.consensus.raft.RaftClient;
 import io.quorate.consensus.raft.RaftOptions;
+import io.quorate.consensus.raft.client.GroupClient;
+import io.quorate.consensus.raft.client.MemberRouter;
 import io.quorate.consensus.replica.Ends;
 import io.quorate.core.Environment;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BrokerCommand;
@@ -18,6 +20,7 @@ import io.quorate.core.pubsub.host.BrokerService;
 import io.quorate.core.pubsub.host.RemoteBroker;
 import io.quorate.core.pubsub.host.TopicRights;
 import io.quorate.core.pubsub.host.WallTimes;
+import io.quorate.core.pubsub.host.WindowedBroker;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
@@ -32,7 +35,7 @@ import java.util.function.Supplier;
  * members run a release without {@link SessionFeed}, the session belongs to one member, and ends
  * when that member does not answer.
  */
-final class GuestBroker implements Broker {
+final class GuestBroker implements Broker, WindowedBroker {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   /** A member that takes four times as long to answer is avoided for a while. */
@@ -42,8 +45,9 @@ final class GuestBroker implements Broker {
   private static final long SIZES_NANOS = 500_000_000;
 
   private final Scope scope;
-  private final RaftClient<TopicCommand, TopicResult> group;
+  private final GroupClient<TopicCommand, TopicResult> group;
   private final Outbound outbound;
+  private final MessageSizeCheck sizes;
   private final CompletableFuture<Void> released = new CompletableFuture<>();
   private final RemoteBroker members;
   private final GuestSessions sessions;
@@ -62,18 +66,29 @@ final class GuestBroker implements Broker {
         usual.withOperationTimeout(Collections.min(List.of(half, usual.operationTimeout())));
     this.scope = new Scope(environment.eventLoop("topics"), environment.clock(), "topics " + name);
     this.group =
-        RaftClient.open(environment, name, members, TopicCommand.CODEC, TopicResult.CODEC, options);
+        new GroupClient<>(
+            new MemberRouter(environment, name, members, options),
+            TopicCommand.CODEC,
+            TopicResult.CODEC);
     this.outbound =
         Outbound.of(
             environment,
             name,
             TopicsOptions.defaults(),
-            (batch, withinNanos) -> group.submit(batch));
-    Supplier<List<NodeId>> present = group::members;
+            (batch, withinNanos) -> submitToGroup(batch),
+            group::windowBytes);
+    this.sizes = new MessageSizeCheck(this, outbound.options());
+    Supplier<List<NodeId>> present = group.router()::members;
     this.members = new RemoteBroker(environment, present, hostedName(name), TIMEOUT);
     this.sessions = new GuestSessions(environment, name, present);
     this.credits = FittingCredits.of(environment);
     this.fast = new FastSubscribers(environment);
+  }
+
+  private CompletableFuture<TopicResult> submitToGroup(TopicCommand batch) {
+    CompletableFuture<TopicResult> future = new CompletableFuture<>();
+    group.submit(batch, (result, failure) -> Futures.settle(future, result, failure));
+    return future;
   }
 
   /** Offers {@code broker} to processes outside the group while this replica has a leader. */
@@ -114,8 +129,8 @@ final class GuestBroker implements Broker {
                   bytes -> subscribe(credits.fit(wish, bytes), left(patience, beganNanos)));
     }
     return command instanceof BrokerCommand.Create create
-        ? outbound.requireRoom(
-            this, create.topic(), create.options(), () -> outbound.submit(command, patience))
+        ? sizes.requireRoom(
+            create.topic(), create.options(), () -> outbound.submit(command, patience))
         : outbound.submit(command, patience);
   }
 
@@ -199,6 +214,11 @@ final class GuestBroker implements Broker {
   @Override
   public CompletableFuture<List<TopicStatus>> topics(TopicPattern pattern) {
     return members.topics(pattern);
+  }
+
+  @Override
+  public long windowBytes() {
+    return outbound.windowBytes();
   }
 
   @Override

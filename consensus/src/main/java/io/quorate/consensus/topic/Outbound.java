@@ -1,38 +1,37 @@
 package io.quorate.consensus.topic;
 
-import io.quorate.core.flow.LinkBudget;
 import io.quorate.consensus.replica.FinalRefusalException;
 import io.quorate.core.Clock;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
+import io.quorate.core.MemoryBudget;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.InFlight;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.pubsub.Broker;
+import io.quorate.core.flow.BatchPacer;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.Outcome;
-import io.quorate.core.pubsub.TopicKind;
-import io.quorate.core.pubsub.TopicOptions;
-import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.host.Admission;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
-import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Supplier;
+import java.util.function.LongSupplier;
 
 /**
  * Brings one node's commands into the log, in order and several at a time: what has gathered while
  * batches are under way becomes the next batch. See {@link Streams} for how the order is kept.
+ *
+ * <p>The Raft client counts the batches against the node's budget. Commands beyond its window wait
+ * here, because the client's refusal of a batch would also waste all batches behind it.
  */
 final class Outbound {
   /** The time-out of a caller that has no deadline. */
@@ -40,14 +39,14 @@ final class Outbound {
 
   private static final int OVERHEAD_BYTES = 16;
 
-  /** The window allows this many times the delay of the node's budget, which must not run dry. */
-  private static final int SLACK = 3;
+  /** The Raft client gets this many windows, so that it does not run dry between two answers. */
+  private static final int WINDOWS = 2;
 
-  /** Maximum overhead of a command that carries a single message. */
-  private static final int PUBLISH_BYTES = 512;
+  /** A bus may fill this fraction of the queue with overlapping batches. */
+  private static final int PARTS_OF_QUEUE = 4;
 
-  private static final int DEFAULT_MESSAGE_BYTES =
-      TopicOptions.of(TopicKind.DURABLE).maxMessageBytes();
+  /** Batches are copied several times, so a window has at most this fraction of the memory. */
+  private static final int PARTS_OF_BUDGET = 16;
 
   private static final long REPEAT_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
@@ -118,8 +117,10 @@ final class Outbound {
     /** True if it has come before its predecessor and is to be sent again. */
     boolean waiting;
 
-    /** The place of its last attempt in the window. */
-    LinkBudget.Batch attempt;
+    /** The time and the size of its last attempt. */
+    long sentNanos;
+
+    long sentBytes;
 
     Batch(long number, List<Pending> content) {
       this.number = number;
@@ -132,6 +133,7 @@ final class Outbound {
   private final Clock clock;
   private final TopicsOptions options;
   private final Log log;
+  private final LongSupplier windowBytes;
   private final InFlight<Pending> commands;
   private volatile boolean closing;
 
@@ -141,21 +143,33 @@ final class Outbound {
   /** In the order of their numbers. */
   private final Deque<Batch> underWay = new ArrayDeque<>();
 
-  /** Keeps few batches in the queue of the group, which counts them against the node's budget. */
-  private final LinkBudget.Share window;
+  private final BatchPacer pacer = new BatchPacer();
+
+  /** The bytes of the attempts that have not ended. */
+  private long sentBytes;
+
+  /** True while a timer will call {@link #drain} for a batch that is not full. */
+  private boolean pacing;
 
   private long lastNumber;
   private Runnable whenEmpty;
 
+  /** Creates an instance for a log without a window. */
+  Outbound(String stream, EventLoop loop, Clock clock, TopicsOptions options, Log log) {
+    this(stream, loop, clock, options, log, () -> Integer.MAX_VALUE);
+  }
+
   /**
    * @param stream unique for ever
+   * @param windowBytes the bytes that the Raft client may have in flight now
    */
   Outbound(
       String stream,
       EventLoop loop,
       Clock clock,
       TopicsOptions options,
-      Log log) {
+      Log log,
+      LongSupplier windowBytes) {
     this.stream = stream;
     this.scope = new Scope(loop, clock, "the topics");
     this.commands =
@@ -164,9 +178,7 @@ final class Outbound {
     this.clock = clock;
     this.options = options;
     this.log = log;
-    long startNanos = clock.monotonicNanos();
-    this.window =
-        new LinkBudget(() -> (clock.monotonicNanos() - startNanos) / SLACK).share(() -> true);
+    this.windowBytes = windowBytes;
   }
 
   /** For one broker of this node on the topics called {@code name}. */
@@ -174,7 +186,9 @@ final class Outbound {
       Environment environment,
       String name,
       TopicsOptions options,
-      Log log) {
+      Log log,
+      LongSupplier windowBytes) {
+    long mostBytes = MemoryBudget.of(environment).limitBytes() / PARTS_OF_BUDGET;
     // A simulation repeats the number for topics that are opened again.
     long once =
         environment.random("topics/" + name).nextLong() + environment.clock().monotonicNanos();
@@ -183,7 +197,14 @@ final class Outbound {
         environment.eventLoop("topics"),
         environment.clock(),
         options,
-        log);
+        log,
+        () -> Math.min(mostBytes, windowBytes.getAsLong()));
+  }
+
+  /** See {@link io.quorate.core.pubsub.host.WindowedBroker#windowBytes}. */
+  long windowBytes() {
+    long spareBytes = options.maxQueuedBytes() - options.maxCommandBytes();
+    return Math.min(windowBytes.getAsLong(), spareBytes / PARTS_OF_QUEUE);
   }
 
   /** Submits {@code command} for a caller that waits for up to {@code patience}. */
@@ -208,34 +229,8 @@ final class Outbound {
     return pending.future;
   }
 
-  /**
-   * Does {@code then} unless the log has no room for the largest message of {@code wish}. The
-   * default size is no wish for large messages, and a topic that already has these options keeps
-   * them.
-   */
-  CompletableFuture<List<Outcome>> requireRoom(
-      Broker broker,
-      String name,
-      TopicOptions wish,
-      Supplier<CompletableFuture<List<Outcome>>> then) {
-    int most = options.maxCommandBytes() - PUBLISH_BYTES;
-    if (wish.maxMessageBytes() <= Math.max(most, DEFAULT_MESSAGE_BYTES)) {
-      return then.get();
-    }
-    return broker.topics(TopicPattern.of(name))
-        .thenCompose(
-            known ->
-                known.stream().anyMatch(topic -> topic.options().equals(wish))
-                    ? then.get()
-                    : CompletableFuture.failedFuture(
-                        new RefusedException(
-                            "topic "
-                                + name
-                                + " for messages of "
-                                + wish.maxMessageBytes()
-                                + " bytes: the group takes at most "
-                                + most
-                                + ", see TopicsOptions.withMaxCommandBytes")));
+  TopicsOptions options() {
+    return options;
   }
 
   /** The bytes of commands that have no answer yet. */
@@ -291,9 +286,8 @@ final class Outbound {
       send(first, 0);
     }
     refuseHopeless();
-    while (!queue.isEmpty() && (underWay.size() < options.maxBatchesUnderWay() || fillsBatch())) {
-      // Commands wait here, where a refusal does not break the order of the batches.
-      long roomBytes = window.roomBytes((int) queue.element().size());
+    while (!queue.isEmpty() && (underWay.size() < options.maxBatchesUnderWay() || mayExceed())) {
+      long roomBytes = WINDOWS * windowBytes.getAsLong() - sentBytes;
       if (roomBytes <= 0) {
         break;
       }
@@ -308,29 +302,49 @@ final class Outbound {
   }
 
   /**
-   * A batch that cannot grow gains nothing by waiting, and a long link needs many of them. Limits
-   * that the application has set stay in force.
+   * Returns whether the next batch may exceed the number of batches under way: a long link needs
+   * many of them. Limits that the application has set stay in force.
    */
-  private boolean fillsBatch() {
+  private boolean mayExceed() {
     TopicsOptions usual = TopicsOptions.defaults();
-    if (options.batchBytes() != usual.batchBytes()
-        || options.maxBatchesUnderWay() != usual.maxBatchesUnderWay()) {
-      return false;
-    }
+    return options.batchBytes() == usual.batchBytes()
+        && options.maxBatchesUnderWay() == usual.maxBatchesUnderWay()
+        && (fillsBatch() || isDue())
+        && underWay.stream().noneMatch(batch -> batch.waiting);
+  }
+
+  private boolean fillsBatch() {
     long bytes = 0;
-    for (Iterator<Pending> rest = queue.iterator(); rest.hasNext(); ) {
-      bytes += rest.next().size();
+    for (Pending each : queue) {
+      bytes += each.size();
       if (bytes > options.batchBytes()) {
-        return underWay.stream().noneMatch(batch -> batch.waiting);
+        return true;
       }
     }
     return false;
   }
 
+  /** Returns whether a batch that is not full may leave now; if it may soon, sets a timer. */
+  private boolean isDue() {
+    long waitNanos =
+        pacer.waitNanos(
+            underWay.getFirst().sentNanos, underWay.getLast().sentNanos, clock.monotonicNanos());
+    if (waitNanos > 0 && waitNanos != BatchPacer.UNTIL_ANSWERED && !pacing) {
+      pacing = true;
+      scope.later(
+          waitNanos,
+          () -> {
+            pacing = false;
+            drain();
+          });
+    }
+    return waitNanos == 0;
+  }
+
   /** Under overload, the oldest commands would use the link and still end without an answer. */
   private void refuseHopeless() {
     long endNanos =
-        clock.monotonicNanos() + Math.min(PATIENCE_NANOS / 2, SLACK * window.expectedNanos());
+        clock.monotonicNanos() + Math.min(PATIENCE_NANOS / 2, 2 * pacer.latencyNanos());
     while (!underWay.isEmpty() && !queue.isEmpty() && queue.peekFirst().lastNanos - endNanos < 0) {
       queue.pollFirst().abort("overloaded: earlier commands are still under way", null);
     }
@@ -358,7 +372,9 @@ final class Outbound {
     long now = clock.monotonicNanos();
     long leftNanos =
         batch.content.stream().mapToLong(pending -> pending.lastNanos - now).min().orElseThrow();
-    batch.attempt = window.sent((int) batch.content.stream().mapToLong(Pending::size).sum());
+    batch.sentNanos = now;
+    batch.sentBytes = batch.content.stream().mapToLong(Pending::size).sum();
+    sentBytes += batch.sentBytes;
     CompletableFuture<TopicResult> sent;
     try {
       sent =
@@ -372,7 +388,10 @@ final class Outbound {
   }
 
   private void answered(Batch batch, TopicResult result, Throwable error) {
-    batch.attempt.ended(result instanceof TopicResult.Applied);
+    sentBytes -= batch.sentBytes;
+    if (result instanceof TopicResult.Applied) {
+      pacer.answered(batch.sentNanos, clock.monotonicNanos());
+    }
     if (result instanceof TopicResult.OutOfOrder) {
       batch.waiting = true;
       drain();

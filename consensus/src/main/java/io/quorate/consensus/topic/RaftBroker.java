@@ -14,6 +14,7 @@ import io.quorate.core.pubsub.host.BrokerService;
 import io.quorate.core.pubsub.host.ClientSessions;
 import io.quorate.core.pubsub.host.RetentionChange;
 import io.quorate.core.pubsub.host.WallTimes;
+import io.quorate.core.pubsub.host.WindowedBroker;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -23,9 +24,10 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 
 /** A node's door to the replicated broker: commands go to the leader, effects come from here. */
-final class RaftBroker implements Broker, ClientSessions.Inspectable {
+final class RaftBroker implements Broker, WindowedBroker, ClientSessions.Inspectable {
   private final RaftNode<TopicCommand, TopicResult, TopicMachine> node;
   private final Outbound outbound;
+  private final MessageSizeCheck sizes;
   private final Listeners listeners;
   private final Releases releases;
   private final Admission admission;
@@ -55,6 +57,7 @@ final class RaftBroker implements Broker, ClientSessions.Inspectable {
       Runnable whenClosed) {
     this.node = node;
     this.outbound = outbound;
+    this.sizes = new MessageSizeCheck(this, outbound.options());
     this.listeners = listeners;
     this.releases = releases;
     this.admission = admission;
@@ -74,12 +77,11 @@ final class RaftBroker implements Broker, ClientSessions.Inspectable {
     fast.observe(command, this);
     Supplier<CompletableFuture<List<Outcome>>> submission = () -> submitNow(command, patience);
     if (command instanceof BrokerCommand.Create create) {
-      return outbound.requireRoom(this, create.topic(), create.options(), submission);
+      return sizes.requireRoom(create.topic(), create.options(), submission);
     }
     if (command instanceof BrokerCommand.Change change) {
-      return outbound
+      return sizes
           .requireRoom(
-              this,
               change.topic(),
               change.options(),
               () -> requireSupport(command).thenCompose(known -> submission.get()))
@@ -226,6 +228,11 @@ final class RaftBroker implements Broker, ClientSessions.Inspectable {
   /** Returns whether this broker is closed, or its replica has stopped. */
   boolean hasEnded() {
     return closed || node.failure().isPresent();
+  }
+
+  @Override
+  public long windowBytes() {
+    return outbound.windowBytes();
   }
 
   @Override

@@ -98,7 +98,7 @@ public final class ReplicatedTopics extends TopicsBus {
     return open(raft, name, members, options, replica -> busOptions);
   }
 
-  /** A topic has one batch in progress, so the size of a batch limits its throughput. */
+  /** Large batches cost less for each message, and a DEDUP topic sends one in a round trip. */
   private static BusOptions largeBatches(Replica<?, ?> replica) {
     int entryBytes =
         Math.min(replica.maxCommandBytes(), TopicsOptions.defaults().maxCommandBytes());
@@ -128,7 +128,9 @@ public final class ReplicatedTopics extends TopicsBus {
             .members(members)
             .open(machine, TopicCommand.CODEC, TopicResult.CODEC);
     opened.complete(node);
-    Outbound outbound = Outbound.of(environment, name, options, machine.replica()::submit);
+    Replica<TopicCommand, TopicResult> replica = machine.replica();
+    Outbound outbound =
+        Outbound.of(environment, name, options, replica::submit, replica::windowBytes);
     environment
         .metrics()
         .describe("topics_queued_bytes", "Commands of this node that are not in the log yet.");

@@ -183,7 +183,7 @@ class TopicMutantTest {
           new Bug(
               "a client stays with its first member",
               HERE + "GuestBroker",
-              "group::members",
+              "group.router()::members",
               "() -> List.of(members.iterator().next())",
               List.of("acknowledged and not received")));
 

@@ -322,6 +322,13 @@ public final class LinkBudget {
       }
     }
 
+    /** The bytes that this share may have in flight while no other share has any. */
+    public long limitBytes() {
+      synchronized (LinkBudget.this) {
+        return Math.min(limit.bytes(), total.bytes());
+      }
+    }
+
     /** The bytes of the batches that have not ended. */
     public long flyingBytes() {
       synchronized (LinkBudget.this) {

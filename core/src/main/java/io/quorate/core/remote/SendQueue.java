@@ -144,6 +144,11 @@ public final class SendQueue<T> {
     return bytes;
   }
 
+  /** The bytes that may be in flight while this queue has the link to itself. Any thread. */
+  public long limitBytes() {
+    return share.limitBytes();
+  }
+
   /** Returns whether no item waits. */
   public boolean isEmpty() {
     return items.isEmpty();

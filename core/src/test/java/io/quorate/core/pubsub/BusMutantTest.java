@@ -223,8 +223,8 @@ class BusMutantTest {
         bug(
             "a batch of unknown fate is sent under new sequences",
             "bus.Publisher",
-            "loop.schedule(RETRY_NANOS, () -> send(lane, command));",
-            "loop.schedule(RETRY_NANOS, () -> send(lane, new"
+            "loop.schedule(RETRY_NANOS, () -> send(lane, batch, command));",
+            "loop.schedule(RETRY_NANOS, () -> send(lane, batch, new"
                 + " BrokerCommand.Publish(lane.topic, Optional.of(new"
                 + " ProducerSequence(producer, nextSequence++)), command.messages())));",
             "a_message_whose_answer_was_lost_is_sent_again_under_its_sequence_and_stored_once"),
@@ -237,7 +237,7 @@ class BusMutantTest {
         bug(
             "a message is called refused although an attempt may have stored it",
             "bus.Publisher",
-            "lane.uncertain && !problem.mayHaveTakenEffect()",
+            "batch.uncertain && !problem.mayHaveTakenEffect()",
             "false",
             "a_message_that_may_have_been_stored_is_not_reported_as_refused_by_a_later_attempt"),
         bug(

@@ -267,6 +267,11 @@ public final class CommandRetries<C, R> {
     return operations.isEmpty() && !opening;
   }
 
+  /** The bytes of commands that may be in flight; further ones wait here. Any thread. */
+  public long windowBytes() {
+    return ready.limitBytes();
+  }
+
   /** Tries again what was refused. */
   public void retry() {
     drain();

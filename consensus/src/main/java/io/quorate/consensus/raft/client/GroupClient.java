@@ -105,6 +105,11 @@ public final class GroupClient<C, R> {
     return router;
   }
 
+  /** As {@link CommandRetries#windowBytes}. */
+  public long windowBytes() {
+    return commands.windowBytes();
+  }
+
   /** As {@link CommandRetries#submit}. */
   public void submit(C command, Operation.Answer<? super R> answer) {
     commands.submit(command, false, answer);

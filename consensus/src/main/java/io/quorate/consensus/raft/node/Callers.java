@@ -65,6 +65,11 @@ public final class Callers<C, R> implements CommandRetries.Routes<R>, ReadQueue.
     client.submit(command, group.frees(command), withinNanos, answer);
   }
 
+  /** As {@link CommandRetries#windowBytes}. */
+  long windowBytes() {
+    return client.windowBytes();
+  }
+
   /** Serves {@code reader} at once if that is possible, and otherwise later. Any thread. */
   public void read(Reader<?, ?> reader) {
     OperationException why = state.failure();

@@ -66,6 +66,11 @@ public final class GroupReplica<C, R> implements Replica<C, R> {
   }
 
   @Override
+  public long windowBytes() {
+    return callers.windowBytes();
+  }
+
+  @Override
   public int maxCommandBytes() {
     return maxCommandBytes;
   }

@@ -1,7 +1,8 @@
 package io.quorate.core.pubsub.bus;
 
-import io.quorate.core.flow.LinkBudget;
 import io.quorate.core.pubsub.BusOptions;
+import io.quorate.core.pubsub.Message;
+import java.util.function.LongSupplier;
 
 /**
  * The size of a publisher's batches. It follows the bytes that the link carries in a short time,
@@ -16,8 +17,15 @@ final class BatchLimit {
 
   private static final int SLOW_BATCHES = 3;
 
+  private static final int HEADER_LENGTHS_BYTES = 4;
+
+  /** The most bytes for the lengths and flags of a message; and with its producer and time. */
+  private static final int PLAIN_BYTES = 12;
+
+  private static final int STAMPED_BYTES = 112;
+
   private final long maxBytes;
-  private final LinkBudget link;
+  private final LongSupplier turnBytes;
   private long bytes;
 
   /** The consecutive batches that took a good part of {@link #BURST_NANOS}. */
@@ -26,14 +34,24 @@ final class BatchLimit {
   /** The time of a batch that waits for no other. */
   private long baseNanos = Long.MAX_VALUE;
 
-  BatchLimit(BusOptions options, LinkBudget link) {
-    this.link = link;
+  BatchLimit(BusOptions options, LongSupplier turnBytes) {
+    this.turnBytes = turnBytes;
     this.maxBytes = options.maxBatchBytes();
     this.bytes = Math.min(FIRST_BYTES, maxBytes);
   }
 
+  /** The most bytes of a message in a batch: a character takes up to three. */
+  static long bytesOf(Message message) {
+    int payloadBytes = message.unwrap().length;
+    boolean stamped = message.producer().isPresent() || message.deliverAt().isPresent();
+    return payloadBytes
+        + (stamped ? STAMPED_BYTES : PLAIN_BYTES)
+        + 3L * (message.sizeBytes() - payloadBytes)
+        + HEADER_LENGTHS_BYTES * message.headers().size();
+  }
+
   long bytes() {
-    return Math.min(bytes, Math.max(MIN_BYTES, link.turnBytes()));
+    return Math.min(bytes, Math.max(MIN_BYTES, turnBytes.getAsLong()));
   }
 
   /** Returns whether batches have been late repeatedly, unlike after a single outage. */
@@ -41,7 +59,12 @@ final class BatchLimit {
     return slowBatches == SLOW_BATCHES && bytes < maxBytes / 2;
   }
 
-  /** Records the end of a batch; {@code alone} if no other topic had one under way. */
+  /**
+   * Records the end of a batch.
+   *
+   * @param batchBytes its size, with the batches of its topic behind which it was sent
+   * @param alone whether no other topic had a batch under way
+   */
   void ended(long batchBytes, long tookNanos, boolean alone) {
     baseNanos = Math.min(baseNanos, tookNanos);
     // The link is idle for a round trip after each batch, so distant brokers get longer batches.

@@ -13,7 +13,6 @@ import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.OwnedComponents;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.flow.LinkBudget;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BrokerEffect;
@@ -32,6 +31,8 @@ import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
 import io.quorate.core.pubsub.host.Admission;
 import io.quorate.core.pubsub.host.SessionNames;
+import io.quorate.core.pubsub.host.WindowedBroker;
+import io.quorate.core.remote.SendQueue;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
@@ -104,7 +105,8 @@ public final class BrokerBus implements MessageBus {
         () -> String.format(Locale.ROOT, "%s-%016x", options.name(), random.nextLong() + opened);
     Admission memory = new Admission(environment, "messages to be published", true);
     this.publisher =
-        new Publisher(this, loop, options, names.get(), memory, LinkBudget.sending(environment));
+        new Publisher(
+            this, loop, options, names.get(), memory, () -> SendQueue.turnBytes(environment));
     this.meters = new BusMeters(environment, options.name(), publisher::pending);
     String owner = SessionNames.suffixOf(environment.self());
     this.session =
@@ -113,7 +115,7 @@ public final class BrokerBus implements MessageBus {
     this.requests = new BusRequests(this, loop, options.maxPending());
     this.subscriptions = new Subscriptions(this, environment, loop, options.name());
     this.suspects = new Suspects(this, loop);
-    this.catalog = new TopicCatalog(this, broker, options, publisher);
+    this.catalog = new TopicCatalog(this, broker, options, publisher.kinds());
     this.closing = new Closing(environment, scope);
     scope.execute(session::open);
     Registration registration =
@@ -141,6 +143,11 @@ public final class BrokerBus implements MessageBus {
 
   long timeoutNanos() {
     return options.timeout().toNanos();
+  }
+
+  /** See {@link WindowedBroker#windowBytes}; 0 if the broker has no window. */
+  long windowBytes() {
+    return broker instanceof WindowedBroker windowed ? windowed.windowBytes() : 0;
   }
 
   boolean isClosed() {

@@ -6,8 +6,8 @@ import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.InFlight;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.flow.BatchPacer;
 import io.quorate.core.flow.Gathering;
-import io.quorate.core.flow.LinkBudget;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BusOptions;
 import io.quorate.core.pubsub.Message;
@@ -15,7 +15,6 @@ import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.ProducerSequence;
 import io.quorate.core.pubsub.Receipt;
 import io.quorate.core.pubsub.Refusal;
-import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.host.Admission;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -28,32 +27,40 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.LongSupplier;
 
 /**
- * The messages that a bus publishes: one lane for each topic, with one batch at the broker at a
- * time, so that order holds whatever fails; what comes meanwhile is the next batch. A batch for a
- * DEDUP topic whose fate is unknown is sent again, under the same sequences, until its time is up.
+ * The messages that a bus publishes, in one lane for each topic. A lane sends its messages in
+ * batches, and completes their futures in the same order.
+ *
+ * <p>Batches may overlap, since a broker carries out commands in the order of their submission. A
+ * full batch leaves as soon as the broker's window has room, and {@link BatchPacer} decides for the
+ * others. Two kinds of batches are alone at the broker, because a later batch could overtake them:
+ *
+ * <ul>
+ *   <li>A batch for a DEDUP topic is sent again, under the same sequences, while its fate is
+ *       unknown and it has time left.
+ *   <li>A batch with messages for later may wait while the broker asks its members for support.
+ * </ul>
  */
 final class Publisher {
   private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
-  private static final int MAX_KINDS = 10_000;
-  private static final int HEADER_LENGTHS_BYTES = 4;
 
-  /** The most bytes for the lengths and flags of a message; and with its producer and time. */
-  private static final int PLAIN_BYTES = 12;
-
-  private static final int STAMPED_BYTES = 112;
+  /** The most bytes of batches that overlap, since each node forwards a batch only as a whole. */
+  private static final int PIECE_BYTES = 256 << 10;
 
   /** A message without a receipt. */
   private final class Waiting extends InFlight.Operation {
     final String topic;
     final Message message;
+    final long encodedBytes;
     final Reply<Receipt> future = bus.newReply();
     boolean sent;
 
     Waiting(String topic, Message message) {
       this.topic = topic;
       this.message = message;
+      this.encodedBytes = BatchLimit.bytesOf(message);
     }
 
     @Override
@@ -75,19 +82,38 @@ final class Publisher {
     }
   }
 
+  /** Messages that are at the broker together. */
+  private static final class Batch {
+    final List<Waiting> messages = new ArrayList<>();
+    long bytes;
+    long sentNanos;
+
+    /** The bytes of its lane at the broker when it was sent, including its own. */
+    long ofLaneBytes;
+
+    /** True if no other batch of its lane may be at the broker with it. */
+    boolean exclusive;
+
+    /** True if an attempt may have taken effect. */
+    boolean uncertain;
+
+    /** Completes the futures of the messages; null until the batch has ended. */
+    Runnable ending;
+  }
+
   /** Waiting and in-flight messages of one topic. */
   private static final class Lane {
     final String topic;
     final Deque<Waiting> queue = new ArrayDeque<>();
-    List<Waiting> inFlight = List.of();
+    long queuedBytes;
 
-    /** The time at which the broker got what is in flight. */
-    long sentNanos;
+    /** The number of messages for later in {@link #queue}. */
+    int queuedForLater;
 
-    long sentBytes;
+    /** The batches at the broker, the oldest first. */
+    final Deque<Batch> inFlight = new ArrayDeque<>();
 
-    /** True if an attempt at what is in flight may have taken effect. */
-    boolean uncertain;
+    long inFlightBytes;
 
     final Gathering gathering = new Gathering();
 
@@ -99,6 +125,22 @@ final class Publisher {
 
     Lane(String topic) {
       this.topic = topic;
+    }
+
+    void add(Waiting next) {
+      queue.add(next);
+      count(next, 1);
+    }
+
+    Waiting remove(Waiting queued) {
+      queue.remove(queued);
+      count(queued, -1);
+      return queued;
+    }
+
+    private void count(Waiting each, int change) {
+      queuedBytes += change * each.encodedBytes;
+      queuedForLater += each.message.deliverAt().isPresent() ? change : 0;
     }
 
     void stopGathering() {
@@ -114,6 +156,7 @@ final class Publisher {
   private final BusOptions options;
   private final String producer;
   private final BatchLimit batchLimit;
+  private final TopicKindCache kinds;
   private final InFlight<Waiting> messages;
   private final AtomicInteger pending = new AtomicInteger();
   private final Admission memory;
@@ -121,8 +164,10 @@ final class Publisher {
   /** Owned by the loop, as all below. */
   private final SortedMap<String, Lane> lanes = new TreeMap<>();
 
-  /** Of topics that were published to. */
-  private final SortedMap<String, TopicKind> kinds = new TreeMap<>();
+  private final BatchPacer pacer = new BatchPacer();
+
+  /** The bytes that all lanes have at the broker. */
+  private long inFlightBytes;
 
   /**
    * True once the broker has stored a message for later. Until then such messages have batches of
@@ -138,15 +183,20 @@ final class Publisher {
       BusOptions options,
       String producer,
       Admission memory,
-      LinkBudget link) {
+      LongSupplier turnBytes) {
     this.bus = bus;
     this.loop = loop;
     this.options = options;
     this.producer = producer;
-    this.batchLimit = new BatchLimit(options, link);
+    this.batchLimit = new BatchLimit(options, turnBytes);
+    this.kinds = new TopicKindCache(bus);
     this.memory = memory;
     this.messages =
         new InFlight<>(loop, this::begin, this::close).expiring(bus::nowNanos, this::expire);
+  }
+
+  TopicKindCache kinds() {
+    return kinds;
   }
 
   /** Messages that have no receipt yet. */
@@ -200,7 +250,7 @@ final class Publisher {
     List<Lane> touched = new ArrayList<>();
     for (Waiting next : arrived) {
       Lane lane = lanes.computeIfAbsent(next.topic, Lane::new);
-      lane.queue.add(next);
+      lane.add(next);
       lane.gathering.arrived(now);
       if (!lane.touched) {
         lane.touched = true;
@@ -213,102 +263,110 @@ final class Publisher {
     }
   }
 
+  /** Sends the batches that may leave now, and sets a timer for the next one. */
   private void flushOrGather(Lane lane) {
-    long waitNanos = lane.inFlight.isEmpty() ? lane.gathering.waitNanos(bus.nowNanos()) : 0;
-    if (waitNanos == 0 || fillsBatch(lane.queue)) {
-      flush(lane);
-    } else if (lane.timer == null) {
-      lane.timer = loop.schedule(waitNanos, () -> flush(lane));
-    }
-  }
-
-  private boolean fillsBatch(Deque<Waiting> queue) {
-    // Takes the first message as typical, since a wrong guess costs little.
-    return queue.size() >= options.maxBatch()
-        || !queue.isEmpty()
-            && (long) queue.size() * queue.peek().message.sizeBytes() >= options.maxBatchBytes();
-  }
-
-  private void flush(Lane lane) {
-    lane.stopGathering();
-    if (!lane.inFlight.isEmpty()) {
-      return;
-    }
-    if (lane.queue.isEmpty()) {
-      lanes.remove(lane.topic);
-      return;
-    }
-    List<Waiting> batch = new ArrayList<>();
-    long bytes = 0;
-    boolean later = lane.queue.peek().message.deliverAt().isPresent();
-    while (!lane.queue.isEmpty()
-        && batch.size() < options.maxBatch()
-        && (takesLater || lane.queue.peek().message.deliverAt().isPresent() == later)) {
-      bytes += encodedBytes(lane.queue.peek().message);
-      if (!batch.isEmpty() && bytes > batchLimit.bytes()) {
-        break;
+    while (!lane.queue.isEmpty()) {
+      long limitBytes = limitBytes(lane);
+      long waitNanos = waitNanos(lane, limitBytes);
+      if (waitNanos > 0) {
+        if (waitNanos != BatchPacer.UNTIL_ANSWERED && lane.timer == null) {
+          lane.timer = loop.schedule(waitNanos, () -> endWait(lane));
+        }
+        return;
       }
-      batch.add(lane.queue.poll());
-      lane.sentBytes = bytes;
+      lane.stopGathering();
+      flush(lane, limitBytes);
     }
-    for (Waiting each : batch) {
+    if (lane.inFlight.isEmpty() && lane.timer == null) {
+      long waitNanos = lane.gathering.waitNanos(bus.nowNanos());
+      if (waitNanos == 0) {
+        lanes.remove(lane.topic, lane);
+      } else {
+        lane.timer = loop.schedule(waitNanos, () -> endWait(lane));
+      }
+    }
+  }
+
+  private long limitBytes(Lane lane) {
+    boolean overlaps =
+        !kinds.mayBeDedup(lane.topic)
+            && lane.queuedForLater == 0
+            && bus.windowBytes() > PIECE_BYTES;
+    return Math.min(batchLimit.bytes(), overlaps ? PIECE_BYTES : Long.MAX_VALUE);
+  }
+
+  private void endWait(Lane lane) {
+    lane.timer = null;
+    flushOrGather(lane);
+  }
+
+  /** The time for which the next batch of {@code lane} must still wait. */
+  private long waitNanos(Lane lane, long limitBytes) {
+    if (!lane.inFlight.isEmpty() && !mayOverlap(lane, limitBytes)) {
+      return BatchPacer.UNTIL_ANSWERED;
+    }
+    if (lane.queue.size() >= options.maxBatch() || lane.queuedBytes >= limitBytes) {
+      return 0;
+    }
+    long now = bus.nowNanos();
+    long pacedNanos =
+        lane.inFlight.isEmpty()
+            ? 0
+            : pacer.waitNanos(
+                lane.inFlight.getFirst().sentNanos, lane.inFlight.getLast().sentNanos, now);
+    return Math.max(pacedNanos, lane.gathering.waitNanos(now));
+  }
+
+  /** Any broker has room for the size of one batch, even if that is spread over several. */
+  private boolean mayOverlap(Lane lane, long limitBytes) {
+    if (lane.inFlight.getFirst().exclusive
+        || kinds.mayBeDedup(lane.topic)
+        || lane.queuedForLater > 0) {
+      return false;
+    }
+    return lane.inFlightBytes + lane.queuedBytes <= limitBytes || inFlightBytes < bus.windowBytes();
+  }
+
+  private void flush(Lane lane, long limitBytes) {
+    Batch batch = new Batch();
+    int forLater = lane.queuedForLater;
+    boolean later = lane.queue.element().message.deliverAt().isPresent();
+    for (Waiting next = lane.queue.peek();
+        next != null
+            && batch.messages.size() < options.maxBatch()
+            && (takesLater || next.message.deliverAt().isPresent() == later)
+            && (batch.messages.isEmpty() || batch.bytes + next.encodedBytes <= limitBytes);
+        next = lane.queue.peek()) {
+      batch.messages.add(lane.remove(next));
+      batch.bytes += next.encodedBytes;
       // The broker ends the batch by the deadline of its first message.
-      each.expireNever();
-      each.sent = true;
+      next.expireNever();
+      next.sent = true;
     }
-    lane.inFlight = batch;
-    lane.sentNanos = bus.nowNanos();
-    lane.uncertain = false;
+    boolean schedules = lane.queuedForLater < forLater;
+    lane.inFlight.add(batch);
+    lane.inFlightBytes += batch.bytes;
+    inFlightBytes += batch.bytes;
+    batch.ofLaneBytes = lane.inFlightBytes;
+    batch.sentNanos = bus.nowNanos();
+    batch.exclusive = schedules || kinds.mayBeDedup(lane.topic);
     ProducerSequence stamp = new ProducerSequence(producer, nextSequence);
-    nextSequence += batch.size();
-    learnKind(lane.topic);
-    List<Message> content = batch.stream().map(each -> each.message).toList();
+    nextSequence += batch.messages.size();
+    kinds.learn(lane.topic);
+    List<Message> content = batch.messages.stream().map(each -> each.message).toList();
     send(
         lane,
-        content.stream().anyMatch(message -> message.deliverAt().isPresent())
+        batch,
+        schedules
             ? new BrokerCommand.Schedule(lane.topic, Optional.of(stamp), content)
             : new BrokerCommand.Publish(lane.topic, Optional.of(stamp), content));
   }
 
-  /** The most bytes of a message in a batch: a character takes up to three. */
-  private static long encodedBytes(Message message) {
-    int payloadBytes = message.unwrap().length;
-    boolean stamped = message.producer().isPresent() || message.deliverAt().isPresent();
-    return payloadBytes
-        + (stamped ? STAMPED_BYTES : PLAIN_BYTES)
-        + 3L * (message.sizeBytes() - payloadBytes)
-        + HEADER_LENGTHS_BYTES * message.headers().size();
-  }
-
-  private void learnKind(String topic) {
-    if (kinds.containsKey(topic)) {
-      return;
-    }
-    bus.submit(new BrokerCommand.Describe(topic))
-        .whenComplete(
-            (outcomes, failure) -> {
-              if (failure == null && outcomes.get(0) instanceof Outcome.Described described) {
-                know(topic, described.options().kind());
-              }
-            });
-  }
-
-  void know(String topic, TopicKind kind) {
-    if (kinds.size() >= MAX_KINDS) {
-      kinds.clear();
-    }
-    kinds.put(topic, kind);
-  }
-
-  void forget(String topic) {
-    kinds.remove(topic);
-  }
-
-  private void send(Lane lane, BrokerCommand command) {
+  private void send(Lane lane, Batch batch, BrokerCommand command) {
     if (lane.inFlight.isEmpty()) {
       return;
     }
-    long leftNanos = lane.inFlight.get(0).deadlineNanos() - bus.nowNanos();
+    long leftNanos = batch.messages.get(0).deadlineNanos() - bus.nowNanos();
     bus.submit(command, Duration.ofNanos(Math.max(1, leftNanos)))
         .whenComplete(
             (outcomes, failure) -> {
@@ -316,47 +374,70 @@ final class Publisher {
                 return;
               }
               if (failure == null) {
-                batchLimit.ended(
-                    lane.sentBytes, bus.nowNanos() - lane.sentNanos, lanes.size() == 1);
-                lane.gathering.answered(lane.inFlight.size(), lane.sentNanos, bus.nowNanos());
-                complete(lane, outcomes);
-                shedLoad(lane);
+                answered(lane, batch, outcomes);
               } else {
                 OperationException problem = BrokerBus.problem(failure);
-                lane.uncertain |= problem.mayHaveTakenEffect();
-                if (mayRepeat(lane)) {
-                  loop.schedule(RETRY_NANOS, () -> send(lane, command));
+                batch.uncertain |= problem.mayHaveTakenEffect();
+                if (mayRepeat(lane, batch)) {
+                  loop.schedule(RETRY_NANOS, () -> send(lane, batch, command));
                   return;
                 }
-                // That the last attempt was refused says nothing about those before it.
-                OperationException told =
-                    lane.uncertain && !problem.mayHaveTakenEffect()
-                        ? new IndeterminateException("an earlier attempt was not answered", problem)
-                        : problem;
-                lane.inFlight.forEach(each -> each.fail(told));
-                refuseLate(lane, problem);
+                batch.ending = () -> fail(lane, batch, problem);
               }
-              lane.inFlight = List.of();
-              flushOrGather(lane);
+              endInOrder(lane);
             });
+  }
+
+  private void answered(Lane lane, Batch batch, List<Outcome> outcomes) {
+    long now = bus.nowNanos();
+    batchLimit.ended(batch.ofLaneBytes, now - batch.sentNanos, lanes.size() == 1);
+    pacer.answered(batch.sentNanos, now);
+    lane.gathering.answered(batch.messages.size(), batch.sentNanos, now);
+    batch.ending =
+        () -> {
+          complete(lane, batch, outcomes);
+          shedLoad(lane);
+        };
+  }
+
+  private void fail(Lane lane, Batch batch, OperationException problem) {
+    // That the last attempt was refused says nothing about those before it.
+    OperationException told =
+        batch.uncertain && !problem.mayHaveTakenEffect()
+            ? new IndeterminateException("an earlier attempt was not answered", problem)
+            : problem;
+    batch.messages.forEach(each -> each.fail(told));
+    refuseLate(lane, batch, problem);
+  }
+
+  /** A remote broker may answer a later batch first. */
+  private void endInOrder(Lane lane) {
+    while (!lane.inFlight.isEmpty() && lane.inFlight.getFirst().ending != null) {
+      Batch oldest = lane.inFlight.removeFirst();
+      lane.inFlightBytes -= oldest.bytes;
+      inFlightBytes -= oldest.bytes;
+      oldest.ending.run();
+    }
+    flushOrGather(lane);
   }
 
   /**
    * Refuses the messages that would miss their deadline if the next batch took as long to fail as
    * the last one, for example while the broker has no memory.
    */
-  private void refuseLate(Lane lane, OperationException problem) {
+  private void refuseLate(Lane lane, Batch batch, OperationException problem) {
     long now = bus.nowNanos();
-    long attemptNanos = now - lane.sentNanos;
+    long attemptNanos = now - batch.sentNanos;
     while (!lane.queue.isEmpty() && lane.queue.peek().deadlineNanos() - now - attemptNanos < 0) {
-      lane.queue.poll().abort(late(lane, problem.getMessage()), problem);
+      lane.remove(lane.queue.element()).abort(late(lane, problem.getMessage()), problem);
     }
   }
 
-  private boolean mayRepeat(Lane lane) {
-    return lane.uncertain
-        && kinds.get(lane.topic) == TopicKind.DEDUP
-        && lane.inFlight.get(0).deadlineNanos() - bus.nowNanos() > 0;
+  private boolean mayRepeat(Lane lane, Batch batch) {
+    return batch.uncertain
+        && batch.exclusive
+        && kinds.isDedup(lane.topic)
+        && batch.messages.get(0).deadlineNanos() - bus.nowNanos() > 0;
   }
 
   /** Keeps the queue of an overload short, so that it ends soon after the overload. */
@@ -365,13 +446,14 @@ final class Publisher {
     while (batchLimit.isLowered()
         && !lane.queue.isEmpty()
         && lane.queue.peek().deadlineNanos() - limitNanos < 0) {
-      lane.queue.poll().abort(late(lane, "overloaded: earlier messages are still under way"), null);
+      lane.remove(lane.queue.element())
+          .abort(late(lane, "overloaded: earlier messages are still under way"), null);
     }
   }
 
-  private void complete(Lane lane, List<Outcome> outcomes) {
-    for (int i = 0; i < lane.inFlight.size(); i++) {
-      Waiting each = lane.inFlight.get(i);
+  private void complete(Lane lane, Batch batch, List<Outcome> outcomes) {
+    for (int i = 0; i < batch.messages.size(); i++) {
+      Waiting each = batch.messages.get(i);
       Outcome outcome = outcomes.get(i);
       if (outcome instanceof Outcome.Stored stored) {
         takesLater |= each.message.deliverAt().isPresent();
@@ -379,7 +461,7 @@ final class Publisher {
       } else if (outcome instanceof Outcome.Refused refused) {
         if (refused.refusal().code() == Refusal.Code.NO_TOPIC) {
           // If it is created anew it may be of another kind.
-          forget(lane.topic);
+          kinds.remove(lane.topic);
         }
         each.fail(refused.refusal().toException());
       } else {
@@ -391,7 +473,7 @@ final class Publisher {
   /** Refuses a message that has waited too long without being sent. */
   private void expire(Waiting late) {
     Lane lane = lanes.get(late.topic);
-    lane.queue.remove(late);
+    lane.remove(late);
     late.abort(late(lane, "the broker is slow"), null);
   }
 
@@ -402,7 +484,8 @@ final class Publisher {
   /** On the loop, or when there is none any more: fails what waits. */
   void close() {
     for (Lane lane : lanes.values()) {
-      lane.inFlight = List.of();
+      lane.inFlight.clear();
+      lane.queue.clear();
       lane.stopGathering();
     }
     lanes.clear();

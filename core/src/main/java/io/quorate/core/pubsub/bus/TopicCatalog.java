@@ -33,16 +33,16 @@ final class TopicCatalog {
   private final BrokerBus bus;
   private final Broker broker;
   private final BusOptions options;
-  private final Publisher publisher;
+  private final TopicKindCache kinds;
 
   /** Cached options by topic; owned by the loop. Outdated until the next session at most. */
   private final Map<String, TopicOptions> described = new HashMap<>();
 
-  TopicCatalog(BrokerBus bus, Broker broker, BusOptions options, Publisher publisher) {
+  TopicCatalog(BrokerBus bus, Broker broker, BusOptions options, TopicKindCache kinds) {
     this.bus = bus;
     this.broker = broker;
     this.options = options;
-    this.publisher = publisher;
+    this.kinds = kinds;
   }
 
   /**
@@ -92,7 +92,7 @@ final class TopicCatalog {
         .whenComplete(
             (outcomes, failure) -> {
               if (failure == null && outcomes.get(0) == Outcome.DONE) {
-                publisher.know(topic, topicOptions.kind());
+                kinds.put(topic, topicOptions.kind());
                 know(topic, topicOptions);
                 checkDeadLetters(topic, topicOptions);
               }
@@ -161,7 +161,7 @@ final class TopicCatalog {
   /** On the loop: drops the cached options of {@code topic}, which may have changed. */
   void forget(String topic) {
     described.remove(topic);
-    publisher.forget(topic);
+    kinds.remove(topic);
   }
 
   /** Asks the broker, whose own time-out may be longer than that of the bus. */
