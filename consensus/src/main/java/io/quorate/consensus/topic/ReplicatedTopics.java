@@ -141,7 +141,7 @@ public final class ReplicatedTopics extends TopicsBus {
     Releases releases =
         new Releases(
             environment, name, () -> node.status().configuration(), machine::hasHadReaders);
-    machine.consult(releases);
+    machine.fileSnapshots().consult(releases);
     RaftBroker broker =
         new RaftBroker(
             node,

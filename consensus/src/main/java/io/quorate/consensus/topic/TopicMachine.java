@@ -54,8 +54,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A snapshot is {@code int8 1 | int32 length | Streams | BrokerSnapshot}. If it refers to files,
  * it is {@code int8 2 | int32 length | Streams | int32 length | RunFile* | BrokerSnapshot}.
- * Releases up to 8c4e70f cannot read that, so snapshots copy the files until all members have
- * confirmed a later release.
+ * Snapshots copy the files instead while the {@link FileSnapshotGate} is closed.
  */
 final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   private static final Logger log = LoggerFactory.getLogger(TopicMachine.class);
@@ -74,6 +73,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   private final Listeners listeners;
   private final Runnable afterNews;
   private final Optional<Executor> executor;
+  private final FileSnapshotGate fileSnapshots = new FileSnapshotGate();
   private BrokerCore core = new BrokerCore();
   private final EffectLog effects = new EffectLog(this::withWallTime);
   private Streams streams = new Streams();
@@ -96,15 +96,6 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
 
   /** True once messages are in files, or may be soon. From then on, no command runs on the loop. */
   private boolean usesFiles;
-
-  /** True once all members are known to read snapshots that refer to files. */
-  private volatile boolean mayRefer;
-
-  /** Asks the members for that; null until the topics are open. */
-  private volatile Releases releases;
-
-  /** True if the members have been asked since the last snapshot. */
-  private boolean hasAsked;
 
   /** Runs the tasks of {@link #executor()} while they cannot wait for the disk; otherwise null. */
   private volatile EventLoop loop;
@@ -140,7 +131,9 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
     this.listeners = listeners;
     this.afterNews = afterNews;
     this.executor = executor;
-    this.mayRefer = onDisk;
+    if (onDisk) {
+      fileSnapshots.open();
+    }
   }
 
   @Override
@@ -190,9 +183,8 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
     clients = sessions;
   }
 
-  /** Begins to ask {@code members} for their support once messages go to files. */
-  void consult(Releases members) {
-    releases = members;
+  FileSnapshotGate fileSnapshots() {
+    return fileSnapshots;
   }
 
   /** Any thread. */
@@ -233,7 +225,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
                   : Math.min(share.bytes(), budget.limitBytes() / PARTS_OF_BUDGET);
       core =
           BrokerCore.withHistory(
-              () -> history = new HistoryFiles(folder, restored, mayRefer),
+              () -> history = new HistoryFiles(folder, restored, fileSnapshots.isOpen()),
               // On the loop, messages stay in the heap until the next task, which is not run there.
               () -> applyLoop.inLoop() ? Long.MAX_VALUE : heapLimitBytes.getAsLong());
     }
@@ -311,16 +303,11 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
       outcomes.add(step(at, command.decode()));
     }
     countMessages();
-    askForFileSupport();
+    if (usesFiles) {
+      fileSnapshots.filesAreUsed();
+    }
     hasHadReaders = core.hasHadReaders();
     return new TopicResult.Applied(outcomes);
-  }
-
-  private void askForFileSupport() {
-    if (usesFiles && !mayRefer && !hasAsked && releases != null) {
-      hasAsked = true;
-      releases.confirmFileSnapshots().thenRun(() -> mayRefer = true);
-    }
   }
 
   @Override
@@ -412,10 +399,10 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
         broker.writeTo(out);
       };
     }
-    hasAsked = false;
+    fileSnapshots.snapshotTaken();
     HistoryFiles.Sealed sealed = history.seal();
     List<RunFile> files = sealed.files();
-    boolean refers = mayRefer && !files.isEmpty();
+    boolean refers = fileSnapshots.isOpen() && !files.isEmpty();
     if (refers) {
       history.beginReferring();
     }
@@ -479,7 +466,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
       restored = RunFile.LIST.read(list);
       list.expectEnd();
       // Its writer knew that all members read this format.
-      mayRefer = true;
+      fileSnapshots.open();
     }
     if (folder != null) {
       folder.restore(restored);
