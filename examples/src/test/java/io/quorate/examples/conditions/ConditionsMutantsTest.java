@@ -45,7 +45,7 @@ class ConditionsMutantsTest {
                   "MIN_TIMEOUT, MIN_TIMEOUT)"),
               bug(
                   "and requests all pieces at once",
-                  "replication.training.node.Transfers",
+                  "core.remote.RangeCopy",
                   "&& window.hasRoom())",
                   ")")),
           new Fault(

@@ -5,8 +5,8 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.flow.TransferBudget;
 import io.quorate.core.flow.Window;
+import io.quorate.core.remote.RangeCopy;
 import io.quorate.replication.callback.LeaderLookup;
 import io.quorate.replication.training.Loss;
 import io.quorate.replication.training.TrainingException;
@@ -19,11 +19,13 @@ import io.quorate.replication.training.core.Slice;
 import io.quorate.replication.training.core.TrainingMessage;
 import java.nio.ByteOrder;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -49,6 +51,9 @@ final class MasterLink {
   /** The silence of the master after which the worker logs a warning, and repeats it. */
   private static final long WARNING_NANOS = 30_000_000_000L;
 
+  /** The attempts for one piece of a transfer. */
+  private static final int MAX_ATTEMPTS = 5;
+
   private static final Logger log =
       LoggerFactory.getLogger("io.quorate.replication.training.TrainingWorker");
 
@@ -69,8 +74,8 @@ final class MasterLink {
   /** The peer of {@link #uploads} and {@link #downloads}; all are null before the first master. */
   private NodeId transferPeer;
 
-  private Transfers uploads;
-  private Transfers downloads;
+  private RangeCopy uploads;
+  private RangeCopy downloads;
   private Window relayWindow;
 
   /** True if the master understands {@link PeerMessage}. */
@@ -298,9 +303,9 @@ final class MasterLink {
   private void openTransfers(NodeId master) {
     transferPeer = master;
     uploads =
-        new Transfers(scope, environment, master, () -> channels.endpoint().isCrowded(master));
+        RangeCopy.ofArrays(environment, scope, master, () -> channels.endpoint().isCrowded(master));
     // Downloaded pieces wait in the master's queue, which a worker cannot see.
-    downloads = new Transfers(scope, environment, master, () -> false);
+    downloads = RangeCopy.ofArrays(environment, scope, master, () -> false);
   }
 
   private CompletableFuture<Void> offer() {
@@ -309,7 +314,7 @@ final class MasterLink {
             (answer, failure) -> {
               offered = answer instanceof TrainingMessage.Taken;
               if (shortestNanos() > 0) {
-                TransferBudget.of(environment).measured(transferPeer, shortestNanos());
+                uploads.measured(shortestNanos());
               }
               // Masters up to e35e56a9 refuse the request. After a lost answer, the worker joins
               // again.
@@ -486,29 +491,44 @@ final class MasterLink {
    */
   CompletableFuture<Void> fetch(PeerMessage.Segment range, int vector, float[] into) {
     long own = term;
-    Transfers.Mover mover =
-        (offset, bytes) -> {
-          int from = range.from() + (int) (offset / Float.BYTES);
-          int count = bytes / Float.BYTES;
+    return transfer(
+        downloads,
+        (long) Float.BYTES * range.count(),
+        () -> true,
+        piece -> {
+          int from = range.from() + (int) (piece.offset() / Float.BYTES);
+          int count = piece.bytes() / Float.BYTES;
           ByteOrder order = offered ? ByteOrder.LITTLE_ENDIAN : ByteOrder.BIG_ENDIAN;
           return ask(new TrainingMessage.Fetch(own, range.step(), vector, from, count, order))
-              .thenApply(
+              .thenAccept(
                   answer -> {
-                    boolean current = answer instanceof TrainingMessage.Floats;
-                    if (current) {
-                      put(answer, from, count, order, into);
+                    if (!(answer instanceof TrainingMessage.Floats)) {
+                      throw new OverException("version " + range.step() + " is over");
                     }
-                    return current;
+                    put(answer, from, count, order, into);
                   });
-        };
-    return downloads
-        .run((long) Float.BYTES * range.count(), mover, this::hasSameLeader)
-        .thenAccept(
-            whole -> {
-              if (!whole) {
-                throw new OverException("version " + range.step() + " is over");
-              }
-            });
+        });
+  }
+
+  /** Moves each piece by {@code move}, and repeats failed pieces while they are {@code wanted}. */
+  private CompletableFuture<Void> transfer(
+      RangeCopy copy,
+      long bytes,
+      BooleanSupplier wanted,
+      Function<RangeCopy.Piece, CompletableFuture<Void>> move) {
+    return copy.run(
+        List.of(new RangeCopy.Range(0, bytes)),
+        new RangeCopy.Mover() {
+          @Override
+          public CompletableFuture<byte[]> request(RangeCopy.Piece piece, byte[] nothing) {
+            return move.apply(piece).thenApply(moved -> nothing);
+          }
+
+          @Override
+          public boolean resumes(RangeCopy.Gap gap) {
+            return gap.attempts() < MAX_ATTEMPTS && wanted.getAsBoolean() && hasSameLeader();
+          }
+        });
   }
 
   /** Copies the floats of {@code answer}, whose array is then reused. */
@@ -534,23 +554,33 @@ final class MasterLink {
       Runnable onSent) {
     int total = result.bytes().length();
     Loss loss = result.loss();
-    Transfers.Mover mover =
-        (from, count) -> {
-          Slice content = new Slice(result.bytes().array(), (int) from, count);
+    Function<RangeCopy.Piece, CompletableFuture<Void>> move =
+        piece -> {
+          int from = (int) piece.offset();
+          Slice content = new Slice(result.bytes().array(), from, piece.bytes());
           byte[] message =
               new TrainingMessage.Part(
-                      work, (int) from, total, loss.sum(), loss.weight(), result.crc(), content)
+                      work, from, total, loss.sum(), loss.weight(), result.crc(), content)
                   .encode(channels.endpoint()::array);
           CompletableFuture<TrainingMessage> asked = ask(message);
-          if (from + count == total) {
+          if (from + piece.bytes() == total) {
             onSent.run();
           }
-          return asked.thenApply(
+          return asked.thenAccept(
               answer -> {
                 channels.endpoint().recycle(message);
-                return answer instanceof TrainingMessage.Taken;
+                if (!(answer instanceof TrainingMessage.Taken)) {
+                  throw new OverException("the master no longer wants the result");
+                }
               });
         };
-    return uploads.run(total, mover, () -> wanted.getAsBoolean() && hasSameLeader());
+    return transfer(uploads, total, wanted, move)
+        .handle(
+            (delivered, failure) -> {
+              if (failure != null && !(Failures.cause(failure) instanceof OverException)) {
+                throw new CompletionException(Failures.cause(failure));
+              }
+              return failure == null;
+            });
   }
 }
