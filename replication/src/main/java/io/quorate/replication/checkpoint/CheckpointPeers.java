@@ -2,32 +2,27 @@ package io.quorate.replication.checkpoint;
 
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
-import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Futures;
-import io.quorate.core.callback.NotListeningException;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
-import io.quorate.core.flow.Window;
 import io.quorate.core.remote.PeerChannel;
+import io.quorate.core.remote.RangeCopy;
 import io.quorate.core.remote.RequestTimeouts;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.replication.calls.Calls;
-import io.quorate.replication.calls.Pipeline;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.calls.Values;
 import java.time.Duration;
-import java.util.ArrayDeque;
-import java.util.Deque;
+import java.util.List;
 import java.util.Map;
-import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
@@ -42,7 +37,6 @@ import java.util.function.IntSupplier;
  * touched on {@code disk} alone.
  */
 final class CheckpointPeers implements Handler, AutoCloseable {
-  private static final long PAUSE_NANOS = 200_000_000;
   private static final String SERVICE = "checkpoints";
 
   /** The speed at which a slow disk still syncs and verifies a copy. */
@@ -57,7 +51,6 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   private final Consumer<CheckpointId> heard;
   private final IntSupplier keepLast;
   private final PeerChannel endpoint;
-
   /** As the options say, or as much as the transport takes. */
   private final int chunkBytes;
 
@@ -106,7 +99,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
             answer ->
                 answer.bool()
                     ? CompletableFuture.completedFuture(null)
-                    : new Copy(peer, info, true)
+                    : new ShardMover(peer, info, true)
                         .run()
                         .thenCompose(done -> ask(peer, new CheckpointMessage.Commit(info), timeout))
                         .thenApply(committed -> null));
@@ -175,7 +168,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
         .thenCompose(
             info ->
                 onDisk(() -> begin(id))
-                    .thenCompose(there -> new Copy(peer, info, false).run())
+                    .thenCompose(there -> new ShardMover(peer, info, false).run())
                     .thenCompose(done -> onDisk(() -> commitCopy(info))));
   }
 
@@ -299,145 +292,69 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     }
   }
 
-  /** Moves the shards of one checkpoint, in as many pieces at once as the link carries. */
-  private final class Copy {
+  /** Reads, sends and writes the pieces of one checkpoint's shards. */
+  private final class ShardMover implements RangeCopy.Mover {
+    private final NodeId peer;
     private final CheckpointId id;
+    private final List<ShardInfo> shards;
     private final boolean outward;
-    private final Pipeline pipeline;
-    private final Deque<ShardInfo> shards = new ArrayDeque<>();
-    private final CompletableFuture<Void> done = new CompletableFuture<>();
+    private final RequestTimeouts timeouts =
+        new RequestTimeouts(environment.clock(), options.copyTimeout());
 
-    /** The next byte of the first of {@link #shards}. */
-    private long offset;
-
-    private int moving;
-
-    /** The time at which the connection broke; empty while pieces are answered. */
-    private OptionalLong brokenNanos = OptionalLong.empty();
-
-    /** Completes when failed pieces may be sent again. */
-    private CompletableFuture<Void> pause = CompletableFuture.completedFuture(null);
-
-    Copy(NodeId peer, CheckpointInfo info, boolean outward) {
+    ShardMover(NodeId peer, CheckpointInfo info, boolean outward) {
+      this.peer = peer;
       this.id = info.id();
+      this.shards = info.shards().stream().filter(shard -> shard.bytes() > 0).toList();
       this.outward = outward;
-      RequestTimeouts timeouts = new RequestTimeouts(environment.clock(), options.copyTimeout());
-      this.pipeline =
-          new Pipeline(endpoint, timeouts, peer, Window.of(environment), loop)
-              .inBackground(environment);
-      info.shards().stream().filter(shard -> shard.bytes() > 0).forEach(shards::add);
     }
 
-    /** Fails with the first piece that is not {@linkplain #mayRepeat repeated}. */
     CompletableFuture<Void> run() {
-      loop.execute(this::proceed);
-      return done;
+      return RangeCopy.ofFiles(environment, scope, peer, () -> endpoint.isCrowded(peer))
+          .run(shards.stream().map(shard -> new RangeCopy.Range(0, shard.bytes())).toList(), this);
     }
 
-    private void proceed() {
-      if (!shards.isEmpty()) {
-        pipeline.inTurn(this::nextPiece);
-      } else if (moving == 0) {
-        done.complete(null);
-      }
+    @Override
+    public int pieceBytes(int suggestedBytes) {
+      return Math.min(chunkBytes, suggestedBytes);
     }
 
-    private CompletableFuture<?> nextPiece() {
-      if (done.isDone()) {
-        return done;
-      }
-      ShardInfo shard = shards.element();
-      long at = offset;
-      int bytes = (int) Math.min(Math.min(chunkBytes, pipeline.pieceBytes()), shard.bytes() - at);
-      offset += bytes;
-      if (offset == shard.bytes()) {
-        shards.remove();
-        offset = 0;
-      }
-      moving++;
-      proceed();
-      CompletableFuture<Void> moved = new CompletableFuture<>();
-      await(moved);
-      return movePiece(new CheckpointMessage.Fetch(id, shard.name(), at, bytes), moved);
+    @Override
+    public CompletableFuture<byte[]> read(RangeCopy.Piece piece) {
+      return outward
+          ? onDisk(() -> files.read(id, shardOf(piece), piece.offset(), piece.bytes()))
+          : CompletableFuture.completedFuture(new byte[0]);
     }
 
-    /** Returns the end of the piece's turn, and completes {@code moved} with its outcome. */
-    private CompletableFuture<?> movePiece(
-        CheckpointMessage.Fetch piece, CompletableFuture<Void> moved) {
-      if (done.isDone()) {
-        return done;
+    @Override
+    public CompletableFuture<byte[]> request(RangeCopy.Piece piece, byte[] read) {
+      CheckpointMessage message =
+          outward
+              ? new CheckpointMessage.Chunk(id, shardOf(piece), piece.offset(), read)
+              : new CheckpointMessage.Fetch(id, shardOf(piece), piece.offset(), piece.bytes());
+      byte[] payload = CheckpointMessage.CODEC.encode(message);
+      return timeouts.ask(peer, timeout -> endpoint.requestAdmitted(peer, payload, timeout));
+    }
+
+    @Override
+    public CompletableFuture<Void> write(RangeCopy.Piece piece, byte[] received) {
+      if (outward) {
+        return CompletableFuture.completedFuture(null);
       }
-      CompletableFuture<CheckpointMessage> prepared =
-          outward ? pause.thenCompose(over -> read(piece)) : pause.thenApply(over -> piece);
-      prepared
-          .thenCompose(message -> request(message, outward ? 0 : piece.maxBytes()))
-          .whenComplete(
-              (answer, failure) -> {
-                if (failure == null) {
-                  brokenNanos = OptionalLong.empty();
-                  if (outward || done.isDone()) {
-                    moved.complete(null);
-                  } else {
-                    Futures.pipe(write(piece, answer), moved);
-                  }
-                } else if (mayRepeat(Failures.cause(failure))) {
-                  beginPause();
-                  pipeline.inTurn(() -> movePiece(piece, moved));
-                } else {
-                  moved.completeExceptionally(failure);
-                }
-              });
-      return prepared;
+      return onDisk(
+          () -> {
+            files.writeChunk(id, shardOf(piece), piece.offset(), received);
+            return null;
+          });
     }
 
     /** A new copy would begin at the first byte, so a broken connection gets time to return. */
-    private boolean mayRepeat(Throwable cause) {
-      if (brokenNanos.isEmpty() && cause instanceof IndeterminateException) {
-        brokenNanos = OptionalLong.of(scope.nowNanos());
-      }
-      return !closed
-          && !(cause instanceof NotListeningException)
-          && brokenNanos.isPresent()
-          && scope.nowNanos() - brokenNanos.getAsLong() < Calls.nanosOf(options.copyTimeout());
+    @Override
+    public boolean resumes(RangeCopy.Gap gap) {
+      return !closed && gap.isTransient(Calls.nanosOf(options.copyTimeout()));
     }
 
-    private void beginPause() {
-      if (pause.isDone()) {
-        CompletableFuture<Void> begun = new CompletableFuture<>();
-        pause = begun;
-        scope.finishAfter(PAUSE_NANOS, () -> begun.complete(null));
-      }
-    }
-
-    private CompletableFuture<CheckpointMessage> read(CheckpointMessage.Fetch piece) {
-      return onDisk(() -> files.read(id, piece.shard(), piece.offset(), piece.maxBytes()))
-          .thenApply(bytes -> new CheckpointMessage.Chunk(id, piece.shard(), piece.offset(), bytes));
-    }
-
-    private CompletableFuture<Void> write(CheckpointMessage.Fetch piece, byte[] content) {
-      CompletableFuture<Void> written =
-          onDisk(
-              () -> {
-                files.writeChunk(id, piece.shard(), piece.offset(), content);
-                return null;
-              });
-      pipeline.hold(content.length, written);
-      return written;
-    }
-
-    private CompletableFuture<byte[]> request(CheckpointMessage message, int answerBytes) {
-      return pipeline.request(CheckpointMessage.CODEC.encode(message), answerBytes);
-    }
-
-    private void await(CompletableFuture<?> piece) {
-      piece.whenComplete(
-          (moved, failure) -> {
-            if (failure != null) {
-              done.completeExceptionally(failure);
-            } else if (--moving == 0 && shards.isEmpty()) {
-              done.complete(null);
-            }
-          });
+    private String shardOf(RangeCopy.Piece piece) {
+      return shards.get(piece.range()).name();
     }
   }
 
