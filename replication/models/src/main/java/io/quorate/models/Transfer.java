@@ -2,25 +2,20 @@ package io.quorate.models;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Futures;
 import io.quorate.core.codec.ByteReader;
+import io.quorate.core.remote.RangeCopy;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 
 /**
  * Copies the files of one version from one node, and checks them against the catalog's digest.
  * Owned by the scope.
  */
-final class Transfer {
-  /** The most chunks in flight: 4 MiB. */
-  private static final int MAX_WINDOW = 256;
-
-  /**
-   * The window shrinks once chunks queue for this time, since heartbeats and calls share their
-   * link.
-   */
-  private static final long QUEUE_NANOS = 50_000_000L;
+final class Transfer implements RangeCopy.Mover {
+  /** A broken connection gets this time to return. Another source would begin at the first byte. */
+  private static final long PATIENCE_NANOS = 10_000_000_000L;
 
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
@@ -28,17 +23,12 @@ final class Transfer {
   private final LocalFiles local;
   private final NodeId source;
   private final String files;
-  private final CompletableFuture<Void> written = new CompletableFuture<>();
-  private int window = 1;
-  private int inFlight;
-  private long quickestNanos = Long.MAX_VALUE;
+  private List<Manifest.Item> items = List.of();
 
-  /** The reason to ask for no further chunk; null while there is none. */
-  private Throwable failure;
+  /** The indexes of the items that are not empty: one for each range of the copy. */
+  private int[] indexes = {};
 
-  // The next chunk.
-  private int index;
-  private long offset;
+  private boolean stopped;
 
   Transfer(Host host, LocalFiles local, NodeId source, String files) {
     this.host = host;
@@ -67,43 +57,45 @@ final class Transfer {
   }
 
   void stop() {
-    failure = new RefusedException("the transfer was stopped");
+    stopped = true;
   }
 
-  private CompletableFuture<Void> copy(List<Manifest.Item> items) {
-    while (failure == null && inFlight < window && index < items.size()) {
-      if (offset < items.get(index).bytes()) {
-        copyChunk(items, items.get(index), offset);
-        offset += LocalFiles.CHUNK_BYTES;
-      } else {
-        index++;
-        offset = 0;
-      }
-    }
-    if (inFlight == 0) {
-      Futures.settle(written, null, failure);
-    }
-    return written;
+  private CompletableFuture<Void> copy(List<Manifest.Item> all) {
+    items = all;
+    indexes = IntStream.range(0, all.size()).filter(index -> all.get(index).bytes() > 0).toArray();
+    List<RangeCopy.Range> ranges =
+        IntStream.of(indexes).mapToObj(i -> new RangeCopy.Range(0, all.get(i).bytes())).toList();
+    return RangeCopy.ofFiles(host.environment(), host.scope(), source, () -> false)
+        .run(ranges, this);
   }
 
-  private void copyChunk(List<Manifest.Item> items, Manifest.Item item, long from) {
-    long beganNanos = host.scope().nowNanos();
-    inFlight++;
-    host.scope()
-        .then(
-            ask(new Message.ReadChunk(files, index, from))
-                .thenCompose(chunk -> local.write(files, item, from, chunk)),
-            (done, failed) -> {
-              long tookNanos = host.scope().nowNanos() - beganNanos;
-              quickestNanos = Math.min(quickestNanos, tookNanos);
-              window =
-                  tookNanos - quickestNanos < QUEUE_NANOS
-                      ? Math.min(MAX_WINDOW, window + 1)
-                      : Math.max(1, window - 1);
-              failure = failure == null ? failed : failure;
-              inFlight--;
-              copy(items);
-            });
+  /** A request has no length, so the source decides it. */
+  @Override
+  public int pieceBytes(int suggestedBytes) {
+    return LocalFiles.CHUNK_BYTES;
+  }
+
+  @Override
+  public CompletableFuture<byte[]> read(RangeCopy.Piece piece) {
+    return stopped
+        ? CompletableFuture.failedFuture(new RefusedException("the transfer was stopped"))
+        : CompletableFuture.completedFuture(new byte[0]);
+  }
+
+  @Override
+  public CompletableFuture<byte[]> request(RangeCopy.Piece piece, byte[] nothing) {
+    return ask(new Message.ReadChunk(files, indexes[piece.range()], piece.offset()));
+  }
+
+  @Override
+  public CompletableFuture<Void> write(RangeCopy.Piece piece, byte[] received) {
+    Manifest.Item item = items.get(indexes[piece.range()]);
+    return local.write(files, item, piece.offset(), received).thenRun(() -> {});
+  }
+
+  @Override
+  public boolean resumes(RangeCopy.Gap gap) {
+    return !stopped && gap.isTransient(PATIENCE_NANOS);
   }
 
   private CompletableFuture<byte[]> ask(Message request) {
