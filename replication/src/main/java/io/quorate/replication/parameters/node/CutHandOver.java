@@ -9,9 +9,10 @@ import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
-import io.quorate.core.remote.PeerChannel;
+import io.quorate.core.remote.RangeCopy;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;
+import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.replication.calls.Values;
@@ -48,7 +49,6 @@ final class CutHandOver implements Handler, AutoCloseable {
   private static final int SLOTS = 1;
   private static final int PIECE = 2;
   private static final int MERGE = 3;
-  private static final int PIECE_BYTES = 1 << 20;
   private static final int MAX_FILES = 1 << 20;
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
@@ -57,18 +57,20 @@ final class CutHandOver implements Handler, AutoCloseable {
 
   private static final CompletableFuture<Void> DONE = CompletableFuture.completedFuture(null);
 
+  private final Environment environment;
   private final Storage storage;
   private final Scope scope;
   private final RowHost host;
   private final Executor disk;
-  private final PeerChannel endpoint;
+  private final Endpoint endpoint;
 
   CutHandOver(Environment environment, String job, EventLoop loop, Scope scope, RowHost host) {
+    this.environment = environment;
     this.storage = environment.storage();
     this.scope = scope;
     this.host = host;
     this.disk = environment.blockingExecutor("parameters-cuts-" + job);
-    this.endpoint = PeerChannel.open(environment, "parameter-cuts." + job, loop, this);
+    this.endpoint = environment.transport().open("parameter-cuts." + job, loop, this);
   }
 
   /** Fails if some rows of a cut are on none of {@code nodes} afterwards. */
@@ -140,38 +142,47 @@ final class CutHandOver implements Handler, AutoCloseable {
         return DONE;
       }
       ByteWriter merge = question(MERGE).varint(paths.size()).bytes(wanted.toByteArray());
-      return send(node, 0, 0)
+      return send(node)
           .thenCompose(sent -> ask(node, merge, MERGE_TIMEOUT))
           .thenRun(() -> left.andNot(wanted));
     }
 
-    private CompletableFuture<Void> send(NodeId node, int file, long offset) {
-      CompletableFuture<Void> sent = new CompletableFuture<>();
-      send(node, file, offset, sent);
-      return sent;
+    private CompletableFuture<Void> send(NodeId node) {
+      RangeCopy copy = RangeCopy.ofFiles(environment, scope, node, () -> endpoint.isCrowded(node));
+      return scope
+          .<List<RangeCopy.Range>>blocking(
+              disk, () -> paths.stream().map(CutHandOver.this::rangeOf).toList())
+          .thenCompose(ranges -> copy.run(ranges, new FileMover(node)));
     }
 
-    private void send(NodeId node, int file, long offset, CompletableFuture<Void> sent) {
-      if (file == paths.size()) {
-        sent.complete(null);
-        return;
+    /** Sends the files. The receiver creates each at its first piece, even an empty one. */
+    private final class FileMover implements RangeCopy.Mover {
+      private final NodeId node;
+
+      FileMover(NodeId node) {
+        this.node = node;
       }
-      int most = Math.min(PIECE_BYTES, endpoint.maxPayloadBytes() - Values.OVERHEAD_BYTES);
-      ByteWriter piece = question(PIECE).varint(file).varint(offset);
-      scope.then(
-          scope
-              .<byte[]>blocking(disk, () -> read(paths.get(file), offset, most))
-              .thenCompose(
-                  bytes -> ask(node, piece.bytes(bytes), TIMEOUT).thenApply(taken -> bytes.length)),
-          (count, failure) -> {
-            if (failure != null) {
-              sent.completeExceptionally(failure);
-            } else if (count < most) {
-              send(node, file + 1, 0, sent);
-            } else {
-              send(node, file, offset + count, sent);
-            }
-          });
+
+      @Override
+      public int pieceBytes(int suggestedBytes) {
+        return Math.min(suggestedBytes, endpoint.maxPayloadBytes() - Values.OVERHEAD_BYTES);
+      }
+
+      @Override
+      public CompletableFuture<byte[]> read(RangeCopy.Piece piece) {
+        return scope.blocking(disk, () -> readPiece(paths.get(piece.range()), piece));
+      }
+
+      @Override
+      public CompletableFuture<byte[]> request(RangeCopy.Piece piece, byte[] read) {
+        ByteWriter question = question(PIECE).varint(piece.range()).varint(piece.offset());
+        return ask(node, question.bytes(read), TIMEOUT);
+      }
+
+      @Override
+      public boolean resumes(RangeCopy.Gap gap) {
+        return gap.isTransient(TIMEOUT.toNanos());
+      }
     }
 
     private void requireHeld() {
@@ -192,10 +203,16 @@ final class CutHandOver implements Handler, AutoCloseable {
         .whenCompleteAsync((answer, failure) -> {}, scope);
   }
 
-  private byte[] read(String path, long offset, int most) {
+  private RangeCopy.Range rangeOf(String path) {
     try (StorageFile file = storage.openToRead(path)) {
-      byte[] bytes = new byte[(int) Math.min(most, file.size() - offset)];
-      file.read(offset, ByteBuffer.wrap(bytes));
+      return new RangeCopy.Range(0, file.size());
+    }
+  }
+
+  private byte[] readPiece(String path, RangeCopy.Piece piece) {
+    try (StorageFile file = storage.openToRead(path)) {
+      byte[] bytes = new byte[piece.bytes()];
+      file.read(piece.offset(), ByteBuffer.wrap(bytes));
       return bytes;
     }
   }
