@@ -2,8 +2,8 @@ package io.quorate.replication.training.node;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Scope;
 import io.quorate.core.flow.Window;
+import io.quorate.core.remote.SegmentWindow;
 import io.quorate.replication.training.core.MasterCore;
 import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.Segments;
@@ -27,11 +27,10 @@ final class Gathering {
     void fail(String reason);
   }
 
-  private final Scope scope;
   private final Channels channels;
   private final MasterCore.Gather gather;
   private final Segments segments;
-  private final Window window;
+  private final SegmentWindow window;
   private final Sink sink;
 
   /** The bytes of a round on each link between workers, which carries it once for each shard. */
@@ -42,17 +41,18 @@ final class Gathering {
 
   private final int[] flying;
 
+  /** The requests that each owner may have open: as many as the window has admitted rounds. */
+  private int depth = Segments.HOPS;
+
   private int missing;
   private boolean stopped;
 
   Gathering(
-      Scope scope,
       Channels channels,
       MasterCore.Gather gather,
       Segments segments,
-      Window window,
+      SegmentWindow window,
       Sink sink) {
-    this.scope = scope;
     this.channels = channels;
     this.gather = gather;
     this.segments = segments;
@@ -68,7 +68,7 @@ final class Gathering {
   void begin() {
     channels.meet(gather.roster());
     // Round by round, so that all owners progress alike.
-    for (int round = 0; round < depth(); round++) {
+    for (int round = 0; round <= depth; round++) {
       IntStream.range(0, segments.owners()).forEach(this::askNext);
     }
   }
@@ -77,27 +77,24 @@ final class Gathering {
     stopped = true;
   }
 
-  private long depth() {
-    return Math.max(Segments.HOPS, window.limitBytes() / roundBytes);
-  }
-
   private void askNext(int owner) {
     int index = next[owner];
-    if (stopped || index >= segments.count() || flying[owner] >= depth()) {
+    if (stopped
+        || index >= segments.count()
+        || !(owner == 0 ? window.admits(flying[0], roundBytes) : flying[owner] < depth)) {
       return;
     }
     next[owner] += segments.owners();
     flying[owner]++;
-    Optional<Window.Piece> piece =
-        owner == 0 ? Optional.of(window.sent(roundBytes, scope.nowNanos())) : Optional.empty();
+    if (owner == 0) {
+      depth = Math.max(Segments.HOPS, flying[0]);
+    }
+    Optional<Window.Piece> round =
+        owner == 0 ? Optional.of(window.sent(roundBytes)) : Optional.empty();
     ask(owner, segments.get(gather.step(), index))
         .whenComplete(
             (floats, failure) -> {
-              if (failure == null) {
-                piece.ifPresent(sent -> window.answered(sent, scope.nowNanos()));
-              } else {
-                piece.ifPresent(window::lost);
-              }
+              round.ifPresent(sent -> window.ended(sent, failure == null));
               flying[owner]--;
               // A second request lets the depth grow with the window.
               askNext(owner);

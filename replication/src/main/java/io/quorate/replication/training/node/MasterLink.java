@@ -5,8 +5,8 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.flow.Window;
 import io.quorate.core.remote.RangeCopy;
+import io.quorate.core.remote.SegmentWindow;
 import io.quorate.replication.callback.LeaderLookup;
 import io.quorate.replication.training.Loss;
 import io.quorate.replication.training.TrainingException;
@@ -14,6 +14,7 @@ import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.DataDescription;
 import io.quorate.replication.training.core.JobDescription;
 import io.quorate.replication.training.core.PeerMessage;
+import io.quorate.replication.training.core.Segments;
 import io.quorate.replication.training.core.ShardComputer;
 import io.quorate.replication.training.core.Slice;
 import io.quorate.replication.training.core.TrainingMessage;
@@ -76,7 +77,7 @@ final class MasterLink {
 
   private RangeCopy uploads;
   private RangeCopy downloads;
-  private Window relayWindow;
+  private SegmentWindow relayWindow;
 
   /** True if the master understands {@link PeerMessage}. */
   private boolean offered;
@@ -132,7 +133,7 @@ final class MasterLink {
     this.channels = channels;
     this.dataThread = environment.blockingExecutor("training-data");
     this.environment = environment;
-    this.relayWindow = Window.of(environment);
+    this.relayWindow = new SegmentWindow(environment, scope, "training.relays", Segments.HOPS);
   }
 
   Scope scope() {
@@ -144,7 +145,7 @@ final class MasterLink {
   }
 
   /** The window for parameters that arrive by a roster. */
-  Window relayWindow() {
+  SegmentWindow relayWindow() {
     return relayWindow;
   }
 

@@ -32,6 +32,9 @@ final class ModelFetch {
 
   private final int[] flying;
 
+  /** The requests that each owner may have open: as many as the window has admitted rounds. */
+  private int depth = Segments.HOPS;
+
   /** The owners that the master replaces. Their late answers are ignored. */
   private final BitSet replaced = new BitSet();
 
@@ -63,7 +66,7 @@ final class ModelFetch {
 
   /** Completes when nothing more is written to the model. */
   CompletableFuture<Void> run() {
-    for (int round = 0; round < depth(); round++) {
+    for (int round = 0; round <= depth; round++) {
       for (int i = 0; i < segments.owners(); i++) {
         askNext((self + i) % segments.owners());
       }
@@ -74,18 +77,22 @@ final class ModelFetch {
     return done;
   }
 
-  /** The requests that each owner may have open. */
-  private int depth() {
-    return (int) Math.max(Segments.HOPS, link.relayWindow().limitBytes() / segments.roundBytes());
+  private boolean hasRoom(int owner) {
+    return owner == self
+        ? link.relayWindow().admits(flying[self], segments.roundBytes())
+        : flying[owner] < depth;
   }
 
   private boolean askNext(int owner) {
     int index = next[owner];
-    if (index >= segments.count() || replaced.get(owner) || flying[owner] >= depth()) {
+    if (index >= segments.count() || replaced.get(owner) || !hasRoom(owner)) {
       return false;
     }
     next[owner] += segments.owners();
     flying[owner]++;
+    if (owner == self) {
+      depth = Math.max(Segments.HOPS, flying[self]);
+    }
     PeerMessage.Segment segment = segments.get(version, index);
     ask(owner, segment)
         .thenAccept(
@@ -107,17 +114,10 @@ final class ModelFetch {
           id, new PeerMessage.Relay(roster.term(), segment, roster.number()));
     }
     // The own segment stands for its round: the others wait for their owners, not only for links.
-    Window.Piece piece = link.relayWindow().sent(segments.roundBytes(), scope.nowNanos());
+    Window.Piece round = link.relayWindow().sent(segments.roundBytes());
     return link.ask(
             new TrainingMessage.Fetch(roster.term(), version, 0, segment.from(), segment.count()))
-        .whenComplete(
-            (answer, problem) -> {
-              if (problem == null) {
-                link.relayWindow().answered(piece, scope.nowNanos());
-              } else {
-                link.relayWindow().lost(piece);
-              }
-            });
+        .whenComplete((answer, problem) -> link.relayWindow().ended(round, problem == null));
   }
 
   private void landed(int owner, Throwable problem) {

@@ -3,7 +3,7 @@ package io.quorate.replication.training.node;
 import io.quorate.core.Environment;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.flow.Window;
+import io.quorate.core.remote.SegmentWindow;
 import io.quorate.replication.training.TrainingReport;
 import io.quorate.replication.training.core.MasterCore;
 import io.quorate.replication.training.core.Segments;
@@ -36,7 +36,7 @@ final class Reducing {
   private final Consumer<MasterCore.Input> core;
   private final int parameters;
   private final long bufferBytes;
-  private final Window window;
+  private final SegmentWindow window;
 
   /** A step that waits until its state is saved, because a copy would be too large. */
   private Optional<MasterCore.Reduce> deferred = Optional.empty();
@@ -66,7 +66,7 @@ final class Reducing {
     this.core = core;
     this.parameters = plan.initial().length;
     this.bufferBytes = plan.bufferBytes();
-    this.window = Window.of(environment);
+    this.window = new SegmentWindow(environment, scope, "training.sums", Segments.HOPS);
   }
 
   /** Performs {@code effect} if it belongs to a reduction, and returns whether it does. */
@@ -150,7 +150,7 @@ final class Reducing {
         };
     int owners = gather.roster().members().size();
     Segments segments = Segments.of(parameters, owners, (gather.holders().size() - 1) / owners + 1);
-    gathering = Optional.of(new Gathering(scope, channels, gather, segments, window, sink));
+    gathering = Optional.of(new Gathering(channels, gather, segments, window, sink));
     gathering.get().begin();
   }
 
