@@ -4,15 +4,22 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.cluster.ClusterOptions;
+import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
+import io.quorate.models.ModelRegistry;
+import io.quorate.models.RegistryOptions;
+import io.quorate.models.ReplicaOptions;
+import io.quorate.replication.checkpoint.ShardSource;
 import io.quorate.replication.local.Key;
+import io.quorate.resilience.serving.Model;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -101,6 +108,52 @@ class NarrowLinksTest {
     assertThat(ready).isCompleted();
     // The first read also waits for the start of the node.
     assertThat(waitsMillis.stream().skip(1)).isNotEmpty().allMatch(millis -> millis < 300);
+  }
+
+  @Test
+  void the_download_of_a_model_costs_no_leader() {
+    found(Kind.STORE, "a", "b", "c");
+    Model<Integer, Integer> model = inputs -> inputs;
+    RegistryOptions options = RegistryOptions.defaults();
+    List<ModelRegistry<Integer, Integer>> members = new ArrayList<>();
+    for (SimNode<Service> node : nodes) {
+      Cluster cluster = node.service().cluster();
+      members.add(ModelRegistry.open(cluster, files -> model, options.withServed(name -> false)));
+    }
+    members.forEach(member -> await(member.ready()));
+    byte[] file = new byte[VALUES * VALUE.length];
+    await(members.get(0).publish("ranker", "one", Map.of("model.bin", ShardSource.of(file))));
+    sim.run(Duration.ofSeconds(10));
+    sim.network().bandwidth(BITS_PER_SECOND);
+    List<ModelRegistry<Integer, Integer>> replicas = new ArrayList<>();
+    for (String name : List.of("pod1", "pod2")) {
+      Environment pod = sim.environment(NodeId.of(name));
+      replicas.add(
+          ModelRegistry.remote(
+              pod, ReplicaOptions.of(founders), files -> model, options, answer -> true));
+    }
+    CompletableFuture<Void> served = new CompletableFuture<>();
+    sim.every(
+        Duration.ofSeconds(1),
+        () -> {
+          if (replicas.stream().allMatch(each -> each.versionOf("ranker", "").isPresent())) {
+            served.complete(null);
+          }
+        });
+
+    coordinateUntil(CompletableFuture.allOf(members.get(0).release("ranker", "one"), served));
+  }
+
+  @Test
+  void the_cuts_of_a_replaced_node_cost_no_leader() {
+    found(Kind.STORE, "a", "b", "c");
+    FinishedTableJob.run(sim, nodes.stream().map(node -> node.service().cluster()).toList());
+    SimNode<Service> leaving = takeFollower();
+    sim.network().bandwidth(BITS_PER_SECOND);
+    SimNode<Service> added = start(Kind.STORE, "d");
+    FinishedTableJob.join(added.service().cluster());
+
+    coordinateUntil(cluster().nodes().replace(leaving.id(), added.id(), LIMIT));
   }
 
   @AfterEach

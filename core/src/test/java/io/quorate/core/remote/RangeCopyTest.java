@@ -1,0 +1,225 @@
+package io.quorate.core.remote;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.core.Environment;
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.MemoryBudget;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.NotListeningException;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.remote.RangeCopy.Gap;
+import io.quorate.core.remote.RangeCopy.Piece;
+import io.quorate.core.remote.RangeCopy.Range;
+import io.quorate.core.sim.Simulation;
+import io.quorate.core.sim.SimulationOptions;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Downloads in pieces of a fixed size, on a model of one link and one disk. */
+class RangeCopyTest {
+  private static final int PIECE = 16 << 10;
+  private static final long MILLI = 1_000_000;
+  private static final Duration LIMIT = Duration.ofMinutes(10);
+
+  private final Simulation sim = Simulation.of(SimulationOptions.seeded(1).withBuggify(false));
+  private final Environment node = sim.environment(NodeId.of("self"));
+  private final Scope scope = new Scope(node.eventLoop("test"), node.clock(), "test");
+  private long pieceNanos = MILLI;
+  private long distanceNanos = 20 * MILLI;
+  private long writeNanos = 1;
+  private long linkFreeNanos;
+  private long diskFreeNanos;
+  private long longestQueueNanos;
+
+  @Test
+  void ranges_are_written_in_order_and_an_empty_one_is_one_piece() {
+    Download download = new Download();
+
+    assertThat(download.outcome(new Range(5, PIECE + 7), new Range(3, 3), new Range(0, 9)))
+        .isNull();
+    assertThat(download.written)
+        .containsExactly(
+            new Piece(0, 5, PIECE),
+            new Piece(0, PIECE + 5, 2),
+            new Piece(1, 3, 0),
+            new Piece(2, 0, 9));
+  }
+
+  @Test
+  void a_copy_without_ranges_succeeds() {
+    assertThat(new Download().outcome()).isNull();
+  }
+
+  @Test
+  void a_copy_resumes_at_its_first_gap_and_writes_each_piece_once() {
+    Download download = new Download();
+    download.requestFailure =
+        piece ->
+            piece.offset() == 50L * PIECE && download.gaps.size() < 3
+                ? new IndeterminateException("no answer")
+                : null;
+
+    assertThat(download.outcome(pieces(100))).isNull();
+    assertThat(download.written).isEqualTo(firstPieces(100));
+    assertThat(download.gaps).map(Gap::attempts).containsExactly(1, 2, 3);
+    assertThat(download.requested).containsOnlyOnceElementsOf(firstPieces(50));
+  }
+
+  @Test
+  void a_lasting_refusal_ends_the_copy_after_its_last_step() {
+    writeNanos = 5 * MILLI;
+    RefusedException refusal = new RefusedException("the file is gone");
+    Download download = new Download();
+    download.requestFailure = piece -> piece.offset() == 50L * PIECE ? refusal : null;
+
+    assertThat(download.outcome(pieces(100))).isSameAs(refusal);
+    assertThat(download.gaps).hasSize(2);
+    assertThat(download.written).isEqualTo(firstPieces(50));
+    assertThat(download.openSteps).isZero();
+  }
+
+  @Test
+  void a_wrong_answer_is_not_requested_again() {
+    RuntimeException wrong = new IllegalStateException("the answer is too short");
+    Download download = new Download();
+    download.requestFailure = piece -> piece.offset() == 50L * PIECE ? wrong : null;
+
+    assertThat(download.outcome(pieces(100))).isSameAs(wrong);
+    assertThat(download.gaps).isEmpty();
+  }
+
+  @Test
+  void a_failed_write_ends_the_copy() {
+    Download download = new Download();
+    download.writeFailure = new RefusedException("the disk is full");
+
+    assertThat(download.outcome(pieces(100))).isSameAs(download.writeFailure);
+    assertThat(download.gaps).isEmpty();
+    assertThat(download.requested).hasSizeLessThan(10);
+  }
+
+  @Test
+  void a_broken_connection_gets_time_to_return_unless_the_peer_has_ended() {
+    Throwable broken = new IndeterminateException("the connection broke");
+    Throwable refused = new RefusedException("not connected");
+
+    assertThat(new Gap(broken, refused, 9, 99).isTransient(100)).isTrue();
+    assertThat(new Gap(broken, refused, 9, 100).isTransient(100)).isFalse();
+    assertThat(new Gap(broken, new NotListeningException("down"), 2, 1).isTransient(100)).isFalse();
+  }
+
+  @Test
+  void a_slow_disk_limits_the_bytes_in_memory() {
+    MemoryBudget.limit(node, 4L * 32 * PIECE);
+    writeNanos = 10 * MILLI;
+    Download download = new Download();
+
+    assertThat(download.outcome(pieces(300))).isNull();
+    assertThat(download.mostUnwritten).isEqualTo(32);
+  }
+
+  @Test
+  void a_long_link_is_filled() {
+    distanceNanos = 300 * MILLI;
+    long beganNanos = sim.nowNanos();
+
+    assertThat(new Download().outcome(pieces(5_000))).isNull();
+    // The bytes alone take five seconds.
+    assertThat(sim.nowNanos() - beganNanos).isLessThan(10_000 * MILLI);
+  }
+
+  @Test
+  void copies_from_several_peers_share_the_budget_of_a_narrow_link() {
+    pieceNanos = 120 * MILLI;
+    distanceNanos = MILLI;
+    List<CompletableFuture<Void>> all =
+        IntStream.range(0, 8).mapToObj(i -> new Download().from("p" + i, pieces(10))).toList();
+    sim.await(Futures.all(all), LIMIT);
+
+    // One piece of each copy would take eight times as long as a piece.
+    assertThat(longestQueueNanos).isLessThanOrEqualTo(2 * pieceNanos);
+  }
+
+  @AfterEach
+  void close() {
+    sim.close();
+  }
+
+  private static Range pieces(int count) {
+    return new Range(0, (long) count * PIECE);
+  }
+
+  private static List<Piece> firstPieces(int count) {
+    return IntStream.range(0, count).mapToObj(i -> new Piece(0, (long) i * PIECE, PIECE)).toList();
+  }
+
+  private final class Download implements RangeCopy.Mover {
+    final List<Piece> requested = new ArrayList<>();
+    final List<Piece> written = new ArrayList<>();
+    final List<Gap> gaps = new ArrayList<>();
+    Function<Piece, Throwable> requestFailure = piece -> null;
+    Throwable writeFailure;
+    int openSteps;
+    int mostUnwritten;
+
+    CompletableFuture<Void> from(String peer, Range... ranges) {
+      RangeCopy copy = RangeCopy.ofFiles(node, scope, NodeId.of(peer), () -> false);
+      copy.measured(distanceNanos);
+      return copy.run(List.of(ranges), this);
+    }
+
+    /** Returns the failure of the copy, or null. */
+    Throwable outcome(Range... ranges) {
+      return sim.await(from("peer", ranges).handle((done, failure) -> failure), LIMIT);
+    }
+
+    @Override
+    public int pieceBytes(int suggestedBytes) {
+      return PIECE;
+    }
+
+    @Override
+    public CompletableFuture<byte[]> request(Piece piece, byte[] read) {
+      requested.add(piece);
+      linkFreeNanos = Math.max(linkFreeNanos, sim.nowNanos()) + pieceNanos;
+      longestQueueNanos = Math.max(longestQueueNanos, linkFreeNanos - sim.nowNanos());
+      return at(
+          linkFreeNanos + distanceNanos, new byte[piece.bytes()], requestFailure.apply(piece));
+    }
+
+    @Override
+    public CompletableFuture<Void> write(Piece piece, byte[] received) {
+      written.add(piece);
+      diskFreeNanos = Math.max(diskFreeNanos, sim.nowNanos()) + writeNanos;
+      return at(diskFreeNanos, null, writeFailure);
+    }
+
+    @Override
+    public boolean resumes(Gap gap) {
+      gaps.add(gap);
+      return gap.isTransient(10_000 * MILLI);
+    }
+
+    private <T> CompletableFuture<T> at(long nanos, T value, Throwable failure) {
+      CompletableFuture<T> step = new CompletableFuture<>();
+      openSteps++;
+      mostUnwritten = Math.max(mostUnwritten, openSteps);
+      scope.later(
+          nanos - sim.nowNanos(),
+          () -> {
+            openSteps--;
+            Futures.settle(step, value, failure);
+          });
+      return step;
+    }
+  }
+}
