@@ -9,10 +9,10 @@ import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.remote.RangeCopy;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;
-import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.replication.calls.Values;
@@ -62,7 +62,7 @@ final class CutHandOver implements Handler, AutoCloseable {
   private final Scope scope;
   private final RowHost host;
   private final Executor disk;
-  private final Endpoint endpoint;
+  private final PeerChannel endpoint;
 
   CutHandOver(Environment environment, String job, EventLoop loop, Scope scope, RowHost host) {
     this.environment = environment;
@@ -70,7 +70,7 @@ final class CutHandOver implements Handler, AutoCloseable {
     this.scope = scope;
     this.host = host;
     this.disk = environment.blockingExecutor("parameters-cuts-" + job);
-    this.endpoint = environment.transport().open("parameter-cuts." + job, loop, this);
+    this.endpoint = PeerChannel.open(environment, "parameter-cuts." + job, loop, this);
   }
 
   /** Fails if some rows of a cut are on none of {@code nodes} afterwards. */
@@ -176,7 +176,7 @@ final class CutHandOver implements Handler, AutoCloseable {
       @Override
       public CompletableFuture<byte[]> request(RangeCopy.Piece piece, byte[] read) {
         ByteWriter question = question(PIECE).varint(piece.range()).varint(piece.offset());
-        return ask(node, question.bytes(read), TIMEOUT);
+        return endpoint.requestAdmitted(node, question.bytes(read).toByteArray(), TIMEOUT);
       }
 
       @Override
