@@ -102,7 +102,7 @@ final class SnapshotDownload implements RangeCopy.Mover {
     long sentNanos = scope.nowNanos();
     return ClientService.of(node.environment())
         .endpoint()
-        .request(from.get(), request, Duration.ofNanos(roundTrip.timeoutNanos()))
+        .requestAdmitted(from.get(), request, Duration.ofNanos(roundTrip.timeoutNanos()))
         .thenApplyAsync(
             answer -> {
               if (answer.length != 1 + piece.bytes() || answer[0] == 0) {
