@@ -576,6 +576,9 @@ class ArchitectureTest {
           "io.quorate.replication.eventual.News", "a queue for each member",
           "io.quorate.replication.quorum.node.Frames", "the coordinator's queues, and hints",
           "io.quorate.replication.training.node.Channels", "range copies and segment windows",
+          "io.quorate.consensus.raft.node.SnapshotDownload", "its range copy",
+          "io.quorate.replication.checkpoint.CheckpointPeers", "its range copies",
+          "io.quorate.replication.parameters.node.CutHandOver", "its range copy",
           "io.quorate.models.Wire", "the range copy of a download");
 
   /** The top-level classes above the network that make a call of {@code ban}. */
