@@ -22,7 +22,10 @@ import java.util.logging.Logger;
  * own CPU time and allocation.
  */
 final class MemberProcesses implements Workloads.Workload, AutoCloseable {
-  private static final int FIRST_PORT = 25_750;
+  /** The system property that shifts all ports, so that two builds can run at once. */
+  static final String PORT_OFFSET = "port-offset";
+
+  private static final int FIRST_PORT = 25_750 + Integer.getInteger(PORT_OFFSET, 0);
   private static final int PORTS_PER_PRODUCT = 10;
   private static final int MAX_ATTEMPTS = 3_000;
   private static final int YOUNG_SECONDS = 8;

@@ -3,6 +3,7 @@ package io.quorate.benchmarks;
 import io.quorate.replication.peers.TableComparison;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
@@ -10,8 +11,9 @@ import java.util.Locale;
 import java.util.Map;
 
 /**
- * Prints the table of {@link TableComparison}: {@code RowsTable ROUNDS}. As in {@link SpeedTable},
- * each product has its own JVM with default settings, and the products take turns in each round.
+ * Prints the table of {@link TableComparison}: {@code RowsTable ROUNDS [ROW...]}. As in {@link
+ * SpeedTable}, each product has its own JVM with default settings, and the products take turns in
+ * each round.
  */
 public final class RowsTable {
   private enum Row {
@@ -39,12 +41,13 @@ public final class RowsTable {
 
   public static void main(String[] arguments) throws IOException {
     int rounds = Integer.parseInt(arguments[0]);
+    List<Row> named = Arrays.stream(arguments).skip(1).map(Row::valueOf).toList();
     RowsTable table = new RowsTable();
     Map<Row, List<Double>> rates = new EnumMap<>(Row.class);
     try {
       for (int round = 1; round <= rounds; round++) {
         System.err.printf("rows: round %d of %d%n", round, rounds);
-        for (Row row : Row.values()) {
+        for (Row row : named.isEmpty() ? List.of(Row.values()) : named) {
           rates.computeIfAbsent(row, first -> new ArrayList<>()).add(table.measure(row));
         }
       }
@@ -86,9 +89,13 @@ public final class RowsTable {
               sorted.get(0),
               sorted.get(sorted.size() - 1));
         });
-    System.out.printf(
-        "%nRatios to Hazelcast: %s with one copy, %s with two.%n",
-        Ratio.ofRates(rates.get(Row.ONE_COPY), rates.get(Row.NO_BACKUP)),
-        Ratio.ofRates(rates.get(Row.TWO_COPIES), rates.get(Row.ONE_BACKUP)));
+    printRatio("one copy", rates.get(Row.ONE_COPY), rates.get(Row.NO_BACKUP));
+    printRatio("two copies", rates.get(Row.TWO_COPIES), rates.get(Row.ONE_BACKUP));
+  }
+
+  private static void printRatio(String copies, List<Double> ours, List<Double> theirs) {
+    if (ours != null && theirs != null) {
+      System.out.printf("%nRatio to Hazelcast with %s: %s.%n", copies, Ratio.ofRates(ours, theirs));
+    }
   }
 }

@@ -73,7 +73,7 @@ public final class SpeedTable {
         files.put(product, directory.resolve(product.replaceAll("\\W", "")));
         discard(files.get(product));
         processes.put(product, new ProductProcess(subject, product, files.get(product)));
-        warmUp(product, processes.get(product));
+        ProductProcess.warmUp(subject, product, List.of(processes.get(product)));
       }
       for (int round = 1; round <= rounds; round++) {
         System.err.printf("%s: round %d of %d%n", subject.word(), round, rounds);
@@ -95,16 +95,6 @@ public final class SpeedTable {
   private void discard(Path files) {
     if (subject != Subject.DISK) {
       Disk.delete(files);
-    }
-  }
-
-  /** Runs the rows twice, since a new row makes the compiler discard some code. */
-  private void warmUp(String product, ProductProcess process) throws IOException {
-    int rows = subject.rows().size();
-    double seconds = Integer.getInteger("warm-up", subject.warmUpSeconds(product));
-    int steps = seconds == 0 ? 0 : 2 * rows;
-    for (int step = 0; step < steps; step++) {
-      process.measure(step % rows, seconds / steps, step == steps - 1);
     }
   }
 

@@ -23,7 +23,8 @@ enum Subject {
   YCSB_QUORUM("QuorumStore", "quorum", "hazelcast"),
   STORE("QuorumStore", "forced", "hazelcast"),
   TOPICS("Topic, defaults", "quorate", "kafka", "hazelcast"),
-  TOPICS_TUNED("Topic, tuned", "quorate-tuned", "kafka-tuned"),
+  TOPICS_TUNED("Topic, tuned", "quorate-tuned", "kafka-tuned", "kafka-tuned-synced"),
+  RETENTION("Topic that keeps 256 MiB", "quorate-tuned", "quorate-16-mib"),
   CREDITS("Topic, default credits", "quorate", "quorate-tuned");
 
   final String title;
@@ -68,6 +69,10 @@ enum Subject {
         add(rows, SpeedRow.What.WRITE, 100, 256);
         add(rows, SpeedRow.What.MIXED, 100, 256);
       }
+      case RETENTION -> {
+        add(rows, SpeedRow.What.PUBLISH, 1024, 4096);
+        add(rows, SpeedRow.What.PUBLISH, 16 << 10, 4096);
+      }
       case TOPICS, TOPICS_TUNED, CREDITS -> {
         for (int bytes : new int[] {100, 1024, 16 << 10}) {
           add(rows, SpeedRow.What.PUBLISH, bytes, 4096);
@@ -93,6 +98,7 @@ enum Subject {
       case SHARDS, LEADER, FOLLOWER, CLUSTER_SHARDS -> 36;
       case DISK -> 12;
       case PROCESSES -> 54;
+      case TOPICS, TOPICS_TUNED -> product.startsWith("kafka") ? 54 : 24;
       case YOUNG -> 0;
       default -> 24;
     };

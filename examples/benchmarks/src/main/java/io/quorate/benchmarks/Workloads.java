@@ -6,6 +6,7 @@ import io.quorate.consensus.bench.Products;
 import io.quorate.consensus.bench.TopicPeer;
 import io.quorate.replication.peers.Candidate;
 import io.quorate.replication.peers.Comparison;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -47,7 +48,7 @@ final class Workloads {
               : DiskReads.quorate(directory, value);
       case YCSB_CONSISTENT, YCSB_QUORUM -> Ycsb.on(RemoteMap.start(product, directory), value);
       case STORE -> store(Comparison.start(product, directory));
-      case TOPICS, TOPICS_TUNED, CREDITS -> topic(TopicPeer.start(product, directory));
+      case TOPICS, TOPICS_TUNED, RETENTION, CREDITS -> topic(TopicPeer.start(product, directory));
     };
   }
 
@@ -111,9 +112,16 @@ final class Workloads {
     };
   }
 
-  /** A message counts only when it is published and the subscribers have received it. */
-  private static Workload topic(TopicPeer topic) {
+  /**
+   * A message counts only when it is published and the subscribers have received it. The topic is
+   * overfilled first, so that each measurement includes the dropping of old messages.
+   */
+  private static Workload topic(TopicPeer topic) throws Exception {
+    byte[] filler = new SpeedRow(SpeedRow.What.PUBLISH, 16 << 10, 1).value();
+    fill(topic.retentionBytes() * 7 / 4 / filler.length, 512, number -> topic.publish(filler));
+    topic.awaitSteadyState();
     return (row, seconds) -> {
+      syncAllFiles();
       long before;
       do {
         before = topic.delivered();
@@ -136,5 +144,13 @@ final class Workloads {
       double received = (double) (last[1] - before) / TopicPeer.SUBSCRIBERS;
       return published.atMost(received * 1e9 / (last[0] - begin[0]));
     };
+  }
+
+  /** Keeps a product from paying for the writes that the one before it has left unsynced. */
+  private static void syncAllFiles() throws IOException, InterruptedException {
+    int status = new ProcessBuilder("sync").start().waitFor();
+    if (status != 0) {
+      throw new IOException("sync has ended with status " + status);
+    }
   }
 }

@@ -1,85 +1,121 @@
 package io.quorate.consensus.bench;
 
-import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.admin.OffsetSpec;
+import org.apache.kafka.clients.admin.TopicDescription;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
-/** One Kafka broker (KRaft) in a JVM of its own, acks=all, three consumers; it does not fsync. */
+/**
+ * One partition on three {@link KafkaBrokers}, with {@code acks=all}, {@code min.insync.replicas=2}
+ * and three consumers.
+ */
 final class KafkaPeer implements TopicPeer {
   /** Batches as large as the broker accepts, no wait for more, and room for all in flight. */
   static final Map<String, Object> TUNED =
       Map.of("batch.size", 1_000_000, "linger.ms", 0, "buffer.memory", 128L << 20);
 
   private static final String TOPIC = "bench";
+  private static final int PATIENCE_SECONDS = 120;
 
-  private final Process broker;
+  /** Kafka drops whole segments, and the default of 1 GiB is larger than the retention. */
+  private static final long SEGMENT_BYTES = RETENTION_BYTES / 2;
+
+  private final KafkaBrokers brokers;
+  private final Map<String, Object> common;
   private final KafkaProducer<byte[], byte[]> producer;
   private final AtomicLong delivered = new AtomicLong();
   private final AtomicLong assigned = new AtomicLong();
   private volatile boolean closed;
 
-  KafkaPeer(String jars, Path directory, Map<String, Object> tuning) throws Exception {
-    int port = Servers.freePort();
-    int controller = Servers.freePort();
-    Path data = directory.resolve("data");
-    Path config = directory.resolve("server.properties");
-    Files.writeString(
-        config,
-        String.join(
-            "\n",
-            "process.roles=broker,controller",
-            "node.id=1",
-            "controller.quorum.voters=1@127.0.0.1:" + controller,
-            "listeners=PLAINTEXT://127.0.0.1:" + port + ",CONTROLLER://127.0.0.1:" + controller,
-            "advertised.listeners=PLAINTEXT://127.0.0.1:" + port,
-            "controller.listener.names=CONTROLLER",
-            "inter.broker.listener.name=PLAINTEXT",
-            "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT",
-            "log.dirs=" + data.toAbsolutePath(),
-            "offsets.topic.replication.factor=1",
-            "transaction.state.log.replication.factor=1",
-            "transaction.state.log.min.isr=1",
-            "group.initial.rebalance.delay.ms=0",
-            ""));
-    String classPath = jars + "/*";
-    java(
-            directory,
-            classPath,
-            "kafka.tools.StorageTool",
-            "format",
-            "-t",
-            "MkU3OEVBNTcwNTJENDM2Qg",
-            "-c",
-            config.toString())
-        .waitFor();
-    broker = java(directory, classPath, "kafka.Kafka", config.toString());
-    Map<String, Object> common = Map.of("bootstrap.servers", "127.0.0.1:" + port);
+  /** With {@code synced}, each replica syncs each append before it counts. */
+  KafkaPeer(Path directory, Map<String, Object> tuning, boolean synced) throws Exception {
+    brokers = new KafkaBrokers(System.getProperty("kafka"), directory);
+    common = Map.of("bootstrap.servers", brokers.addresses());
+    createTopic(synced);
     producer =
         new KafkaProducer<>(
-            with(common, tuning), new ByteArraySerializer(), new ByteArraySerializer());
-    producer.send(new ProducerRecord<>(TOPIC, new byte[1])).get(60, TimeUnit.SECONDS);
-    for (int i = 0; i < 3; i++) {
+            with(with(common, Map.of("acks", "all")), tuning),
+            new ByteArraySerializer(),
+            new ByteArraySerializer());
+    producer.send(new ProducerRecord<>(TOPIC, new byte[1])).get(PATIENCE_SECONDS, TimeUnit.SECONDS);
+    for (int i = 0; i < SUBSCRIBERS; i++) {
       Map<String, Object> settings =
           with(common, Map.of("group.id", "g" + i, "auto.offset.reset", "latest"));
       Thread reader = new Thread(() -> consume(settings), "kafka-consumer-" + i);
       reader.setDaemon(true);
       reader.start();
     }
-    while (assigned.get() < 3) {
-      Thread.sleep(50);
+    await("assigned the partition to all consumers", () -> assigned.get() == SUBSCRIBERS);
+  }
+
+  private void createTopic(boolean synced) throws Exception {
+    Map<String, String> settings = new TreeMap<>();
+    settings.put("min.insync.replicas", "2");
+    settings.put("retention.bytes", Long.toString(RETENTION_BYTES));
+    settings.put("segment.bytes", Long.toString(SEGMENT_BYTES));
+    // After the default of a minute, files would be deleted in the turn of another product.
+    settings.put("file.delete.delay.ms", "1000");
+    if (synced) {
+      settings.put("flush.messages", "1");
+    }
+    NewTopic topic = new NewTopic(TOPIC, 1, (short) KafkaBrokers.COUNT).configs(settings);
+    try (Admin admin = admin()) {
+      await(
+          "started all brokers",
+          () -> admin.describeCluster().nodes().get().size() == KafkaBrokers.COUNT);
+      admin.createTopics(List.of(topic)).all().get();
+    }
+  }
+
+  @Override
+  public long retentionBytes() {
+    return RETENTION_BYTES;
+  }
+
+  @Override
+  public void awaitSteadyState() throws Exception {
+    TopicPartition partition = new TopicPartition(TOPIC, 0);
+    Map<TopicPartition, OffsetSpec> earliest = Map.of(partition, OffsetSpec.earliest());
+    try (Admin admin = admin()) {
+      await(
+          "dropped a segment",
+          () -> admin.listOffsets(earliest).partitionResult(partition).get().offset() > 0);
+      await(
+          "brought all replicas in sync",
+          () -> {
+            TopicDescription topic =
+                admin.describeTopics(List.of(TOPIC)).allTopicNames().get().get(TOPIC);
+            return topic.partitions().get(0).isr().size() == KafkaBrokers.COUNT;
+          });
+    }
+  }
+
+  private Admin admin() {
+    return Admin.create(with(common, Map.of("default.api.timeout.ms", 1000 * PATIENCE_SECONDS)));
+  }
+
+  private static void await(String what, Callable<Boolean> condition) throws Exception {
+    long begin = System.nanoTime();
+    while (!condition.call()) {
+      if (System.nanoTime() - begin > TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS)) {
+        throw new IllegalStateException("Kafka has not " + what + " in " + PATIENCE_SECONDS + " s");
+      }
+      Thread.sleep(100);
     }
   }
 
@@ -102,18 +138,6 @@ final class KafkaPeer implements TopicPeer {
     Map<String, Object> both = new TreeMap<>(one);
     both.putAll(other);
     return both;
-  }
-
-  private static Process java(Path directory, String classPath, String... arguments)
-      throws IOException {
-    List<String> command = new ArrayList<>();
-    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(List.of("-cp", classPath));
-    command.addAll(List.of(arguments));
-    return new ProcessBuilder(command)
-        .redirectErrorStream(true)
-        .redirectOutput(directory.resolve("broker.log").toFile())
-        .start();
   }
 
   @Override
@@ -140,7 +164,6 @@ final class KafkaPeer implements TopicPeer {
   public void close() {
     closed = true;
     producer.close(Duration.ofSeconds(1));
-    broker.destroyForcibly();
-    broker.onExit().join();
+    brokers.close();
   }
 }

@@ -8,6 +8,7 @@ import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.Overflow;
+import io.quorate.core.pubsub.Retention;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
@@ -26,8 +27,11 @@ final class QuorateTopicPeer implements TopicPeer {
   private final List<Raft> rafts = new ArrayList<>();
   private final AtomicLong delivered = new AtomicLong();
   private final ReplicatedTopics publisher;
+  private final Retention retention;
 
-  QuorateTopicPeer(Path directory, SubscribeOptions subscription) throws Exception {
+  QuorateTopicPeer(Path directory, SubscribeOptions subscription, Retention retention)
+      throws Exception {
+    this.retention = retention;
     List<NodeId> ids = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
     for (NodeId id : ids) {
       environments.add(
@@ -42,7 +46,10 @@ final class QuorateTopicPeer implements TopicPeer {
       topics.add(ReplicatedTopics.open(raft, "topics", ids));
     }
     TopicOptions options =
-        TopicOptions.of(TopicKind.DURABLE).withPartitions(1).withOverflow(Overflow.DROP_OLDEST);
+        TopicOptions.of(TopicKind.DURABLE)
+            .withPartitions(1)
+            .withRetention(retention)
+            .withOverflow(Overflow.DROP_OLDEST);
     topics.get(0).create(TOPIC, options).get(30, TimeUnit.SECONDS);
     for (ReplicatedTopics each : topics) {
       each.subscribe(TOPIC, subscription, delivery -> delivered.incrementAndGet())
@@ -58,6 +65,11 @@ final class QuorateTopicPeer implements TopicPeer {
   @Override
   public CompletableFuture<?> publish(byte[] payload) {
     return publisher.publish(TOPIC, Message.of(payload));
+  }
+
+  @Override
+  public long retentionBytes() {
+    return retention.maxBytes();
   }
 
   @Override

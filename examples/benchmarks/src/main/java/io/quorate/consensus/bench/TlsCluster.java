@@ -36,15 +36,17 @@ public final class TlsCluster {
 
   /** Opens one of the {@linkplain #prepare prepared} nodes, which listen on {@code ports}. */
   static Cluster open(Path directory, List<Integer> ports, int number) {
+    return Cluster.open(withoutTls(directory, ports, number).withTls(tls(directory, number)));
+  }
+
+  static ClusterOptions withoutTls(Path directory, List<Integer> ports, int number) {
     String founders =
         IntStream.range(0, ports.size())
             .mapToObj(i -> name(i) + "=127.0.0.1:" + ports.get(i))
             .collect(Collectors.joining(","));
-    return Cluster.open(
-        ClusterOptions.of(name(number), founders)
-            .withDirectory(directory.resolve(name(number)))
-            .withEnvironment(its -> its.withLoops(Integer.getInteger("loops", its.loops())))
-            .withTls(tls(directory, number)));
+    return ClusterOptions.of(name(number), founders)
+        .withDirectory(directory.resolve(name(number)))
+        .withEnvironment(its -> its.withLoops(Integer.getInteger("loops", its.loops())));
   }
 
   /** Opens all nodes in this JVM. */

@@ -1,5 +1,6 @@
 package io.quorate.consensus.bench;
 
+import io.quorate.core.pubsub.Retention;
 import io.quorate.core.pubsub.SubscribeOptions;
 import java.nio.file.Path;
 import java.util.Map;
@@ -9,18 +10,33 @@ import java.util.concurrent.CompletableFuture;
 public interface TopicPeer extends AutoCloseable {
   int SUBSCRIBERS = 3;
 
+  /** The bytes that a topic keeps, in Quorate and in Kafka. */
+  long RETENTION_BYTES = 256L << 20;
+
   /** Starts a product. The system property {@code kafka} names the folder with a broker's jars. */
   static TopicPeer start(String product, Path directory) throws Exception {
+    SubscribeOptions tuned = SubscribeOptions.defaults().withCredits(8_192);
+    // So many of the smallest messages exceed the bytes.
+    Retention large = Retention.defaults().withMaxBytes(RETENTION_BYTES).withMaxMessages(1 << 22);
     return switch (product) {
-      case "quorate" -> new QuorateTopicPeer(directory, SubscribeOptions.defaults());
-      case "quorate-tuned" ->
-          new QuorateTopicPeer(directory, SubscribeOptions.defaults().withCredits(8_192));
+      case "quorate" -> new QuorateTopicPeer(directory, SubscribeOptions.defaults(), large);
+      case "quorate-tuned" -> new QuorateTopicPeer(directory, tuned, large);
+      case "quorate-16-mib" -> new QuorateTopicPeer(directory, tuned, Retention.defaults());
       case "hazelcast" -> new HazelcastTopicPeer();
-      case "kafka" -> new KafkaPeer(System.getProperty("kafka"), directory, Map.of());
-      case "kafka-tuned" -> new KafkaPeer(System.getProperty("kafka"), directory, KafkaPeer.TUNED);
+      case "kafka" -> new KafkaPeer(directory, Map.of(), false);
+      case "kafka-tuned" -> new KafkaPeer(directory, KafkaPeer.TUNED, false);
+      case "kafka-tuned-synced" -> new KafkaPeer(directory, KafkaPeer.TUNED, true);
       default -> throw new IllegalArgumentException("unknown product " + product);
     };
   }
+
+  /** The bytes beyond which old messages are dropped, or 0 if only their number is limited. */
+  default long retentionBytes() {
+    return 0;
+  }
+
+  /** Waits for the work that a product does in the background once its topic is overfull. */
+  default void awaitSteadyState() throws Exception {}
 
   /** Publishes; completes when the product acknowledges it. */
   CompletableFuture<?> publish(byte[] payload);
