@@ -130,18 +130,15 @@ final class Strays implements AutoCloseable {
         .request(peer, new byte[0], PROBE_TIMEOUT)
         .handle(
             (answer, failure) -> {
-              if (failure != null && Result.ofFailure(failure) instanceof Result.Unreachable) {
-                return "replica " + peer + " does not answer: " + Failures.reason(failure);
+              Result<?> result =
+                  failure == null ? new Result.Answered<>(answer) : Result.ofFailure(failure);
+              if (result instanceof Result.Unreachable<?> silent) {
+                return "replica " + peer + " does not answer: " + silent.failure().getMessage();
               }
-              boolean isOlder =
-                  failure != null
-                      && Result.ofFailure(failure) instanceof Result.Refused
-                      && replica.endpoint.level(peer) == 1;
-              return "replica "
-                  + peer
-                  + (isOlder
-                      ? " runs an older release, which takes no such keys"
-                      : " has not opened the store");
+              // A replica of level 2 has both services, unless it is opening or closing the store.
+              return result instanceof Result.NotOpen || replica.endpoint.level(peer) > 1
+                  ? "replica " + peer + " has not opened the store"
+                  : "replica " + peer + " runs an older release, which takes no such keys";
             });
   }
 

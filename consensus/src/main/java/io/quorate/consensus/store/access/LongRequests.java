@@ -94,6 +94,10 @@ public final class LongRequests {
 
   private void probe(NodeId member) {
     if (removeIfIdle(member)) {
+      // Callers come and go, so only the measurements of slow ones are kept.
+      if (timeouts.timeoutNanos(member) == MIN_TIMEOUT.toNanos()) {
+        timeouts.remove(member);
+      }
       return;
     }
     long sentNanos = scope.nowNanos();
