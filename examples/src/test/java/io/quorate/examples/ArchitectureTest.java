@@ -602,6 +602,11 @@ class ArchitectureTest {
   }
 
   @Test
+  void only_the_remote_layer_holds_budgets() {
+    assertThat(aboveNetwork(LIBRARIES_AND_MODELS, BUDGET)).isEmpty();
+  }
+
+  @Test
   void each_way_around_the_remote_layer_is_found_where_it_is_planted() {
     for (Ban ban : List.of(RAW_SEND, ADMITTED_SEND, BUDGET)) {
       assertThat(aboveNetwork(classes(Bypassing.class), ban)).as(ban.why()).hasSize(1);

@@ -18,7 +18,7 @@ import java.util.function.Supplier;
 /** The {@link SessionFollower}s of a process outside the group. Thread-safe. */
 final class GuestSessions implements AutoCloseable {
   private final Scope scope;
-  private final PeerChannel endpoint;
+  private final PeerChannel channel;
   private final Supplier<List<NodeId>> members;
 
   /** By session; owned by the loop. */
@@ -27,7 +27,7 @@ final class GuestSessions implements AutoCloseable {
   GuestSessions(Environment environment, String group, Supplier<List<NodeId>> members) {
     EventLoop loop = environment.eventLoop("topics");
     this.scope = new Scope(loop, environment.clock(), "topics " + group);
-    this.endpoint = PeerChannel.open(environment, FeedFrames.serviceOf(group), loop, Handler.NONE);
+    this.channel = PeerChannel.open(environment, FeedFrames.serviceOf(group), loop, Handler.NONE);
     this.members = members;
   }
 
@@ -36,7 +36,7 @@ final class GuestSessions implements AutoCloseable {
     scope.execute(
         () ->
             followers.put(
-                session, new SessionFollower(scope, endpoint, members, session, listener)));
+                session, new SessionFollower(scope, channel, members, session, listener)));
   }
 
   /** The result of {@link #follow}; refused if no member answers within {@code patience}. */
@@ -88,6 +88,6 @@ final class GuestSessions implements AutoCloseable {
   public void close() {
     scope.close();
     scope.execute(() -> followers.values().forEach(each -> each.lost("the topics are closed")));
-    endpoint.close();
+    channel.close();
   }
 }

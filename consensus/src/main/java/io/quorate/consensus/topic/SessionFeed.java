@@ -28,7 +28,7 @@ final class SessionFeed implements ServesClients, AutoCloseable {
   private final RaftBroker broker;
   private final ClientSessions sessions;
   private final Scope scope;
-  private final PeerChannel endpoint;
+  private final PeerChannel channel;
 
   SessionFeed(
       Environment environment,
@@ -41,7 +41,7 @@ final class SessionFeed implements ServesClients, AutoCloseable {
     this.broker = broker;
     this.sessions = sessions;
     this.scope = new Scope(loop, environment.clock(), "topics " + group);
-    this.endpoint = PeerChannel.open(environment, FeedFrames.serviceOf(group), loop, this);
+    this.channel = PeerChannel.open(environment, FeedFrames.serviceOf(group), loop, this);
   }
 
   @Override
@@ -92,7 +92,7 @@ final class SessionFeed implements ServesClients, AutoCloseable {
   private byte[] encode(EffectLog.Found found, long heldNanos) {
     List<byte[]> effects = new ArrayList<>();
     Position end = found.end();
-    long room = endpoint.maxPayloadBytes() - FeedFrames.OVERHEAD_BYTES;
+    long room = channel.maxPayloadBytes() - FeedFrames.OVERHEAD_BYTES;
     for (EffectLog.Item item : found.items()) {
       byte[] bytes = BrokerEffect.CODEC.encode(item.effect());
       room -= bytes.length;
@@ -103,7 +103,7 @@ final class SessionFeed implements ServesClients, AutoCloseable {
       if (effects.isEmpty()) {
         end = item.end();
         if (item.effect() instanceof BrokerEffect.Deliver large) {
-          String reason = "the transport carries at most " + endpoint.maxPayloadBytes() + " bytes";
+          String reason = "the transport carries at most " + channel.maxPayloadBytes() + " bytes";
           effects.add(BrokerEffect.CODEC.encode(SessionOutbox.rejected(broker, large, reason)));
         }
       } else {
@@ -116,6 +116,6 @@ final class SessionFeed implements ServesClients, AutoCloseable {
 
   @Override
   public void close() {
-    endpoint.close();
+    channel.close();
   }
 }

@@ -41,7 +41,7 @@ final class SessionFollower {
   }
 
   private final Scope scope;
-  private final PeerChannel endpoint;
+  private final PeerChannel channel;
   private final Supplier<List<NodeId>> members;
   private final String session;
   private final Broker.Listener listener;
@@ -73,12 +73,12 @@ final class SessionFollower {
 
   SessionFollower(
       Scope scope,
-      PeerChannel endpoint,
+      PeerChannel channel,
       Supplier<List<NodeId>> members,
       String session,
       Broker.Listener listener) {
     this.scope = scope;
-    this.endpoint = endpoint;
+    this.channel = channel;
     this.members = members;
     this.session = session;
     this.listener = listener;
@@ -97,7 +97,7 @@ final class SessionFollower {
 
   /** A new follower for the same session, which must not have had effects yet. */
   SessionFollower successor() {
-    return new SessionFollower(scope, endpoint, members, session, listener);
+    return new SessionFollower(scope, channel, members, session, listener);
   }
 
   private void ask() {
@@ -113,7 +113,7 @@ final class SessionFollower {
     long roundThen = round;
     long sentNanos = scope.nowNanos();
     scope.then(
-        endpoint.request(
+        channel.request(
             member, FeedFrames.encode(new FeedFrames.Poll(session, position)), LONGEST_WAIT),
         (answer, failure) -> {
           if (closed || round != roundThen) {

@@ -61,7 +61,7 @@ class SessionRightsTest {
     ByteWriter out = ClientService.header(ClientService.COMMANDS, ClientService.idOf("counter"));
     Forwarding.writeBatch(out, batch);
     return simulation.await(
-        ClientService.of(client).endpoint().request(member, out.toByteArray(), LIMIT), LIMIT);
+        ClientService.of(client).channel().request(member, out.toByteArray(), LIMIT), LIMIT);
   }
 
   /** Returns the result of a command, or the id of a new session. */

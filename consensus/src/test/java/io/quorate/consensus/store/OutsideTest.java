@@ -460,7 +460,7 @@ class OutsideTest {
     startMembers();
     await(members.get(0).service().ready());
     // Simulates members of earlier releases, which have no such service.
-    members.forEach(member -> StoreService.of(member.service().environment()).endpoint().close());
+    members.forEach(member -> StoreService.of(member.service().environment()).channel().close());
     ConsistentStore<String, String> guest = guest("g").service();
     List<String> told = new ArrayList<>();
     await(

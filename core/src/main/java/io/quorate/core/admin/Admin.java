@@ -62,7 +62,7 @@ public final class Admin {
   private final Probes probes;
   private final Transfers transfers;
   private final ActiveTransport transport;
-  private volatile PeerChannel endpoint;
+  private volatile PeerChannel channel;
 
   /** Empty on a node without files, and in a simulation. */
   private final Optional<StoreIdentity> storeIdentity;
@@ -96,10 +96,10 @@ public final class Admin {
   }
 
   private void serveOn(Transport next, EventLoop loop) {
-    if (endpoint != null) {
-      endpoint.close();
+    if (channel != null) {
+      channel.close();
     }
-    endpoint = PeerChannel.open(environment, next, SERVICE, loop, new Requests());
+    channel = PeerChannel.open(environment, next, SERVICE, loop, new Requests());
   }
 
   /** The service of a node. */
@@ -203,7 +203,7 @@ public final class Admin {
     Report request = arguments.with("action", action);
     return node.equals(self())
         ? scope.call(() -> answer(node, request, () -> false))
-        : endpoint
+        : channel
             .request(node, ReportFormat.encode(request), timeout)
             .thenApply(ReportFormat::decodeAnswer)
             .thenApply(Admin::requireValid);

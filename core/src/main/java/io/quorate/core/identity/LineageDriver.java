@@ -51,7 +51,7 @@ public final class LineageDriver implements Handler {
 
   private Scope scope;
   private Executor blocking;
-  private volatile PeerChannel endpoint;
+  private volatile PeerChannel channel;
   private Environment environment;
   private boolean renewsAtClose;
   private long ticks;
@@ -82,15 +82,15 @@ public final class LineageDriver implements Handler {
   /** Continues until {@code node} closes. A second call moves to the transport of its argument. */
   public void start(Environment node) {
     EventLoop loop = node.eventLoop("admin");
-    if (endpoint == null) {
+    if (channel == null) {
       environment = node;
       scope = new Scope(loop, clock, SERVICE);
       blocking = node.blockingExecutor("identity");
-      endpoint = PeerChannel.open(node, SERVICE, loop, this);
+      channel = PeerChannel.open(node, SERVICE, loop, this);
       scope.execute(this::tick);
     } else {
-      endpoint.close();
-      endpoint = PeerChannel.open(node, SERVICE, environment.eventLoop("admin"), this);
+      channel.close();
+      channel = PeerChannel.open(node, SERVICE, environment.eventLoop("admin"), this);
     }
   }
 
@@ -132,7 +132,7 @@ public final class LineageDriver implements Handler {
     ByteWriter out = lineages.own().writeTo(new ByteWriter().int8(VERSION)).varint(absent.size());
     absent.forEach(node -> lineages.of(node).writeTo(out.text(node.value())));
     byte[] message = out.toByteArray();
-    behind.removeIf(peer -> endpoint.send(peer, message));
+    behind.removeIf(peer -> channel.send(peer, message));
   }
 
   private CompletableFuture<Void> renewAndAnnounce() {

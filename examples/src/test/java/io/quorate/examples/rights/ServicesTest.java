@@ -3,6 +3,7 @@ package io.quorate.examples.rights;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.core.Environment;
 import io.quorate.core.codec.Codec;
@@ -76,6 +77,12 @@ class ServicesTest {
         assertThat(isRefused(operator, service)).as(service).isEqualTo(forMembers);
         assertThat(isRefused(client, service)).as(service).isEqualTo(forMembers);
       }
+      // The kinds that Raft's replicas send to each other are for members, in a service for all.
+      byte[] comparison =
+          ClientService.header(ClientService.OUTCOMES, ClientService.idOf("quorate-topics"))
+              .toByteArray();
+      assertThat(isRefused(member, "raft-clients", comparison)).isFalse();
+      assertThat(isRefused(operator, "raft-clients", comparison)).isTrue();
       assertThat(Stream.concat(FOR_CLIENTS.stream(), FOR_MEMBERS.stream()))
           .allMatch(rule -> services.stream().anyMatch(service -> service.matches(rule)));
     }
@@ -96,13 +103,18 @@ class ServicesTest {
 
   private static boolean isRefused(Environment peer, String service)
       throws ReflectiveOperationException {
+    return isRefused(peer, service, new byte[0]);
+  }
+
+  private static boolean isRefused(Environment peer, String service, byte[] request)
+      throws ReflectiveOperationException {
     Map<?, ?> open = (Map<?, ?>) field(field(peer.transport(), "services"), "open");
     Endpoint endpoint =
         open.get(service) instanceof Endpoint own
             ? own
             : peer.transport().open(service, peer.eventLoop("test"), Handler.NONE);
     return endpoint
-        .request(Guarded.NODE, new byte[0], Duration.ofSeconds(30))
+        .request(Guarded.NODE, request, Duration.ofSeconds(30))
         .handle((answer, failure) -> String.valueOf(failure).contains("right to write service/"))
         .join();
   }

@@ -50,7 +50,8 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   private final Executor disk;
   private final Consumer<CheckpointId> heard;
   private final IntSupplier keepLast;
-  private final PeerChannel endpoint;
+  private final PeerChannel channel;
+
   /** As the options say, or as much as the transport takes. */
   private final int chunkBytes;
 
@@ -84,9 +85,9 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     this.scope = new Scope(loop, environment.clock(), "the copies of checkpoints");
     this.disk = disk;
     this.heard = heard;
-    this.endpoint = new StoreName(options.name()).open(environment, SERVICE, loop, this);
+    this.channel = new StoreName(options.name()).open(environment, SERVICE, loop, this);
     this.chunkBytes =
-        Math.min(options.chunkBytes(), endpoint.maxPayloadBytes() - Values.OVERHEAD_BYTES);
+        Math.min(options.chunkBytes(), channel.maxPayloadBytes() - Values.OVERHEAD_BYTES);
   }
 
   /** Copies {@code info}, which is on this node, to {@code peer}. */
@@ -309,7 +310,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     }
 
     CompletableFuture<Void> run() {
-      return RangeCopy.ofFiles(environment, scope, peer, () -> endpoint.isCrowded(peer))
+      return RangeCopy.ofFiles(environment, scope, peer, () -> channel.isCrowded(peer))
           .run(shards.stream().map(shard -> new RangeCopy.Range(0, shard.bytes())).toList(), this);
     }
 
@@ -332,7 +333,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
               ? new CheckpointMessage.Chunk(id, shardOf(piece), piece.offset(), read)
               : new CheckpointMessage.Fetch(id, shardOf(piece), piece.offset(), piece.bytes());
       byte[] payload = CheckpointMessage.CODEC.encode(message);
-      return timeouts.ask(peer, timeout -> endpoint.requestAdmitted(peer, payload, timeout));
+      return timeouts.ask(peer, timeout -> channel.requestAdmitted(peer, payload, timeout));
     }
 
     @Override
@@ -360,7 +361,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
 
   private CompletableFuture<ByteReader> ask(
       NodeId peer, CheckpointMessage message, Duration timeout) {
-    return endpoint
+    return channel
         .request(peer, CheckpointMessage.CODEC.encode(message), timeout)
         .thenApply(ByteReader::new);
   }
@@ -378,6 +379,6 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   @Override
   public void close() {
     closed = true;
-    endpoint.close();
+    channel.close();
   }
 }

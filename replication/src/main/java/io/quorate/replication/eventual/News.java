@@ -58,7 +58,7 @@ final class News implements Handler, AutoCloseable {
   private final TagClock clock;
   private final Arrival arrival;
   private final LeftOut leftOut;
-  private final PeerChannel endpoint;
+  private final PeerChannel channel;
   private final Map<NodeId, MemberSender> senders = new TreeMap<>();
   private final Metrics.Histogram staleness;
   private final ByteWriter frame = new ByteWriter();
@@ -89,11 +89,11 @@ final class News implements Handler, AutoCloseable {
         .metrics()
         .describe("eventual_staleness_millis", "Age of other members' writes when they arrive.");
     this.staleness = environment.metrics().histogram("eventual_staleness_millis", name.labels());
-    this.endpoint = name.open(environment, kind, loop, this);
+    this.channel = name.open(environment, kind, loop, this);
   }
 
   int maxPayloadBytes() {
-    return endpoint.maxPayloadBytes();
+    return channel.maxPayloadBytes();
   }
 
   /** Sends a cell to {@code others}. Repair delivers lost messages later. */
@@ -102,11 +102,11 @@ final class News implements Handler, AutoCloseable {
     if (others.isEmpty() || closed) {
       return;
     }
-    if (bytes > endpoint.maxPayloadBytes()) {
+    if (bytes > channel.maxPayloadBytes()) {
       leftOut.tell(key, cell.value().length + " bytes are more than a message carries");
       return;
     }
-    if (!others.equals(receivers) || frame.size() + bytes > endpoint.maxPayloadBytes()) {
+    if (!others.equals(receivers) || frame.size() + bytes > channel.maxPayloadBytes()) {
       send();
       receivers = others;
     }
@@ -142,7 +142,7 @@ final class News implements Handler, AutoCloseable {
     periodBytes += (long) message.length * receivers.size();
     for (NodeId member : receivers) {
       if (periodBytes <= FREE_BYTES) {
-        endpoint.sendAdmitted(member, message);
+        channel.sendAdmitted(member, message);
       } else {
         SendQueue<byte[]> queue = senders.computeIfAbsent(member, MemberSender::new).queue;
         if (queue.bytes() < MAX_QUEUE_BYTES) {
@@ -176,10 +176,10 @@ final class News implements Handler, AutoCloseable {
       int bytes = 0;
       for (byte[] message : batch) {
         bytes += message.length;
-        endpoint.sendAdmitted(member, message);
+        channel.sendAdmitted(member, message);
       }
       BudgetClaim claim = queue.sent(bytes);
-      endpoint
+      channel
           .request(member, new byte[0], RECEIPT_TIMEOUT)
           .whenComplete((receipt, failure) -> claim.ended(failure == null));
     }
@@ -236,9 +236,9 @@ final class News implements Handler, AutoCloseable {
     scope.close();
     for (MemberSender sender : senders.values()) {
       // No repair can fetch these cells from a closed store.
-      sender.queue.removeAll().forEach(message -> endpoint.sendAdmitted(sender.member, message));
+      sender.queue.removeAll().forEach(message -> channel.sendAdmitted(sender.member, message));
       sender.queue.restart();
     }
-    endpoint.close();
+    channel.close();
   }
 }

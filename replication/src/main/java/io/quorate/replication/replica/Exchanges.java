@@ -64,7 +64,7 @@ final class Exchanges {
     final CellTable table;
     final PendingWrites pending;
     final Arrival arrival;
-    final PeerChannel endpoint;
+    final PeerChannel channel;
     final LeftOut leftOut;
     final Intake intake;
     private final RequestTimeouts summaries;
@@ -75,7 +75,7 @@ final class Exchanges {
         EventLoop loop,
         PendingWrites pending,
         Arrival arrival,
-        PeerChannel endpoint,
+        PeerChannel channel,
         LeftOut leftOut,
         Intake intake) {
       this.environment = environment;
@@ -83,7 +83,7 @@ final class Exchanges {
       this.table = pending.table();
       this.pending = pending;
       this.arrival = arrival;
-      this.endpoint = endpoint;
+      this.channel = channel;
       this.leftOut = leftOut;
       this.intake = intake;
       this.summaries = new RequestTimeouts(environment.clock(), MIN_TIMEOUT);
@@ -104,11 +104,11 @@ final class Exchanges {
     this.isOldCopy = isOldCopy;
     Window window = Window.of(tools.environment);
     this.cells =
-        new Pipeline(tools.endpoint, tools.cells, peer, window, tools.loop)
+        new Pipeline(tools.channel, tools.cells, peer, window, tools.loop)
             .inBackground(tools.environment);
     this.summaries =
         new Pipeline(
-                tools.endpoint,
+                tools.channel,
                 tools.summaries,
                 peer,
                 new Window(Math.min(MAX_SUMMARY_BYTES, window.maxBytes())),

@@ -42,7 +42,7 @@ public final class Repair implements AutoCloseable {
   private final Options options;
   private final EventLoop loop;
   private final NodeId self;
-  private final PeerChannel endpoint;
+  private final PeerChannel channel;
   private final Optional<Roots> roots;
   private final DiskRecord disk;
   private final TombstonePurge purge;
@@ -153,7 +153,7 @@ public final class Repair implements AutoCloseable {
     LeftOut leftOut = new LeftOut(metrics, options.service());
     Intake intake = new Intake(loop, environment.clock());
     PendingWrites pending = new PendingWrites(table, loop, disk);
-    this.endpoint =
+    this.channel =
         PeerChannel.open(
             environment,
             options.service(),
@@ -185,7 +185,7 @@ public final class Repair implements AutoCloseable {
                         loop));
     Pace pace = new Pace(loop, environment.clock(), options.bytesPerSecond());
     this.tools =
-        new Exchanges.Tools(environment, loop, pending, this::take, endpoint, leftOut, intake);
+        new Exchanges.Tools(environment, loop, pending, this::take, channel, leftOut, intake);
     this.strays = new Strays(tools, options.service() + "-strays", pace, this::standing);
     this.comparisons =
         new Comparisons(
@@ -263,7 +263,7 @@ public final class Repair implements AutoCloseable {
   }
 
   private int maxPayloadBytes() {
-    return endpoint.maxPayloadBytes();
+    return channel.maxPayloadBytes();
   }
 
   /** Passes peers with a topology of a later epoch to {@code listener}, on the loop. */
@@ -635,7 +635,7 @@ public final class Repair implements AutoCloseable {
   public void close() {
     closed = true;
     purge.close();
-    endpoint.close();
+    channel.close();
     roots.ifPresent(Roots::close);
     generations.close();
     strays.close();

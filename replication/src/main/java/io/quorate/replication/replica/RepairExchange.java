@@ -436,10 +436,10 @@ final class RepairExchange {
               }
               int valueBytes = cell.get().value().length;
               int more = Values.OVERHEAD_BYTES + key.bytes().length + valueBytes;
-              if (more > tools.endpoint.maxPayloadBytes()) {
+              if (more > tools.channel.maxPayloadBytes()) {
                 tools.leftOut.tell(key, valueBytes + " bytes are more than a message carries");
                 read(batch, size, read);
-              } else if (size + more > tools.endpoint.maxPayloadBytes()) {
+              } else if (size + more > tools.channel.maxPayloadBytes()) {
                 offered.addFirst(key);
                 read.complete(batch);
               } else {

@@ -60,15 +60,15 @@ final class Strays implements AutoCloseable {
             replica.loop,
             replica.leftOut,
             replica.intake,
-            replica.endpoint::maxPayloadBytes);
-    PeerChannel endpoint = PeerChannel.open(environment, service, replica.loop, server);
+            replica.channel::maxPayloadBytes);
+    PeerChannel channel = PeerChannel.open(environment, service, replica.loop, server);
     this.tools =
         new Exchanges.Tools(
             environment,
             replica.loop,
             replica.pending,
             this::take,
-            endpoint,
+            channel,
             replica.leftOut,
             replica.intake);
   }
@@ -126,7 +126,7 @@ final class Strays implements AutoCloseable {
   /** All releases open the repair service with the store, and refuse an empty request to it. */
   private CompletableFuture<String> explain(NodeId peer) {
     return replica
-        .endpoint
+        .channel
         .request(peer, new byte[0], PROBE_TIMEOUT)
         .handle(
             (answer, failure) -> {
@@ -136,7 +136,7 @@ final class Strays implements AutoCloseable {
                 return "replica " + peer + " does not answer: " + silent.failure().getMessage();
               }
               // A replica of level 2 has both services, unless it is opening or closing the store.
-              return result instanceof Result.NotOpen || replica.endpoint.level(peer) > 1
+              return result instanceof Result.NotOpen || replica.channel.level(peer) > 1
                   ? "replica " + peer + " has not opened the store"
                   : "replica " + peer + " runs an older release, which takes no such keys";
             });
@@ -205,6 +205,6 @@ final class Strays implements AutoCloseable {
 
   @Override
   public void close() {
-    tools.endpoint.close();
+    tools.channel.close();
   }
 }

@@ -175,7 +175,7 @@ final class Transfer {
 
   private CompletableFuture<byte[]> ask(NodeId peer, long epoch) {
     RepairMessage question = new RepairMessage.Groups(new RepairMessage.Scope(epoch, List.of()));
-    return tools.endpoint.request(peer, RepairMessage.CODEC.encode(question), timeouts);
+    return tools.channel.request(peer, RepairMessage.CODEC.encode(question), timeouts);
   }
 
   private CompletableFuture<RepairMessage.Shared> hear(NodeId peer) {

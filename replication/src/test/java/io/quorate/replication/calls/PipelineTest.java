@@ -33,11 +33,11 @@ class PipelineTest {
   private final Environment sender = sim.environment(NodeId.of("a"));
   private final Environment receiver = sim.environment(NodeId.of("b"));
   private final EventLoop loop = sender.eventLoop("bulk");
-  private final PeerChannel endpoint = PeerChannel.open(sender, "bulk", loop, Handler.NONE);
+  private final PeerChannel channel = PeerChannel.open(sender, "bulk", loop, Handler.NONE);
   private final RequestTimeouts timeouts =
       new RequestTimeouts(sender.clock(), Duration.ofSeconds(10));
   private final Window window = Window.of(sender);
-  private final Pipeline pipeline = new Pipeline(endpoint, timeouts, receiver.self(), window, loop);
+  private final Pipeline pipeline = new Pipeline(channel, timeouts, receiver.self(), window, loop);
   private final List<CompletableFuture<byte[]>> answers = new ArrayList<>();
 
   /** The requests that wait for the receiver's disk. */
@@ -88,7 +88,7 @@ class PipelineTest {
               pipeline.inTurn(
                   () -> {
                     sendPiece();
-                    writable.add(endpoint.isWritable(receiver.self()));
+                    writable.add(channel.isWritable(receiver.self()));
                     return CompletableFuture.completedFuture(null);
                   }));
     }

@@ -75,7 +75,7 @@ public final class ClientService {
   private final String zone;
   private final Identity identity;
   private final Clock clock;
-  private final PeerChannel endpoint;
+  private final PeerChannel channel;
   private final PeerChannel bundles;
   private final Map<NodeId, Long> silentSinceNanos = new ConcurrentSkipListMap<>();
   private final List<Follower> followers = new CopyOnWriteArrayList<>();
@@ -91,7 +91,7 @@ public final class ClientService {
     this.zone = environment.zone().orElse("");
     this.identity = Identity.of(environment);
     this.clock = environment.clock();
-    this.endpoint =
+    this.channel =
         PeerChannel.open(
             environment,
             SERVICE,
@@ -126,12 +126,12 @@ public final class ClientService {
         ClientService.class, () -> new ClientService(environment, environment.eventLoop(LOOP)));
   }
 
-  /** The endpoint for requests to members; answers arrive on the loop of {@link Raft}. */
-  public PeerChannel endpoint() {
-    return endpoint;
+  /** The channel for requests to members; answers arrive on the loop of {@link Raft}. */
+  public PeerChannel channel() {
+    return channel;
   }
 
-  /** The endpoint for {@link Bundles}. */
+  /** The channel for {@link Bundles}. */
   PeerChannel bundles() {
     return bundles;
   }
@@ -256,7 +256,7 @@ public final class ClientService {
     if (client.equals(self)) {
       heard(group, self);
     } else {
-      endpoint.send(client, header(HOSTS, group).toByteArray());
+      channel.send(client, header(HOSTS, group).toByteArray());
     }
   }
 

@@ -81,7 +81,7 @@ public final class GroupClient<C, R> {
     this.decoder = decoder;
     this.tickNanos = options.electionTimeout().toNanos() / TICKS_PER_TIMEOUT;
     this.maxQuestionBytes =
-        ClientService.of(environment).endpoint().maxPayloadBytes() - HEADER_BYTES;
+        ClientService.of(environment).channel().maxPayloadBytes() - HEADER_BYTES;
     this.commands =
         new CommandRetries<>(
             new Routes(), loop, Objects.requireNonNull(commands, "commands"), own, options);

@@ -117,7 +117,7 @@ public final class MemberRouter {
         new Scope(
             environment.eventLoop(ClientService.LOOP), environment.clock(), "client of " + group);
     this.service = ClientService.of(environment);
-    this.reads = new BundledReads(scope, service.endpoint(), service.bundles());
+    this.reads = new BundledReads(scope, service.channel(), service.bundles());
     this.first = List.copyOf(members);
     this.members = first;
     // Distributes clients over the members.
@@ -470,7 +470,7 @@ public final class MemberRouter {
   }
 
   private CompletableFuture<byte[]> request(NodeId member, byte[] payload, Duration timeout) {
-    return observe(member, service.endpoint().requestAdmitted(member, payload, timeout));
+    return observe(member, service.channel().requestAdmitted(member, payload, timeout));
   }
 
   private CompletableFuture<byte[]> observe(NodeId member, CompletableFuture<byte[]> request) {

@@ -22,13 +22,13 @@ public final class NodeQueries {
   private static final Duration MIN_TIMEOUT = Duration.ofSeconds(2);
 
   private final NodeId self;
-  private final PeerChannel endpoint;
+  private final PeerChannel channel;
   private final RequestTimeouts timeouts;
 
   /** Creates queries whose results complete on the loop of Raft. */
   public NodeQueries(Environment environment) {
     this.self = environment.self();
-    this.endpoint = ClientService.of(environment).endpoint();
+    this.channel = ClientService.of(environment).channel();
     this.timeouts = new RequestTimeouts(environment.clock(), MIN_TIMEOUT);
   }
 
@@ -54,7 +54,7 @@ public final class NodeQueries {
                 return state.works();
               }
               Result<ReplicaState> result = Result.ofFailure(failure);
-              boolean isOlder = result instanceof Result.Refused && endpoint.level(node) == 1;
+              boolean isOlder = result instanceof Result.Refused && channel.level(node) == 1;
               return isOlder || result.orThrow().works();
             });
   }
@@ -111,6 +111,6 @@ public final class NodeQueries {
   }
 
   private CompletableFuture<byte[]> request(NodeId node, byte[] payload) {
-    return endpoint.request(node, payload, timeouts);
+    return channel.request(node, payload, timeouts);
   }
 }

@@ -48,7 +48,7 @@ final class FullDisks {
       byte[] report = ClientService.header(ClientService.FULL, groupId).toByteArray();
       // Leaders of releases up to 8c4e70f refuse it, and a lost report is repeated.
       ClientService.of(environment)
-          .endpoint()
+          .channel()
           .request(leader, report, PERIOD)
           .exceptionally(lost -> new byte[0]);
     }

@@ -43,7 +43,7 @@ final class OutcomeService {
   /** Sends {@code request}, unless {@code member} runs an older release. */
   static CompletableFuture<byte[]> request(
       Environment environment, NodeId member, byte[] request, Duration timeout) {
-    PeerChannel channel = ClientService.of(environment).endpoint();
+    PeerChannel channel = ClientService.of(environment).channel();
     return channel
         .requireLevel(member, LEVEL, timeout)
         .thenCompose(known -> channel.request(member, request, timeout));

@@ -219,7 +219,7 @@ final class Relay<C, R> {
       ByteWriter out = ClientService.header(ClientService.MEMBERS, group.id());
       request.write(out);
       ClientService.of(node.environment())
-          .endpoint()
+          .channel()
           .request(leader.get(), out.toByteArray(), options.operationTimeout())
           .thenApply(MemberRequest::readAnswer)
           .whenComplete(asker);

@@ -101,7 +101,7 @@ final class SnapshotDownload implements RangeCopy.Mover {
             .toByteArray();
     long sentNanos = scope.nowNanos();
     return ClientService.of(node.environment())
-        .endpoint()
+        .channel()
         .requestAdmitted(from.get(), request, Duration.ofNanos(roundTrip.timeoutNanos()))
         .thenApplyAsync(
             answer -> {

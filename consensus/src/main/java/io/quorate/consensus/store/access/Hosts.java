@@ -81,7 +81,7 @@ final class Hosts {
     CompletableFuture<byte[]> request =
         call.timeout().compareTo(StoreService.AT_ONCE) > 0
             ? service.longRequests().request(host, call.payload(), call.timeout())
-            : service.endpoint().request(host, call.payload(), call.timeout());
+            : service.channel().request(host, call.payload(), call.timeout());
     request.whenComplete(
         (bytes, error) -> {
           if (error == null) {

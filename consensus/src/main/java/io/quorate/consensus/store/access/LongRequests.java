@@ -31,15 +31,15 @@ public final class LongRequests {
   /** Names no store, so every member that runs refuses it at once. */
   private static final byte[] PROBE = StoreService.header(StoreService.LOG, 0).toByteArray();
 
-  private final PeerChannel endpoint;
+  private final PeerChannel channel;
   private final Scope scope;
   private final RequestTimeouts timeouts;
 
   /** The pending requests by member. A member is probed while it has an entry. */
   private final Map<NodeId, Set<CompletableFuture<byte[]>>> pending = new TreeMap<>();
 
-  LongRequests(PeerChannel endpoint, Scope scope, Clock clock) {
-    this.endpoint = endpoint;
+  LongRequests(PeerChannel channel, Scope scope, Clock clock) {
+    this.channel = channel;
     this.scope = scope;
     this.timeouts = new RequestTimeouts(clock, MIN_TIMEOUT);
   }
@@ -52,7 +52,7 @@ public final class LongRequests {
   /** Sends a request that has no effect on the store; it is refused if {@code member} hangs. */
   public CompletableFuture<byte[]> request(NodeId member, byte[] payload, Duration timeout) {
     CompletableFuture<byte[]> answer = monitor(member);
-    CompletableFuture<byte[]> request = endpoint.request(member, payload, timeout);
+    CompletableFuture<byte[]> request = channel.request(member, payload, timeout);
     Futures.pipe(request, answer);
     answer.whenComplete((bytes, error) -> request.cancel(false));
     return answer;
@@ -103,7 +103,7 @@ public final class LongRequests {
     long sentNanos = scope.nowNanos();
     long timeoutNanos = timeouts.timeoutNanos(member);
     timeouts
-        .ask(member, timeout -> endpoint.request(member, PROBE, timeout))
+        .ask(member, timeout -> channel.request(member, PROBE, timeout))
         .whenComplete(
             (bytes, error) -> {
               // A member that runs refuses the probe at once, so only a late failure means a hang.

@@ -215,7 +215,7 @@ public final class StoreMember {
   private void passOn(NodeId leader, Turn turn, WaitQueues.Caller caller) {
     CompletableFuture<byte[]> answer =
         service
-            .endpoint()
+            .channel()
             .request(
                 leader,
                 turn.request(StoreService.header(StoreService.PASSED_ON, id)),
@@ -280,7 +280,7 @@ public final class StoreMember {
 
   private void declineAt(NodeId leader, Turn turn) {
     byte[] request = turn.request(StoreService.header(StoreService.DECLINED_PASSED_ON, id));
-    service.endpoint().request(leader, request, Turn.TIMEOUT);
+    service.channel().request(leader, request, Turn.TIMEOUT);
   }
 
   private void tickLater() {

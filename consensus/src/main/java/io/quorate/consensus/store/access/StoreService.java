@@ -52,7 +52,7 @@ public final class StoreService {
 
   private final Rights rights;
   private final Scope scope;
-  private final PeerChannel endpoint;
+  private final PeerChannel channel;
   private final LongRequests longRequests;
   private final LongRequests callers;
   private final Map<Long, StoreMember> members = new ConcurrentHashMap<>();
@@ -64,7 +64,7 @@ public final class StoreService {
     this.rights = Rights.of(environment);
     this.scope = new Scope(environment.eventLoop(LOOP), environment.clock(), SERVICE);
     this.callerIds = new AtomicLong(environment.random(SERVICE).nextLong());
-    this.endpoint =
+    this.channel =
         PeerChannel.open(
             environment,
             SERVICE,
@@ -75,8 +75,8 @@ public final class StoreService {
                 requested(request);
               }
             });
-    this.longRequests = new LongRequests(endpoint, scope, environment.clock());
-    this.callers = new LongRequests(endpoint, scope, environment.clock());
+    this.longRequests = new LongRequests(channel, scope, environment.clock());
+    this.callers = new LongRequests(channel, scope, environment.clock());
   }
 
   /** Returns the service of {@code environment}; opens it if necessary. */
@@ -84,9 +84,9 @@ public final class StoreService {
     return environment.shared(StoreService.class, () -> new StoreService(environment));
   }
 
-  /** The endpoint for requests to members; answers arrive on the loop {@value #LOOP}. */
-  public PeerChannel endpoint() {
-    return endpoint;
+  /** The channel for requests to members; answers arrive on the loop {@value #LOOP}. */
+  public PeerChannel channel() {
+    return channel;
   }
 
   public LongRequests longRequests() {

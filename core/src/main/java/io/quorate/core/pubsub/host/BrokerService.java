@@ -54,7 +54,7 @@ public final class BrokerService {
   private final ClientSessions sessions;
   private final Scope scope;
   private volatile boolean closed;
-  private final PeerChannel endpoint;
+  private final PeerChannel channel;
   private final long incarnation;
 
   /** The reason why this host cannot serve now; empty if it can. */
@@ -82,7 +82,7 @@ public final class BrokerService {
     this.sessions = new ClientSessions(rights, broker, scope);
     RandomGenerator random = environment.random("broker-host-" + name);
     this.incarnation = random.nextLong(1, Long.MAX_VALUE);
-    this.endpoint =
+    this.channel =
         PeerChannel.open(
             environment,
             serviceOf(name),
@@ -151,14 +151,14 @@ public final class BrokerService {
                   look.after().isEmpty()
                       ? BrokerFrames.topics(incarnation, topics)
                       : BrokerFrames.page(incarnation, page(topics, look.after().get()));
-              if (answer.length > endpoint.maxPayloadBytes()) {
+              if (answer.length > channel.maxPayloadBytes()) {
                 request.refuse(
                     "the status of topics that match "
                         + look.pattern()
                         + " takes "
                         + answer.length
                         + " bytes, an answer carries "
-                        + endpoint.maxPayloadBytes());
+                        + channel.maxPayloadBytes());
               } else {
                 request.respond(answer);
               }
@@ -287,7 +287,7 @@ public final class BrokerService {
     CompletableFuture<Void> dropped = new CompletableFuture<>();
     closed = true;
     sessions.close();
-    endpoint.close();
+    channel.close();
     scope.finish(
         () -> {
           List.copyOf(outboxes.keySet()).forEach(this::drop);

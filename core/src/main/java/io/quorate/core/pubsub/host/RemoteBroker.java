@@ -90,7 +90,7 @@ public final class RemoteBroker implements Broker {
   private final Supplier<List<NodeId>> hosts;
   private final Duration timeout;
   private final String client;
-  private final PeerChannel endpoint;
+  private final PeerChannel channel;
   private final Registration registration;
   private final InFlight<Pending> commands;
   private final Wakeup roomFreed;
@@ -144,8 +144,7 @@ public final class RemoteBroker implements Broker {
     this.commands =
         new InFlight<>(loop, this::begin, this::end).expiring(this::nowNanos, this::expire);
     this.roomFreed = new Wakeup(loop, this::drain);
-    this.endpoint =
-        PeerChannel.open(environment, BrokerService.serviceOf(name), loop, Handler.NONE);
+    this.channel = PeerChannel.open(environment, BrokerService.serviceOf(name), loop, Handler.NONE);
     this.registration =
         ClosingStage.COMPONENTS.add(
             environment,
@@ -181,12 +180,12 @@ public final class RemoteBroker implements Broker {
     List<NodeId> present = hosts.get();
     if (present.size() == 1) {
       host = present.get(0);
-      return endpoint.request(host, bytes, within);
+      return channel.request(host, bytes, within);
     }
     long sentNanos = nowNanos();
     long patienceNanos = Math.min(within.toNanos(), roundTrip.timeoutNanos());
     CompletableFuture<byte[]> answer =
-        endpoint.request(asked, bytes, Duration.ofNanos(patienceNanos));
+        channel.request(asked, bytes, Duration.ofNanos(patienceNanos));
     return answer.whenComplete(
         (payload, failure) -> {
           long tookNanos = nowNanos() - sentNanos;
@@ -459,7 +458,7 @@ public final class RemoteBroker implements Broker {
     scope.finish(this::end);
   }
 
-  /** Closes this broker, and then runs {@code next} once its endpoint is free. */
+  /** Closes this broker, and then runs {@code next} once its channel is free. */
   public void close(Runnable next) {
     close();
     scope.finish(next);
@@ -475,6 +474,6 @@ public final class RemoteBroker implements Broker {
     List<RemoteSession> all = List.copyOf(sessions.values());
     sessions.clear();
     all.forEach(session -> session.lost("broker is closed"));
-    endpoint.close();
+    channel.close();
   }
 }

@@ -62,7 +62,7 @@ final class CutHandOver implements Handler, AutoCloseable {
   private final Scope scope;
   private final RowHost host;
   private final Executor disk;
-  private final PeerChannel endpoint;
+  private final PeerChannel channel;
 
   CutHandOver(Environment environment, String job, EventLoop loop, Scope scope, RowHost host) {
     this.environment = environment;
@@ -70,7 +70,7 @@ final class CutHandOver implements Handler, AutoCloseable {
     this.scope = scope;
     this.host = host;
     this.disk = environment.blockingExecutor("parameters-cuts-" + job);
-    this.endpoint = PeerChannel.open(environment, "parameter-cuts." + job, loop, this);
+    this.channel = PeerChannel.open(environment, "parameter-cuts." + job, loop, this);
   }
 
   /** Fails if some rows of a cut are on none of {@code nodes} afterwards. */
@@ -148,7 +148,7 @@ final class CutHandOver implements Handler, AutoCloseable {
     }
 
     private CompletableFuture<Void> send(NodeId node) {
-      RangeCopy copy = RangeCopy.ofFiles(environment, scope, node, () -> endpoint.isCrowded(node));
+      RangeCopy copy = RangeCopy.ofFiles(environment, scope, node, () -> channel.isCrowded(node));
       return scope
           .<List<RangeCopy.Range>>blocking(
               disk, () -> paths.stream().map(CutHandOver.this::rangeOf).toList())
@@ -165,7 +165,7 @@ final class CutHandOver implements Handler, AutoCloseable {
 
       @Override
       public int pieceBytes(int suggestedBytes) {
-        return Math.min(suggestedBytes, endpoint.maxPayloadBytes() - Values.OVERHEAD_BYTES);
+        return Math.min(suggestedBytes, channel.maxPayloadBytes() - Values.OVERHEAD_BYTES);
       }
 
       @Override
@@ -176,7 +176,7 @@ final class CutHandOver implements Handler, AutoCloseable {
       @Override
       public CompletableFuture<byte[]> request(RangeCopy.Piece piece, byte[] read) {
         ByteWriter question = question(PIECE).varint(piece.range()).varint(piece.offset());
-        return endpoint.requestAdmitted(node, question.bytes(read).toByteArray(), TIMEOUT);
+        return channel.requestAdmitted(node, question.bytes(read).toByteArray(), TIMEOUT);
       }
 
       @Override
@@ -198,7 +198,7 @@ final class CutHandOver implements Handler, AutoCloseable {
   }
 
   private CompletableFuture<byte[]> ask(NodeId node, ByteWriter question, Duration timeout) {
-    return endpoint
+    return channel
         .request(node, question.toByteArray(), timeout)
         .whenCompleteAsync((answer, failure) -> {}, scope);
   }
@@ -288,6 +288,6 @@ final class CutHandOver implements Handler, AutoCloseable {
 
   @Override
   public void close() {
-    endpoint.close();
+    channel.close();
   }
 }

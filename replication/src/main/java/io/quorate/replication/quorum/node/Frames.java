@@ -31,7 +31,7 @@ final class Frames implements AutoCloseable {
   private final EventLoop loop;
   private final long incarnation;
   private final LeftOut leftOut;
-  private final PeerChannel endpoint;
+  private final PeerChannel channel;
   private final Map<NodeId, Lane> lanes = new TreeMap<>();
   private boolean planned;
 
@@ -52,15 +52,15 @@ final class Frames implements AutoCloseable {
     this.loop = loop;
     this.incarnation = incarnation;
     this.leftOut = leftOut;
-    this.endpoint = name.open(environment, SERVICE, loop, handler);
+    this.channel = name.open(environment, SERVICE, loop, handler);
   }
 
   boolean isCrowded(NodeId to) {
-    return endpoint.isCrowded(to);
+    return channel.isCrowded(to);
   }
 
   int maxPayloadBytes() {
-    return endpoint.maxPayloadBytes();
+    return channel.maxPayloadBytes();
   }
 
   void request(NodeId to, QuorumMessage.Request request) {
@@ -103,7 +103,7 @@ final class Frames implements AutoCloseable {
       lane.repliesTo = incarnation;
       QuorumFrames.begin(lane.replies, incarnation);
     }
-    if (bytes > LARGE_BYTES && endpoint.isCrowded(to)) {
+    if (bytes > LARGE_BYTES && channel.isCrowded(to)) {
       // The coordinator asks again later; a full queue would refuse heartbeats too.
       QuorumFrames.write(
           lane.replies,
@@ -152,7 +152,7 @@ final class Frames implements AutoCloseable {
 
   private void flush(NodeId to, ByteWriter frame) {
     if (frame.size() > EMPTY_BYTES) {
-      endpoint.sendAdmitted(to, frame.toByteArray());
+      channel.sendAdmitted(to, frame.toByteArray());
     }
     frame.clear();
   }
@@ -160,6 +160,6 @@ final class Frames implements AutoCloseable {
   @Override
   public void close() {
     flushAll();
-    endpoint.close();
+    channel.close();
   }
 }

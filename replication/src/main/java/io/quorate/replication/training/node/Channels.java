@@ -28,7 +28,7 @@ final class Channels {
   /** Short enough to find a new master soon after a long outage. */
   private static final Duration MAX_TIMEOUT = Duration.ofSeconds(8);
 
-  private final PeerChannel endpoint;
+  private final PeerChannel channel;
   private final Transport transport;
   private final RequestTimeouts timeouts;
   private final Duration stepTimeout;
@@ -36,16 +36,16 @@ final class Channels {
   /** The other members of the newest roster. */
   private Set<NodeId> suggested = new TreeSet<>();
 
-  Channels(Environment environment, PeerChannel endpoint, TrainingOptions options) {
+  Channels(Environment environment, PeerChannel channel, TrainingOptions options) {
     this.transport = environment.transport();
-    this.endpoint = endpoint;
+    this.channel = channel;
     this.stepTimeout = options.limits().stepTimeout();
     Duration maxTimeout = Collections.max(List.of(MAX_TIMEOUT, options.limits().workerTimeout()));
     this.timeouts = new RequestTimeouts(environment.clock(), MIN_TIMEOUT, maxTimeout);
   }
 
-  PeerChannel endpoint() {
-    return endpoint;
+  PeerChannel channel() {
+    return channel;
   }
 
   NodeId self() {
@@ -78,14 +78,14 @@ final class Channels {
 
   /** Sends a request for a segment, whose caller judges the progress of the whole transfer. */
   CompletableFuture<TrainingMessage> askPatiently(NodeId to, PeerMessage message) {
-    return endpoint
+    return channel
         .requestAdmitted(to, message.encode(), stepTimeout)
         .thenApply(TrainingMessage::decode);
   }
 
   CompletableFuture<TrainingMessage> ask(NodeId to, byte[] message) {
     return timeouts
-        .ask(to, timeout -> endpoint.requestAdmitted(to, message, timeout))
+        .ask(to, timeout -> channel.requestAdmitted(to, message, timeout))
         .thenApply(TrainingMessage::decode);
   }
 

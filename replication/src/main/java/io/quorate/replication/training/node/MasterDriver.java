@@ -104,7 +104,7 @@ public final class MasterDriver {
   /** True while the effects of an input are performed. */
   private boolean performing;
 
-  private PeerChannel endpoint;
+  private PeerChannel channel;
   private MasterCore core;
   private EventLoop.Timer timer;
 
@@ -178,7 +178,7 @@ public final class MasterDriver {
   CompletableFuture<Boolean> suspend() {
     return loop.call(
         () -> {
-          if (endpoint == null) {
+          if (channel == null) {
             return CompletableFuture.completedFuture(false);
           }
           if (finishing || completed.isPresent() || report.isDone()) {
@@ -227,7 +227,7 @@ public final class MasterDriver {
     loop.execute(
         () -> {
           finishing = true;
-          if (core != null && endpoint != null) {
+          if (core != null && channel != null) {
             step(new MasterCore.Finish(nowNanos()));
           }
         });
@@ -310,7 +310,7 @@ public final class MasterDriver {
       opened.close();
       return;
     }
-    endpoint = opened;
+    channel = opened;
     channels = new Channels(environment, opened, options);
     announcer.begin(view, step);
     best.ifPresent(BestCheckpoint::resume);
@@ -326,7 +326,7 @@ public final class MasterDriver {
 
   private void tick() {
     step(new MasterCore.Tick(nowNanos()));
-    if (endpoint != null) {
+    if (channel != null) {
       timer = loop.schedule(TICK_NANOS, this::tick);
     }
   }
@@ -348,7 +348,7 @@ public final class MasterDriver {
     step(new MasterCore.Asked(id, request.from(), message, nowNanos()));
     if (message instanceof TrainingMessage.Part) {
       // The request was answered and its contents have been copied.
-      endpoint.recycle(request.payload());
+      channel.recycle(request.payload());
     }
   }
 
@@ -374,7 +374,7 @@ public final class MasterDriver {
           .remove(answer.id())
           .respondAndRecycle(
               TrainingMessage.Floats.encode(
-                  answer.vector(), answer.from(), answer.count(), answer.order(), endpoint::array));
+                  answer.vector(), answer.from(), answer.count(), answer.order(), channel::array));
     } else if (effect instanceof MasterCore.Refuse refuse) {
       requests.remove(refuse.id()).refuse(refuse.reason());
     } else if (effect instanceof MasterCore.Requested begun) {
@@ -416,7 +416,7 @@ public final class MasterDriver {
     if (performing) {
       // The effects of the last input come first.
       stepOnLoop(input);
-    } else if (endpoint != null && loop.inLoop()) {
+    } else if (channel != null && loop.inLoop()) {
       step(input);
     }
   }
@@ -492,9 +492,9 @@ public final class MasterDriver {
     if (timer != null) {
       timer.cancel();
     }
-    if (endpoint != null) {
-      endpoint.close();
-      endpoint = null;
+    if (channel != null) {
+      channel.close();
+      channel = null;
     }
     requests.values().forEach(request -> request.refuse("training master has stopped"));
     requests.clear();

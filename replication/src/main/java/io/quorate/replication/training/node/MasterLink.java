@@ -304,7 +304,7 @@ final class MasterLink {
   private void openTransfers(NodeId master) {
     transferPeer = master;
     uploads =
-        RangeCopy.ofArrays(environment, scope, master, () -> channels.endpoint().isCrowded(master));
+        RangeCopy.ofArrays(environment, scope, master, () -> channels.channel().isCrowded(master));
     // Downloaded pieces wait in the master's queue, which a worker cannot see.
     downloads = RangeCopy.ofArrays(environment, scope, master, () -> false);
   }
@@ -536,7 +536,7 @@ final class MasterLink {
   void put(TrainingMessage answer, int from, int count, ByteOrder order, float[] into) {
     Slice floats = Channels.floats(answer, count);
     floats.toFloats(into, from, order);
-    channels.endpoint().recycle(floats.array());
+    channels.channel().recycle(floats.array());
   }
 
   private boolean hasSameLeader() {
@@ -562,14 +562,14 @@ final class MasterLink {
           byte[] message =
               new TrainingMessage.Part(
                       work, from, total, loss.sum(), loss.weight(), result.crc(), content)
-                  .encode(channels.endpoint()::array);
+                  .encode(channels.channel()::array);
           CompletableFuture<TrainingMessage> asked = ask(message);
           if (from + piece.bytes() == total) {
             onSent.run();
           }
           return asked.thenAccept(
               answer -> {
-                channels.endpoint().recycle(message);
+                channels.channel().recycle(message);
                 if (!(answer instanceof TrainingMessage.Taken)) {
                   throw new OverException("the master no longer wants the result");
                 }

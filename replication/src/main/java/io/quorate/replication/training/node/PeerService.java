@@ -68,7 +68,7 @@ final class PeerService {
     } else if (peer instanceof PeerMessage.Contribution part) {
       require(part.segment());
       return CompletableFuture.completedFuture(
-          TrainingMessage.Floats.encode(contribution(part), channels.endpoint()::array));
+          TrainingMessage.Floats.encode(contribution(part), channels.channel()::array));
     } else if (peer instanceof PeerMessage.Relay relay) {
       require(relay.segment());
       return relay(relay);
@@ -131,7 +131,7 @@ final class PeerService {
       throw new RefusedException("the sum of the gradients has NaN or infinity");
     }
     return TrainingMessage.Floats.encode(
-        sum, 0, count, ByteOrder.BIG_ENDIAN, channels.endpoint()::array);
+        sum, 0, count, ByteOrder.BIG_ENDIAN, channels.channel()::array);
   }
 
   private CompletableFuture<byte[]> relay(PeerMessage.Relay relay) {
@@ -151,7 +151,7 @@ final class PeerService {
                     segment.from(),
                     segment.count(),
                     ByteOrder.BIG_ENDIAN,
-                    channels.endpoint()::array))
+                    channels.channel()::array))
         .whenComplete((bytes, failure) -> model.release());
   }
 }

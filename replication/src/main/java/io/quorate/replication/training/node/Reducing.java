@@ -133,7 +133,7 @@ final class Reducing {
                 List.of(),
                 () -> {
                   reducer.put(number, parameters, from, floats);
-                  channels.endpoint().recycle(floats.array());
+                  channels.channel().recycle(floats.array());
                   return Optional.empty();
                 });
           }

@@ -36,7 +36,7 @@ public final class WorkerDriver {
   private final List<WorkerLane<?>> lanes = new ArrayList<>();
   private final Environment environment;
   private final CompletableFuture<Void> finished = new CompletableFuture<>();
-  private final CompletableFuture<PeerChannel> endpoint;
+  private final CompletableFuture<PeerChannel> channel;
 
   /** Present once the endpoint is open. */
   private Optional<PeerService> peers = Optional.empty();
@@ -65,7 +65,7 @@ public final class WorkerDriver {
                 service -> service.serve(request), () -> request.refuse("worker is starting"));
           }
         };
-    this.endpoint = JobServices.of(environment).open(options, events, handler);
+    this.channel = JobServices.of(environment).open(options, events, handler);
   }
 
   /** The components of one lane. */
@@ -107,7 +107,7 @@ public final class WorkerDriver {
     for (int number = 0; number < parallelism; number++) {
       worker.add(lanes.factory.apply(data), parameters, number);
     }
-    worker.loop.then(worker.endpoint, worker::begin);
+    worker.loop.then(worker.channel, worker::begin);
     return worker;
   }
 
@@ -145,7 +145,7 @@ public final class WorkerDriver {
     lanes.forEach(WorkerLane::stop);
     held.close();
     // Another worker of the job may start as soon as this one has finished.
-    endpoint.whenComplete(
+    channel.whenComplete(
         (opened, problem) -> {
           if (opened != null) {
             opened.close();
@@ -177,7 +177,7 @@ public final class WorkerDriver {
             finished.complete(null);
           }
           free.whenComplete((left, failure) -> finished.complete(null));
-          endpoint.whenComplete((opened, failure) -> leave(opened, free));
+          channel.whenComplete((opened, failure) -> leave(opened, free));
         });
     return Reply.of(environment, free);
   }
