@@ -35,6 +35,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -428,7 +429,10 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
 
       @Override
       public List<RunFile> files() {
-        return refers ? files : List.of();
+        // The newest come first, since retention may delete the oldest during a transfer.
+        List<RunFile> inOrder = new ArrayList<>(refers ? files : List.of());
+        Collections.reverse(inOrder);
+        return inOrder;
       }
 
       @Override

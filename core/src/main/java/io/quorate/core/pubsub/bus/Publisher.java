@@ -223,7 +223,7 @@ final class Publisher {
               + options.maxPendingBytes()
               + " may: see BusOptions.withPending");
     }
-    if (!message.payload().hasRemaining()) {
+    if (message.unwrap().length == 0) {
       // A tombstone frees memory.
       memory.add(memoryBytes);
     } else if (!memory.take(memoryBytes)) {

@@ -86,7 +86,7 @@ public final class Admission {
   private static long bytesOf(BrokerCommand command) {
     long bytes = 0;
     for (Message message : command.messages()) {
-      bytes += message.payload().hasRemaining() ? bytesOf(message) : 0;
+      bytes += message.unwrap().length > 0 ? bytesOf(message) : 0;
     }
     return bytes > 0
         ? bytes

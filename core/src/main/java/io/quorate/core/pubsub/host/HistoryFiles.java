@@ -300,7 +300,10 @@ public final class HistoryFiles implements BrokerHistory {
 
   private void append(Stored block, byte[] bytes) {
     if (newest == null || newest.size >= Math.max(MIN_FILE_BYTES, usedBytes / MAX_FILES)) {
-      storage.createDirectories(folder.directory());
+      if (!storage.exists(folder.directory())) {
+        // Syncs directories, for which the commands of all topics would wait at each new file.
+        storage.createDirectories(folder.directory());
+      }
       String name = folder.newFile();
       Segment next = new Segment(name, storage.create(path(name)));
       complete();
