@@ -125,7 +125,6 @@ class IdleNodeTest {
     var before = nodes.stream().map(node -> eventualOf(node.service())).toList();
     simulation.run(MINUTE);
     Tag first = await(before.get(0).put("one", "v"));
-    simulation.run(Duration.ofMillis(100));
 
     nodes.forEach(SimNode::crash);
     nodes.forEach(node -> node.clock().jumpWall(Duration.ofSeconds(-40)));

@@ -299,7 +299,7 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
               // Not earlier: after a crash no other node may know a change of this actor that is lost
               // here.
               node.tell(key, cell);
-              result.complete(made.value);
+              node.identity().whenBelowCeiling(() -> result.complete(made.value));
             });
   }
 

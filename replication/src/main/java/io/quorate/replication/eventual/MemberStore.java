@@ -166,7 +166,7 @@ abstract class MemberStore<K, V> implements Lifecycle {
     long sequence = node.table().keep(key, cell);
     node.calls().takesEffect(result);
     node.tell(key, cell);
-    Runnable done = () -> result.complete(written);
+    Runnable done = () -> node.identity().whenBelowCeiling(() -> result.complete(written));
     node.table()
         .store()
         .whenDurable(sequence, cell.isTombstone() ? () -> node.whenPast(cell.tag(), done) : done);

@@ -26,6 +26,9 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
 
   private static final long CHECK_NANOS = 1_000_000_000L;
 
+  /** A disk that takes longer to raise the ceiling is stalled, and no longer delays writes. */
+  private static final long MAX_WAKING_NANOS = 200_000_000;
+
   private final Environment environment;
   private final Scope scope;
   private final Executor disk;
@@ -37,6 +40,9 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
   private long actor;
   private long ceiling;
   private boolean isCeilingKept;
+
+  /** Completes when the first ceiling after a rest is on disk. */
+  private CompletableFuture<Void> woken = CompletableFuture.completedFuture(null);
 
   private Identity(
       Environment environment,
@@ -194,15 +200,38 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
     if (clock.takeUse() || isCeilingKept) {
       raise();
     } else {
-      clock.rest(this::raise);
+      clock.rest(this::wake);
     }
   }
 
-  private void raise() {
+  private void wake() {
+    if (raise()) {
+      CompletableFuture<Void> stored = new CompletableFuture<>();
+      woken = stored;
+      // The executor runs its tasks in order.
+      disk.execute(() -> scope.finish(() -> stored.complete(null)));
+      scope.finishAfter(MAX_WAKING_NANOS, () -> stored.complete(null));
+    }
+  }
+
+  /**
+   * Acknowledges a write with a tag of the present once the ceiling on disk is above that tag: at
+   * once, except for the first writes after a rest.
+   */
+  public void whenBelowCeiling(Runnable acknowledge) {
+    if (woken.isDone()) {
+      acknowledge.run();
+    } else {
+      woken.whenComplete((done, never) -> scope.finish(acknowledge));
+    }
+  }
+
+  /** Returns whether the ceiling is so near that a higher one is being written. */
+  private boolean raise() {
     long reading =
         Math.max(Tag.timeOf(clock.wallMillis()), clock.reading());
     if (Tag.millisOf(reading) + AHEAD_MILLIS / 2 < Tag.millisOf(ceiling)) {
-      return;
+      return false;
     }
     long next = Tag.timeOf(Tag.millisOf(reading) + AHEAD_MILLIS);
     disk.execute(
@@ -220,6 +249,7 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
                 clock.raiseCeiling(ceiling);
               });
         });
+    return true;
   }
 
   /** Tags follow the monotonic clock until the ceiling can be raised. */

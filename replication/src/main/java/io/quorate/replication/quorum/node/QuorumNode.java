@@ -522,7 +522,11 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
       bulkDelayNanos = answering == null ? 0 : delayNanos(answering, submission);
     }
     submissions.leave(submission, outcome instanceof CoordinatorCore.Outcome.Done);
-    submission.result().complete(outcome);
+    if (submission.level() == Consistency.ONE && submission.kind() != Operation.Kind.GET) {
+      identity.whenBelowCeiling(() -> submission.result().complete(outcome));
+    } else {
+      submission.result().complete(outcome);
+    }
     if (shutdown != null && !ended) {
       scope.execute(this::endIfIdle);
     }
