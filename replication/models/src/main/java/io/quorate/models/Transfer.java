@@ -30,6 +30,9 @@ final class Transfer implements RangeCopy.Mover {
 
   private boolean stopped;
 
+  /** The time at which the source has last delivered bytes. */
+  private long answeredNanos;
+
   Transfer(Host host, LocalFiles local, NodeId source, String files) {
     this.host = host;
     this.local = local;
@@ -62,6 +65,7 @@ final class Transfer implements RangeCopy.Mover {
 
   private CompletableFuture<Void> copy(List<Manifest.Item> all) {
     items = all;
+    answeredNanos = host.scope().nowNanos();
     indexes = IntStream.range(0, all.size()).filter(index -> all.get(index).bytes() > 0).toArray();
     List<RangeCopy.Range> ranges =
         IntStream.of(indexes).mapToObj(i -> new RangeCopy.Range(0, all.get(i).bytes())).toList();
@@ -89,13 +93,16 @@ final class Transfer implements RangeCopy.Mover {
 
   @Override
   public CompletableFuture<Void> write(RangeCopy.Piece piece, byte[] received) {
+    answeredNanos = host.scope().nowNanos();
     Manifest.Item item = items.get(indexes[piece.range()]);
     return local.write(files, item, piece.offset(), received).thenRun(() -> {});
   }
 
   @Override
   public boolean resumes(RangeCopy.Gap gap) {
-    return !stopped && gap.isTransient(PATIENCE_NANOS);
+    // A source that has let a request time out is hung, and another one is the better choice.
+    boolean isHung = host.scope().nowNanos() - answeredNanos >= TIMEOUT.toNanos();
+    return !stopped && !isHung && gap.isTransient(PATIENCE_NANOS);
   }
 
   private CompletableFuture<byte[]> ask(Message request) {
