@@ -84,9 +84,23 @@ public final class PeerChannel implements AutoCloseable {
    */
   public CompletableFuture<byte[]> request(
       NodeId to, byte[] payload, Duration timeout, Traffic traffic, int answerBytes) {
-    if (!isHeld(to, payload, traffic, answerBytes)) {
-      return requestAdmitted(to, payload, timeout);
-    }
+    return isHeld(to, payload, traffic, answerBytes)
+        ? hold(to, payload, timeout, traffic, answerBytes)
+        : requestAdmitted(to, payload, timeout);
+  }
+
+  /**
+   * As a request of {@link Traffic#FOREGROUND}, except that a small payload does not overtake the
+   * waiting ones: for commands that the peer accepts only in their order. Call it on the loop.
+   */
+  public CompletableFuture<byte[]> requestInOrder(NodeId to, byte[] payload, Duration timeout) {
+    return to.equals(self) || payload.length > maxPayloadBytes()
+        ? requestAdmitted(to, payload, timeout)
+        : hold(to, payload, timeout, Traffic.FOREGROUND, 0);
+  }
+
+  private CompletableFuture<byte[]> hold(
+      NodeId to, byte[] payload, Duration timeout, Traffic traffic, int answerBytes) {
     long nanos = RequestTimeouts.nanosOf(timeout);
     return gate.submit(
         new TrafficGate.Demand(to, traffic, payload.length, answerBytes, nanos),

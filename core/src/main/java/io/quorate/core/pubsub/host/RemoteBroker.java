@@ -170,6 +170,11 @@ public final class RemoteBroker implements Broker {
     return commands.isClosed();
   }
 
+  /** The host rejects a command that overtakes another. A held request is no command. */
+  private CompletableFuture<byte[]> send(NodeId to, byte[] bytes, Duration within, boolean held) {
+    return held ? channel.request(to, bytes, within) : channel.requestInOrder(to, bytes, within);
+  }
+
   /**
    * On the loop: asks the host, or the next one from now on if it does not answer.
    *
@@ -180,12 +185,11 @@ public final class RemoteBroker implements Broker {
     List<NodeId> present = hosts.get();
     if (present.size() == 1) {
       host = present.get(0);
-      return channel.request(host, bytes, within);
+      return send(host, bytes, within, held);
     }
     long sentNanos = nowNanos();
     long patienceNanos = Math.min(within.toNanos(), roundTrip.timeoutNanos());
-    CompletableFuture<byte[]> answer =
-        channel.request(asked, bytes, Duration.ofNanos(patienceNanos));
+    CompletableFuture<byte[]> answer = send(asked, bytes, Duration.ofNanos(patienceNanos), held);
     return answer.whenComplete(
         (payload, failure) -> {
           long tookNanos = nowNanos() - sentNanos;
