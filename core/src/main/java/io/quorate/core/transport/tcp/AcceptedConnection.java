@@ -124,7 +124,7 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
           + hello.minVersion()
           + " to "
           + hello.maxVersion()
-          + " are not supported; this node uses version 1 to "
+          + " are not supported; this node speaks 1 to "
           + shared.version();
     }
     if (!hello.cluster().equals(shared.cluster())) {
