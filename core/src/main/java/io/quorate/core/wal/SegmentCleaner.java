@@ -55,6 +55,9 @@ final class SegmentCleaner {
   /** The offset of the window in the segment. */
   private int windowFrom;
 
+  /** At least the live bytes of the segment that are not copied yet; at 0, its rest is garbage. */
+  private long uncopiedBytes;
+
   SegmentCleaner(SharedLog shared, SegmentPreparer preparer, Manifest manifest) {
     this.shared = shared;
     this.preparer = preparer;
@@ -209,6 +212,7 @@ final class SegmentCleaner {
     shared.lock.lock();
     try {
       sourceSegment = shared.segments.oldest();
+      uncopiedBytes = sourceSegment.liveBytes;
     } finally {
       shared.lock.unlock();
     }
@@ -271,6 +275,10 @@ final class SegmentCleaner {
         return false;
       }
       copyIfLive(position, length);
+      if (uncopiedBytes == 0) {
+        endCopy(true);
+        return false;
+      }
       return true;
     } finally {
       shared.unlockAndWake();
@@ -292,6 +300,7 @@ final class SegmentCleaner {
     byte[] payload = RecordFormat.payload(source, sourceAt);
     long to = shared.put(RecordFormat.COPY, content.id, index, payload);
     moves.add(new Move(content, index, position, to, length));
+    uncopiedBytes -= RecordFormat.HEADER_BYTES + length;
   }
 
   private void endCopy(boolean valid) {
