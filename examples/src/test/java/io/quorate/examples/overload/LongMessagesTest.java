@@ -74,7 +74,8 @@ class LongMessagesTest {
     found(size);
     narrow(megabits);
 
-    List<TrainingJob> jobs = nodes.stream().map(node -> train(node, parameters)).toList();
+    List<TrainingJob> jobs =
+        nodes.stream().map(node -> train(sim, node, size, parameters)).toList();
     jobs.forEach(job -> sim.await(job.ended(), LIMIT));
 
     assertNothingIsLost();
@@ -85,8 +86,9 @@ class LongMessagesTest {
     sim.close();
   }
 
-  private TrainingJob train(Cluster cluster, int parameters) {
-    TrainingOptions options = TrainingOptions.of("ranker", "v1", nodes.size(), 1);
+  /** Joins a job of twelve steps. */
+  static TrainingJob train(Simulation sim, Cluster cluster, int workers, int parameters) {
+    TrainingOptions options = TrainingOptions.of("ranker", "v1", workers, 1);
     GradientFunction<Integer> gradient =
         (model, shard, sum, context) -> {
           sim.takeTime(Duration.ofMillis(100));

@@ -1,0 +1,116 @@
+package io.quorate.examples.overload;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.core.scale.Scale;
+import io.quorate.examples.overload.SteadyLoad.Call;
+import io.quorate.examples.overload.SteadyLoad.Setting;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** Load that fits into a link succeeds. A small run takes a sample of the settings. */
+@Tag("slow")
+class SteadyLoadTest {
+  private static final long SEED = 2;
+  private static final double FITS = 0.8;
+  private static final int SECONDS = 16;
+
+  static List<Setting> settings() {
+    return Scale.isFull()
+        ? grid(List.of(1_000, 100_000, 1_000_000), List.of(1, 80, 220, SteadyLoad.REGIONS))
+        : List.of(
+            new Setting(Call.CONSISTENT_GET, 1_000, 220),
+            new Setting(Call.SHARDED_PUT, 1_000_000, 1),
+            new Setting(Call.QUORUM_GET, 100_000, 220),
+            new Setting(Call.EVENTUAL_PUT, 100_000, SteadyLoad.REGIONS));
+  }
+
+  static List<Setting> overloadedSettings() {
+    return Scale.isFull()
+        ? grid(List.of(20_000), List.of(1, 220))
+        : List.of(new Setting(Call.CONSISTENT_PUT, 20_000, 220));
+  }
+
+  /**
+   * On long and narrow links, quorum stores and remote readers may refuse calls beside a transfer.
+   */
+  static List<Setting> sharedSettings() {
+    if (!Scale.isFull()) {
+      return List.of(new Setting(Call.CONSISTENT_GET, 20_000, 1));
+    }
+    Set<Call> nearOnly = EnumSet.of(Call.CONSISTENT_GET, Call.QUORUM_PUT, Call.QUORUM_GET);
+    return grid(List.of(20_000), List.of(1, 80, 220)).stream()
+        .filter(setting -> setting.tripMillis() == 1 || !nearOnly.contains(setting.call()))
+        .toList();
+  }
+
+  @ParameterizedTest
+  @MethodSource("settings")
+  void load_of_four_fifths_of_a_link_succeeds(Setting setting) {
+    try (SteadyLoad load = new SteadyLoad(setting, SEED)) {
+      assertAllSucceed(load);
+    }
+  }
+
+  /** The control for the other tests: their rate is not far below that of the link. */
+  @ParameterizedTest
+  @MethodSource("overloadedSettings")
+  void load_above_the_link_fails_in_part_and_leaves_no_damage(Setting setting) {
+    try (SteadyLoad load = new SteadyLoad(setting, SEED)) {
+      Tally surplus = load.offer(1.6, SECONDS);
+      load.offer(0.3, SECONDS);
+      Tally after = load.offer(FITS, SECONDS / 2);
+      load.settle();
+
+      assertThat(surplus.succeeded()).isBetween(1L, surplus.calls().size() * 95L / 100);
+      assertThat(after.succeeded()).isEqualTo(after.calls().size());
+      assertThat(load.hasKeptLocksAndLeader()).isTrue();
+    }
+  }
+
+  @ParameterizedTest
+  @MethodSource("sharedSettings")
+  void the_download_of_a_model_gives_way(Setting setting) {
+    try (SteadyLoad load = new SteadyLoad(setting, SEED)) {
+      assertGivesWay(load, load.downloadModel());
+    }
+  }
+
+  @ParameterizedTest
+  @MethodSource("sharedSettings")
+  void training_gives_way(Setting setting) {
+    try (SteadyLoad load = new SteadyLoad(setting, SEED)) {
+      assertGivesWay(load, load.train());
+    }
+  }
+
+  private static void assertGivesWay(SteadyLoad load, CompletableFuture<?> background) {
+    load.sim.run(Duration.ofSeconds(2));
+    assertThat(background).as("work beside the load").isNotDone();
+    assertAllSucceed(load);
+    load.sim.await(background, Duration.ofMinutes(5));
+  }
+
+  private static void assertAllSucceed(SteadyLoad load) {
+    Tally calls = load.offer(FITS, SECONDS);
+    load.settle();
+
+    assertThat(calls.succeeded()).isEqualTo(calls.calls().size());
+    assertThat(load.hasKeptLocksAndLeader()).isTrue();
+  }
+
+  private static List<Setting> grid(List<Integer> sizes, List<Integer> trips) {
+    List<Setting> all = new ArrayList<>();
+    for (Call call : Call.values()) {
+      sizes.forEach(bytes -> trips.forEach(millis -> all.add(new Setting(call, bytes, millis))));
+    }
+    return all;
+  }
+}
