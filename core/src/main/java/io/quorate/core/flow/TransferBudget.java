@@ -12,8 +12,8 @@ import java.util.function.LongSupplier;
 
 /**
  * Limits the bytes that the background transfers of a node have in flight together, so that their
- * queue stays below half of the default election timeout. On a narrow link, the transfers take
- * turns with one piece each. On a wide link, the limit is four times their use. Thread-safe.
+ * queue holds back neither calls nor heartbeats. On a narrow link, the transfers take turns with
+ * one piece each. On a wide link, the limit is four times their use. Thread-safe.
  *
  * <pre>{@code
  * while (source.hasMore() && lane.admits()) {
@@ -24,9 +24,19 @@ import java.util.function.LongSupplier;
  */
 public final class TransferBudget {
   /**
-   * Longer than the queue of a full {@link LinkBudget}, which would otherwise stop all transfers.
+   * A call crosses up to four queues, which together must stay below the delay at which a {@link
+   * LinkBudget} shrinks. Transfers then give way first.
    */
-  private static final long QUEUE_NANOS = 150_000_000;
+  private static final long QUEUE_NANOS = 20_000_000;
+
+  private static final long FAR_NANOS = ByteLimit.QUEUE_NANOS;
+  private static final int LARGE_BYTES = 64 << 10;
+
+  /** Values cannot be divided. This many large ones may queue for longer, to fill a long link. */
+  private static final int FEW_PIECES = 3;
+
+  /** The longest queue of so few pieces, besides half of the round trip. */
+  private static final long MAX_QUEUE_NANOS = 100_000_000;
 
   private static final int MIN_BYTES = 16 << 10;
   private static final int PIECES = 4;
@@ -101,6 +111,19 @@ public final class TransferBudget {
     return Math.max(MIN_BYTES, Math.max(bestBytes, formerBestBytes));
   }
 
+  /** The factor for the bytes in flight, of which one large piece was {@code part}. */
+  private static double factor(double part, long distanceNanos, long tookNanos, long resendNanos) {
+    double delayNanos = Math.max(1, tookNanos - distanceNanos);
+    double fewNanos =
+        Math.min(FEW_PIECES * part * delayNanos, MAX_QUEUE_NANOS + distanceNanos / 2.0);
+    // Calls tolerate a longer queue on very long paths, see ByteLimit.queueNanos.
+    double farNanos = Math.max(0, distanceNanos - FAR_NANOS) * 0.75;
+    double queueNanos = Math.max(QUEUE_NANOS + Math.max(farNanos, resendNanos / 2.0), fewNanos);
+    // Most bytes of a long path travel, so a queue that is too long removes only a part of them.
+    double wayNanos = delayNanos > queueNanos ? distanceNanos / 2.0 : 0;
+    return (queueNanos + wayNanos) / (delayNanos + wayNanos);
+  }
+
   private boolean fits(Lane next, long nowNanos) {
     active.removeIf(lane -> lane.countedBytes(nowNanos) == 0);
     long bytes = 0;
@@ -143,6 +166,7 @@ public final class TransferBudget {
     /** True from an admission at {@link #askedNanos} until its piece is sent. */
     private boolean admitted;
 
+    private long resendNanos;
     private long askedNanos;
     private boolean refused;
     private boolean polling;
@@ -218,12 +242,17 @@ public final class TransferBudget {
         long tookNanos = nowNanos - piece.sentNanos;
         boolean wasAlone = meanwhileBytes - bytes < MIN_BYTES;
         long distanceNanos = distance(peer).answered(meanwhileBytes, wasAlone, tookNanos, nowNanos);
-        double factor =
-            (QUEUE_NANOS + distanceNanos / 2.0) / Math.max(1, tookNanos - distanceNanos);
+        double largePart = bytes < LARGE_BYTES ? 0 : (double) bytes / meanwhileBytes;
+        double factor = factor(largePart, distanceNanos, tookNanos, resendNanos);
         bestBytes = Math.max(bestBytes, (long) (meanwhileBytes * Math.min(MAX_GROWTH, factor)));
         active.add(this);
         end(number);
       }
+    }
+
+    @Override
+    public void retransmissions(long nanos) {
+      resendNanos = nanos;
     }
 
     @Override

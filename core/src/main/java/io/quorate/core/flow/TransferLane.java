@@ -20,6 +20,9 @@ public interface TransferLane {
   /** Ends a piece for which the link has carried {@code bytes}. */
   void answered(long number, int bytes);
 
+  /** States the time for which lost packets have held up answers lately; 0 for none. */
+  void retransmissions(long nanos);
+
   /** Ends a piece that has failed. The next connection may take another path. */
   void lost(long number);
 }
