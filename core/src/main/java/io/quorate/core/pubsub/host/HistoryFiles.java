@@ -10,6 +10,7 @@ import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.storage.StorageFile;
 import java.nio.ByteBuffer;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -230,10 +231,12 @@ public final class HistoryFiles implements BrokerHistory {
         drop(former);
       }
       if (former.isSparse() && fileBytes > 2 * usedBytes) {
+        // One file at a time, since the commands of all topics wait for the move.
         segments.values().stream()
             .filter(each -> each != newest && each.isSparse())
-            .toList()
-            .forEach(HistoryFiles.this::moveAll);
+            .min(Comparator.comparingLong(each -> each.usedBytes))
+            .filter(each -> each.usedBytes < storage.usableBytes() - RESERVED_BYTES)
+            .ifPresent(HistoryFiles.this::moveAll);
       }
     }
   }
