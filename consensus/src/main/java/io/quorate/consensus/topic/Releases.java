@@ -67,10 +67,14 @@ final class Releases implements Responder<byte[], Releases.Support>, AutoCloseab
       Protocol.control(
           WireFormat.BYTES, new WireFormat<>(Support::encode, Support::decode), PATIENCE);
 
-  /** The answer to an empty request: the level in one byte, then the wall time in eight. */
-  record Support(int level, OptionalLong wallMillis) {
+  /**
+   * The answer to an empty request: the level in one byte, then the wall time in eight. A member
+   * without files appends the byte 1.
+   */
+  record Support(int level, OptionalLong wallMillis, boolean isInMemory) {
     byte[] encode() {
-      return new ByteWriter().int8(level).int64(wallMillis.orElseThrow()).toByteArray();
+      ByteWriter out = new ByteWriter().int8(level).int64(wallMillis.orElseThrow());
+      return (isInMemory ? out.bool(true) : out).toByteArray();
     }
 
     /** Earlier releases send the level alone, or nothing. */
@@ -78,7 +82,8 @@ final class Releases implements Responder<byte[], Releases.Support>, AutoCloseab
       ByteReader in = new ByteReader(answer);
       return new Support(
           answer.length == 0 ? 0 : in.uint8(),
-          in.remaining() >= Long.BYTES ? OptionalLong.of(in.int64()) : OptionalLong.empty());
+          in.remaining() >= Long.BYTES ? OptionalLong.of(in.int64()) : OptionalLong.empty(),
+          in.remaining() > 0 && in.bool());
     }
   }
 
@@ -95,13 +100,19 @@ final class Releases implements Responder<byte[], Releases.Support>, AutoCloseab
    */
   private final Set<NodeId> probed = new ConcurrentSkipListSet<>();
 
+  /** The members whose last answer said that they keep no files. */
+  private final Set<NodeId> inMemory = new ConcurrentSkipListSet<>();
+
   private final BooleanSupplier hasHadReaders;
+  private final boolean isInMemory;
 
   Releases(
       Environment environment,
       String group,
       Supplier<Configuration> members,
-      BooleanSupplier hasHadReaders) {
+      BooleanSupplier hasHadReaders,
+      boolean isInMemory) {
+    this.isInMemory = isInMemory;
     this.hasHadReaders = hasHadReaders;
     this.self = environment.self();
     this.members = members;
@@ -114,7 +125,7 @@ final class Releases implements Responder<byte[], Releases.Support>, AutoCloseab
   @Override
   public CompletableFuture<Support> answer(NodeId from, byte[] request) {
     return CompletableFuture.completedFuture(
-        new Support(READ_AHEAD, OptionalLong.of(clock.wallMillis())));
+        new Support(READ_AHEAD, OptionalLong.of(clock.wallMillis()), isInMemory));
   }
 
   @Override
@@ -180,7 +191,13 @@ final class Releases implements Responder<byte[], Releases.Support>, AutoCloseab
   CompletableFuture<Void> confirmFileSnapshots() {
     return members.get().voters().isEmpty()
         ? CompletableFuture.failedFuture(new RefusedException("the members are not known yet"))
-        : requireAll(FILE_SNAPSHOTS, true);
+        : requireAll(FILE_SNAPSHOTS, true)
+            .thenRun(
+                () -> {
+                  if (others().stream().anyMatch(inMemory::contains)) {
+                    throw new RefusedException("these members keep no files: " + inMemory);
+                  }
+                });
   }
 
   /** Learns the levels in advance, since a subscription cannot wait for the answers. */
@@ -239,7 +256,14 @@ final class Releases implements Responder<byte[], Releases.Support>, AutoCloseab
       levels.remove(member);
       return true;
     }
-    result.answer().ifPresent(support -> levels.put(member, support.level()));
+    if (result instanceof Result.Answered<Support> answered) {
+      if (answered.value().isInMemory()) {
+        inMemory.add(member);
+      } else {
+        inMemory.remove(member);
+      }
+      levels.put(member, answered.value().level());
+    }
     return result.answer().isPresent();
   }
 

@@ -140,7 +140,7 @@ public final class ReplicatedTopics extends TopicsBus {
     GroupLags lags = new GroupLags(environment.metrics(), name);
     Releases releases =
         new Releases(
-            environment, name, () -> node.status().configuration(), machine::hasHadReaders);
+            environment, name, () -> node.status().configuration(), machine::hasHadReaders, replica.files().isEmpty());
     machine.fileSnapshots().consult(releases);
     RaftBroker broker =
         new RaftBroker(

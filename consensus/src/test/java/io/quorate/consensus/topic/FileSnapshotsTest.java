@@ -3,6 +3,7 @@ package io.quorate.consensus.topic;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.raft.Raft;
+import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.core.Environment;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
@@ -46,10 +47,14 @@ class FileSnapshotsTest {
   }
 
   private static Raft connect(Environment environment) {
+    return connect(environment, RaftOptions.defaults());
+  }
+
+  private static Raft connect(Environment environment, RaftOptions options) {
     IDS.stream()
         .filter(id -> !id.equals(environment.self()))
         .forEach(id -> environment.transport().setPeer(id, SimNode.addressOf(id)));
-    return Raft.open(environment);
+    return Raft.open(environment, options);
   }
 
   /** Returns the size of a snapshot after further messages. */
@@ -105,6 +110,17 @@ class FileSnapshotsTest {
                 .group("events")
                 .members(IDS)
                 .open(new TopicMachine(new Listeners()), TopicCommand.CODEC, TopicResult.CODEC));
+
+    assertThat(publishAndSnapshot()).isGreaterThan(MESSAGES * MESSAGE_BYTES);
+  }
+
+  @Test
+  void snapshots_copy_the_files_beside_a_member_that_keeps_none() {
+    start(1);
+    RaftOptions inMemory = RaftOptions.defaults().unsafeInMemory();
+    simulation.node(
+        IDS.get(2),
+        environment -> ReplicatedTopics.open(connect(environment, inMemory), "events", IDS));
 
     assertThat(publishAndSnapshot()).isGreaterThan(MESSAGES * MESSAGE_BYTES);
   }
