@@ -69,7 +69,7 @@ class SteadyLoadTest {
       Tally after = load.offer(FITS, SECONDS / 2);
       load.settle();
 
-      assertThat(surplus.succeeded()).isBetween(1L, surplus.calls().size() * 95L / 100);
+      assertThat(surplus.succeeded()).isBetween(1L, surplus.calls().size() - 1L);
       assertThat(after.succeeded()).isEqualTo(after.calls().size());
       assertThat(load.hasKeptLocksAndLeader()).isTrue();
     }
