@@ -8,7 +8,8 @@ import java.util.concurrent.TimeoutException;
 
 /**
  * The future of an asynchronous call. It completes with an answer, with that of the fallback, or
- * with a failure. If the caller completes it, it determines whether the reason was a time-out.
+ * with a failure. If the caller completes the future, this class determines whether the reason was
+ * a time-out.
  */
 abstract class CallResult<R> extends CallStage<R> {
   final Pipeline p;

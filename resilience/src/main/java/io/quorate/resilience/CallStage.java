@@ -8,8 +8,9 @@ import java.util.function.BiConsumer;
 import java.util.function.BiFunction;
 
 /**
- * The future of a call, or a dependent stage. It knows its dependent stages until the call ends,
- * because the JDK drops a value without notice if all of them have timed out or were cancelled.
+ * The future of a call, or a dependent stage. The future tracks its dependent stages until the call
+ * ends, because the JDK drops a value without notice if all of them have timed out or were
+ * cancelled.
  */
 class CallStage<R> extends CompletableFuture<R> {
   private record Link(CallStage<?> stage, Link next) {}

@@ -10,9 +10,9 @@ import java.util.concurrent.atomic.AtomicReferenceArray;
  *
  * <p>Guards nested by users' code do not know each other, and equal failures prove nothing: many
  * calls fail with the same status or constant exception. A call is part of an attempt if the
- * attempt started it, or if the attempt ends while the call reports its result. Both are determined
- * by the thread. This memory is used only when calls fail, and keeps no failure and no result
- * reachable.
+ * attempt started it, or if the attempt ends while the call reports its result. Both cases are
+ * recognized by the current thread. These records are used only when calls fail, and keep no
+ * failure and no result reachable.
  */
 final class GiveUps {
   private static final int SIZE = 256;

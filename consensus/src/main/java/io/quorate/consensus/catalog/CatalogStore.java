@@ -44,7 +44,7 @@ import java.util.function.UnaryOperator;
  * catalog/entry/KIND/NAME          an entry, or its tombstone
  * catalog/job/KIND/NAME            the record of a job
  * catalog/receipt/NODE/KIND/NAME   the outcome of a handoff
- * catalog/accepted/KIND/NAME       the holders of a closed entry that an operator has given up
+ * catalog/accepted/KIND/NAME       the holders of a closed entry whose loss an operator accepted
  * catalog/level/NODE               exists once the node declares its components
  * </pre>
  */
@@ -205,7 +205,10 @@ public final class CatalogStore {
         .thenCompose(result -> result);
   }
 
-  /** All founders declare a component at once, and each failed attempt takes room in every log. */
+  /**
+   * All initial members declare a component at once, and each failed attempt takes space in every
+   * log.
+   */
   private CompletableFuture<Void> backOff(int conflicts, long attemptNanos) {
     if (conflicts < CONFLICTS_WITHOUT_PAUSE) {
       return CompletableFuture.allOf();

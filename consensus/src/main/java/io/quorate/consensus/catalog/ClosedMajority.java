@@ -14,10 +14,10 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 
 /**
- * Keeps removals of unreachable nodes from taking the majority of a closed component. Such a
- * component is not repaired between two removals, so their losses add up. Pure.
+ * Prevents the removal of unreachable nodes from costing a closed component its majority. Such a
+ * component is not repaired between two removals, so the losses add up. Pure.
  *
- * @param accepted the holders of each entry whose data an operator has given up
+ * @param accepted the holders of each entry whose data loss an operator has accepted
  */
 public record ClosedMajority(Catalog catalog, SortedMap<ComponentId, Listing> accepted) {
   /** The reasons why {@code departing} must not leave. */

@@ -15,7 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 
 /**
- * Moves one component to other nodes, and stores the receipts that it gives. Any node that has the
+ * Moves one component to other nodes, and stores the component's receipts. Any node that has the
  * component open can do this, even under a leader of an earlier release.
  */
 public record Convergence(

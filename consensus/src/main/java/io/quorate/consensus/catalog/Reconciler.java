@@ -154,7 +154,8 @@ public final class Reconciler {
     if (list.joining().isEmpty() && !departing.isEmpty()) {
       Collections.reverse(order);
       if (!seen.working.isEmpty() && isStuck(list)) {
-        // A former leader may have taken them for dead. They need the list's group to hand off.
+        // A former leader may have treated these nodes as dead. They need the list's group to hand
+        // off.
         SortedSet<NodeId> all = new TreeSet<>(nodes);
         departing.stream().filter(node -> !seen.survey.isSilent(node.value())).forEach(all::add);
         plan.add(new Converge(OWN, all));

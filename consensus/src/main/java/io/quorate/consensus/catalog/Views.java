@@ -12,8 +12,8 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * The stores inside the coordination group. Their keys are agreed already, so a view is in the
- * catalog exactly while it has keys. Thread-safe.
+ * Lists and deletes views, the stores inside the coordination group. Their keys are replicated
+ * already, so a view is in the catalog exactly while it has keys. Thread-safe.
  */
 final class Views {
   static final String KIND = "view";

@@ -16,8 +16,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Agrees on the id of the cluster, under the key {@code cluster/id} of the coordination. The first
- * member that finds no id draws one, so a cluster of an earlier release gets its id with its first
- * upgraded node. Members that have the id write it back if a restore has replaced it. Thread-safe.
+ * member that finds no id generates a random one, so a cluster of an earlier release gets its id
+ * with its first upgraded node. Members that have the id write it back if a restore has replaced
+ * it. Thread-safe.
  */
 final class AgreedIdentity {
   private static final Logger log = LoggerFactory.getLogger(Cluster.class);
@@ -35,7 +36,10 @@ final class AgreedIdentity {
   /** See {@link ClusterId#founders}. */
   private final int founders;
 
-  /** False if the log is in memory. The id must then end with it, or no cluster could begin. */
+  /**
+   * False if the log is in memory. The id must then be lost with the log, or no cluster could be
+   * bootstrapped.
+   */
   private final boolean durable;
 
   AgreedIdentity(ClusterContext context, int founders, boolean durable) {

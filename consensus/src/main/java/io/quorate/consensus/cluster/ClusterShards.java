@@ -22,9 +22,9 @@ import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A sharded store as a component of its cluster, which forms the store if it is new. Shards cannot
- * move to a dead node, so a layout leaves out a minority that would block it. Such a node asks for
- * its shards when it returns. Thread-safe.
+ * A sharded store as a component of its cluster, which bootstraps the store if it is new. Shards
+ * cannot move to a dead node, so a layout leaves out a minority that would block it. Such a node
+ * asks for its shards when it returns. Thread-safe.
  */
 final class ClusterShards implements ClusterNode.Component {
   private static final Duration PATIENCE = Duration.ofSeconds(20);

@@ -21,9 +21,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * Calls founders that are not connected, so that a founder with an empty disk learns of its cluster
- * before it may begin another. The handshake carries the id; requests and answers are empty. Voters
- * make these calls, and learners while they have no leader. Owned by the scope.
+ * Probes the initial members (founders) that are not connected, so that a founder with an empty
+ * disk learns of its cluster before it may bootstrap another. The handshake carries the cluster id;
+ * requests and answers are empty. Voters always probe, and learners probe while they have no
+ * leader. Owned by the scope.
  */
 final class FounderCalls implements Responder<byte[], byte[]> {
   private static final String SERVICE = "quorate.founders";

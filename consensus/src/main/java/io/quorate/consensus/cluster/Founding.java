@@ -50,17 +50,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Gives new Raft groups their first members. Every node opens every group without members, and
- * receives the log if the group exists. A node founds a group only after enough other nodes have
- * reported that they have no log either, and no node has reported one. Silence proves nothing,
- * however long it lasts: while any known node is silent, a majority of the known nodes must report
- * an empty log. The founders also listen for calls of existing members first, and a founder that
- * has met a cluster never founds one.
+ * Bootstraps new Raft groups with their initial members. Every node opens every group without
+ * members, and receives the log if the group exists. A node bootstraps a group only after enough
+ * other nodes have reported that they have no log either, and no node has reported a log. An
+ * unreachable node may have a log, however long it stays unreachable: while any known node is
+ * unreachable, a majority of the known nodes must report an empty log. The initial members also
+ * wait for probes from existing members first, and a node that has been in contact with a cluster
+ * never bootstraps one.
  *
  * <p>The first voters of a later group are agreed in the coordination, under {@code first/GROUP},
  * as names separated by commas. The key {@code begun/GROUP} exists once the group has committed an
- * entry; from then on, only all members together can found it again. Other components have the key
- * {@code begun/KIND/NAME} once they have been ready. Thread-safe.
+ * entry; from then on, only all members together can bootstrap the group again. Other components
+ * have the key {@code begun/KIND/NAME} once they have been ready. Thread-safe.
  */
 final class Founding {
   private static final Logger log = LoggerFactory.getLogger(Cluster.class);
@@ -89,7 +90,7 @@ final class Founding {
         coordination.all().view(Codec.STRING.encode("begun/"), Codec.STRING, Codec.STRING);
   }
 
-  /** The records of founding are small, and nodes with full disks need them too. */
+  /** The bootstrap records are small, and nodes with full disks need them too. */
   private static CompletableFuture<Void> create(
       ConsistentStore<String, String> store, String key, String value) {
     return store
@@ -101,7 +102,7 @@ final class Founding {
         .thenRun(() -> {});
   }
 
-  /** Returns whether the cluster has begun, and this node has heard of it. */
+  /** Returns whether the cluster has been bootstrapped, and this node knows that. */
   boolean hasLog() {
     return hasLog(coordination.node());
   }
@@ -115,7 +116,7 @@ final class Founding {
   }
 
   /**
-   * The conditions on which a new cluster begins.
+   * The conditions for bootstrapping a new cluster.
    *
    * @param expected the number of founders that must run
    * @param known the number of nodes that the settings name at least, this one included

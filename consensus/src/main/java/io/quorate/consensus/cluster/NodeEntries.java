@@ -34,8 +34,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The addresses, zones and labels of the listed nodes, under the keys {@code entry/NODE} of the
- * coordination. Each member keeps its own entry true. A missing entry, such as that of a node of
- * {@code 4aa5a810}, is made from the node's report. Owned by the scope, unless stated otherwise.
+ * coordination. Each member keeps its own entry up to date. A missing entry, such as that of a node
+ * of {@code 4aa5a810}, is made from the node's report. Owned by the scope, unless stated otherwise.
  */
 final class NodeEntries {
   private static final Logger log = LoggerFactory.getLogger(Cluster.class);

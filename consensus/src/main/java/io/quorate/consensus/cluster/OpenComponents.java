@@ -51,7 +51,9 @@ final class OpenComponents {
     private final ComponentId id;
     private final Lifecycle component;
 
-    /** True if the node has opened the store by itself. Its trouble then stops no traffic. */
+    /**
+     * True if the node has opened the store by itself. A problem of such a store stops no traffic.
+     */
     private final boolean maintained;
 
     private final Deque<Registration> registrations = new ConcurrentLinkedDeque<>();

@@ -19,8 +19,9 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /**
- * Tries the service of a node with a linearizable read of the coordination group. Only probes begin
- * a read, so a cluster without probes stays idle. Owned by the scope, unless stated otherwise.
+ * Checks that a node can serve requests, with a linearizable read of the coordination group. Only
+ * probes begin a read, so a cluster without probes stays idle. Owned by the scope, unless stated
+ * otherwise.
  */
 final class ReadMonitor {
   private static final byte[] KEY = Codec.STRING.encode("cluster/id");
@@ -110,7 +111,7 @@ final class ReadMonitor {
         });
   }
 
-  /** Trouble that all nodes share, such as overload, must not take them all out of service. */
+  /** A problem that all nodes share, such as overload, must not take them all out of service. */
   private void judge(Attempts open) {
     if (attempts != open) {
       return;

@@ -30,9 +30,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Opens the stores of the catalog that the application has left closed on this node, on bytes. They
- * are then repaired, moved and backed up like open ones. Owned by the scope, unless stated
- * otherwise.
+ * Opens the stores of the catalog that the application has left closed on this node, with raw bytes
+ * as keys and values. These stores are then repaired, moved and backed up like open ones. Owned by
+ * the scope, unless stated otherwise.
  *
  * <p>A store stays closed while a reachable member could not open it, because that member runs an
  * earlier release or lacks the store's module. The store's moves would otherwise wait for it.
@@ -40,7 +40,7 @@ import org.slf4j.LoggerFactory;
 final class StoreMaintainer {
   private static final Logger log = LoggerFactory.getLogger(Cluster.class);
 
-  /** Spares the files a second reading if the application opens its stores after the start. */
+  /** Avoids reading the files twice if the application opens its stores after the start. */
   private static final long GRACE_NANOS = 2_000_000_000L;
 
   private static final long RETRY_NANOS = 5_000_000_000L;

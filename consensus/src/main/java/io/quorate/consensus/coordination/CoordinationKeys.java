@@ -24,7 +24,9 @@ final class CoordinationKeys implements OwnKeys {
   private static final Pattern OF_NODES =
       Pattern.compile("(nodes|entry|cluster|first|begun|catalog)/");
 
-  /** An old tombstone would delete live files, and old holders would hide data. */
+  /**
+   * Restoring an old tombstone would delete live files, and restoring old holders would hide data.
+   */
   private static final Pattern BOUND = Pattern.compile("catalog/(entry|receipt|level)/");
 
   /** Covers a kind and a name. */

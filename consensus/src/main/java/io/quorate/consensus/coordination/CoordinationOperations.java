@@ -147,7 +147,7 @@ final class CoordinationOperations implements Operable {
 
   /**
    * Takes a lock from its holder, whose next renewal fails. The key stays for the rest of its time
-   * to live, so that the next holder comes only after this one has given up.
+   * to live, so that the next holder comes only after the former holder has stopped.
    */
   private CompletableFuture<Report> release(Report arguments, int attempts) {
     String key = arguments.text("lock");
@@ -231,7 +231,7 @@ final class CoordinationOperations implements Operable {
 
   @Override
   public Optional<Recoverable> recoverable() {
-    // The record of a job names a checkpoint, so both go back together.
+    // The record of a job names a checkpoint, so both are restored together.
     return Optional.of(
         new StoreRecovery(
             access, CoordinationOperations::chosenBy, key -> startsWith(key, CatalogStore.JOBS)));

@@ -42,7 +42,10 @@ final class LimitCore {
 
   private static final int PART_OF_FREE = 8;
 
-  /** Permits that a crashed process has reserved for such a period are missed for long. */
+  /**
+   * With a period this long, the permits that a crashed process has reserved stay unavailable for a
+   * long time.
+   */
   private static final long LONG_PERIOD_NANOS = 600_000_000_000L;
 
   /** For this part of a long period, a new process reserves few permits. */
@@ -102,13 +105,13 @@ final class LimitCore {
   private final LimitDemand demand;
   private final RecentUse recent;
 
-  /** Until this time, this process may be one that crashes again and again after its start. */
+  /** Until this time, this process may be in a crash loop. */
   private final long provenNanos;
 
   private State state = State.IDLE;
   private Optional<Pending> pending = Optional.empty();
 
-  /** The number that this process names. */
+  /** The number of permits that this process announces as the limit. */
   private long named;
 
   /** The last name that was written; its number differs from {@link #named} until the next. */
@@ -162,7 +165,7 @@ final class LimitCore {
     return announced;
   }
 
-  /** Names another number, which the next update puts in force for all processes. */
+  /** Announces another number of permits, which the next update puts in force for all processes. */
   void name(long permits) {
     named = permits;
     limit = permits;

@@ -58,7 +58,7 @@ final class LimitDriver {
   private final LimitDemand demand;
   private final CompletableFuture<Void> released = new CompletableFuture<>();
 
-  /** The waiting callers in their order, each with the timer that ends its patience. */
+  /** The waiting callers in their order, each with the timer that ends its wait. */
   private final Map<Waiting, EventLoop.Timer> waiting = new LinkedHashMap<>();
 
   /** The limit in force, for other threads. */
@@ -105,7 +105,7 @@ final class LimitDriver {
     return this;
   }
 
-  /** Makes {@code permits} the number that this process names. */
+  /** Makes {@code permits} the limit that this process announces. */
   void name(long permits) {
     scope.execute(
         () -> {
@@ -129,7 +129,7 @@ final class LimitDriver {
     return false;
   }
 
-  /** Waits for permits until the patience ends, or until {@code callerClosed} is true. */
+  /** Waits for permits until the timeout, or until {@code callerClosed} is true. */
   CompletableFuture<Boolean> acquire(
       long permits, long patienceNanos, BooleanSupplier callerClosed) {
     Waiting caller = new Waiting(permits, new Reply<>(environment), callerClosed);
@@ -241,7 +241,7 @@ final class LimitDriver {
     phase = Phase.RESERVING;
     requested = false;
     roundNanos = scope.nowNanos();
-    // The condition of a write detects an outdated state, so the own replica may answer.
+    // The condition of a write detects an outdated state, so the local replica may answer.
     Read mode = core.isFar() && !failing ? Read.atLeast(writtenIndex) : Read.LINEARIZABLE;
     scope.then(
         advanceLogTime().thenCompose(advanced -> read(mode)),

@@ -11,8 +11,8 @@ import java.util.TreeMap;
 /** The stored state of a limit, as seen by one process; see {@link LimitKeys}. Immutable. */
 final class LimitUse {
   /**
-   * The number of permits that a process names. The name with the highest rank is in force, and the
-   * lower number among names of equal rank.
+   * The number of permits that a process announces as the limit. The name with the highest rank is
+   * in force, and the lower number among names of equal rank.
    */
   record Name(long rank, long permits) {
     static final Comparator<Name> PRECEDENCE =

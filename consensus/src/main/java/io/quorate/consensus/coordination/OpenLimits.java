@@ -20,7 +20,7 @@ import java.util.random.RandomGenerator;
 
 /**
  * The limits that one {@link Coordination} has open. A name and a period have one driver, which
- * names the number of the latest call that has not been closed. Thread-safe.
+ * announces the number of permits of the latest call that has not been closed. Thread-safe.
  */
 final class OpenLimits {
   private static final Duration MIN_PERIOD = Duration.ofMillis(100);

@@ -537,7 +537,7 @@ final class ReconcilerDriver {
       List<NodeId> heirs = new ArrayList<>(group.status().configuration().voters());
       heirs.retainAll(nodes);
       heirs.remove(environment.self());
-      // The heir may be unable too, so the voters take turns.
+      // The successor may be unable to lead too, so the voters take turns.
       Collections.rotate(heirs, transfers++);
       return firstWorking(1, heirs)
           .thenCompose(

@@ -8,7 +8,7 @@ import io.quorate.core.callback.Reply;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 
-/** The beginning and the end of a process's part in an election. Thread-safe. */
+/** Tracks the start and the end of a process's candidacy in an election. Thread-safe. */
 final class Participation {
   private final Environment environment;
   private final CompletableFuture<Void> ready = new CompletableFuture<>();

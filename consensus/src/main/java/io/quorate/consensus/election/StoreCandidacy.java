@@ -22,7 +22,7 @@ import java.util.function.Consumer;
 
 /**
  * An election among all users of a store: the process that keeps a value under the election's key
- * leads. Guarded by itself.
+ * leads. Guarded by its own monitor.
  */
 final class StoreCandidacy implements Candidacy {
   private static final Duration PATIENCE = Duration.ofMinutes(10);

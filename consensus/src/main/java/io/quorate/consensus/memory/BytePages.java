@@ -10,7 +10,7 @@ import java.util.List;
  * moves these arrays once or twice and then leaves them in place, whereas it would copy many small
  * ones at each pause until they are released.
  *
- * <p>Contents are addressed by a place, a number that stands for the page and the offset in it.
+ * <p>Contents are addressed by a place: a number that encodes the page and the offset in it.
  *
  * <p>Released bytes will be overwritten: readers must copy them.
  */
@@ -73,7 +73,7 @@ public final class BytePages {
         used.used = 0;
         return used;
       }
-      // The page is from a time with less contents: no later page will be as small.
+      // The page was allocated when there was less data: no later page will be as small.
     }
     return new Page(size);
   }

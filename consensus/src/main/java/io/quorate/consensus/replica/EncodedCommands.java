@@ -5,8 +5,8 @@ import io.quorate.core.codec.ByteReader;
 import java.util.List;
 
 /**
- * An {@link OwnMachine} that applies commands where they lie in the log. Decoding them first would
- * copy each value on each replica.
+ * An {@link OwnMachine} that applies encoded commands in place. Decoding them first would copy each
+ * value on each replica.
  *
  * @param <R> the type of results
  */

@@ -25,9 +25,9 @@ public interface OwnFrozen extends Frozen {
   }
 
   /**
-   * The task to run once the snapshot is durable and older ones no longer count. It may wait behind
-   * the snapshots of other groups, so it must not refer to this state, which the memory budget no
-   * longer counts by then.
+   * The task to run once the snapshot is durable and older ones are obsolete. The task may wait
+   * behind the snapshots of other groups, so it must not refer to this state, which the memory
+   * budget no longer counts by then.
    */
   Runnable cleanup();
 }

@@ -17,7 +17,8 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * This node's part in a group, without the measures that protect the group from users' code.
+ * The library's internal access to this node's replica of a group, without the safeguards that
+ * protect the group from users' code.
  *
  * @param <C> the type of commands
  * @param <R> the type of results

@@ -2,7 +2,7 @@ package io.quorate.consensus.replica;
 
 /**
  * The two ranges of a store's versions. A version is the index of the entry that wrote the value.
- * Archives up to 0f55ed9e do not tell how far their log had come, so a store that restores one
+ * Archives up to 0f55ed9e do not record the last index of their log, so a store that restores one
  * moves to the upper range, where a version is that index plus {@link #UPPER}.
  */
 public final class VersionRange {

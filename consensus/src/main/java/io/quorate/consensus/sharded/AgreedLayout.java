@@ -65,7 +65,10 @@ final class AgreedLayout implements Registration {
 
   private record Current() implements Reading {}
 
-  /** The value has gone back, usually because its store was restored from a backup. */
+  /**
+   * The value has reverted to an older layout, usually because its store was restored from a
+   * backup.
+   */
   private record Outdated() implements Reading {}
 
   /** The value is the layout of another store with the same name. */
@@ -272,7 +275,7 @@ final class AgreedLayout implements Registration {
 
   /** Applies {@code change} to the agreed layout; the shards move afterwards. */
   CompletableFuture<Change> write(UnaryOperator<ShardLayout> change) {
-    // Taken before the read, so that only a value that has gone back can be older.
+    // Taken before the read, so that only a value that has been reverted can be older.
     ShardLayout known = newest;
     return agreed
         .read()

@@ -5,8 +5,8 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * Locks that a transaction has taken before its function runs, since other operations came first
- * several times.
+ * Locks that a transaction has taken before its function runs, because several optimistic attempts
+ * have conflicted.
  *
  * @param id the id of the transaction
  * @param home the shard that will decide

@@ -15,14 +15,17 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.Predicate;
 
 /**
- * Ends the locks of transactions. The home shard of a transaction knows its verdict, so any node
- * can complete a committed transaction, and abort one whose caller has died. Thread-safe.
+ * Resolves the locks of transactions. The home shard of a transaction knows its verdict, so any
+ * node can complete a committed transaction, and abort one whose caller has died. Thread-safe.
  */
 final class LockBreaker {
   /** The time after which a transaction that has not ended is aborted. */
   static final Duration PATIENCE = Duration.ofSeconds(2);
 
-  /** A transaction has at least as many looks at its lock, since slow links delay it too. */
+  /**
+   * The minimum number of checks of a lock before its transaction is aborted, since slow links
+   * delay the transaction too.
+   */
   private static final int MIN_LOOKS = 6;
 
   private static final long POLL_NANOS = 25_000_000;
@@ -35,7 +38,7 @@ final class LockBreaker {
 
   private final Shards shards;
 
-  /** The version of a lock, when it was first seen, and the number of looks since. */
+  /** The version of a lock, the time at which it was first seen, and the number of checks since. */
   private record Seen(long version, long sinceNanos, int looks) {}
 
   LockBreaker(Shards shards) {
@@ -85,7 +88,7 @@ final class LockBreaker {
             ended ->
                 ended
                     ? CompletableFuture.completedFuture(false)
-                    // A verdict is forgotten only after all locks are gone.
+                    // A verdict is deleted only after all locks are gone.
                     : isLocked(shard, locks.firstKey(), version));
   }
 
@@ -113,7 +116,7 @@ final class LockBreaker {
                 return CompletableFuture.completedFuture(null);
               }
               Versioned<byte[]> lock = found.get();
-              // Another transaction has its own time.
+              // A different transaction gets its own timeout.
               long nowNanos = shards.scope().nowNanos();
               Seen seen =
                   lock.version() == before.version

@@ -24,8 +24,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Ends the transactions in one shard whose callers have died. Each replica notes the locks and the
- * commits that it applies, and the leader resolves those that stay for too long. Without any, the
- * sweeper has no timer and sends nothing.
+ * commits that it applies, and the leader resolves those that stay for too long. Without locks or
+ * commits, the sweeper has no timer and sends nothing.
  */
 final class LockSweeper implements OwnKeys {
   private static final Logger log = LoggerFactory.getLogger(LockSweeper.class);
@@ -34,8 +34,8 @@ final class LockSweeper implements OwnKeys {
   private static final long SUSPECT_NANOS = 1_000_000_000L;
 
   /**
-   * The age at which a commit is forgotten. No request to abort it is in flight by then, whose
-   * verdict could mislead a caller that has lost the answer to its decision.
+   * The age at which a commit is deleted. By then, no request to abort it is in flight; the verdict
+   * of such a request could mislead a caller that has lost the answer to its decision.
    */
   private static final long FORGET_NANOS = 45_000_000_000L;
 

@@ -46,7 +46,7 @@ import java.util.stream.IntStream;
 final class ShardBackup implements Recoverable {
   private static final int VERSION = 1;
 
-  /** Ends the pause of an operator who has gone, before waiting transactions are refused. */
+  /** Ends a pause that the operator has abandoned, before waiting transactions are refused. */
   private static final Duration PAUSE_TTL = Duration.ofSeconds(8);
 
   /** The round trips from the pause to its end, by which a slow link lengthens the pause. */

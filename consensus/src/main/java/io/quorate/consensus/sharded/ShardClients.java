@@ -15,7 +15,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * The access of this node to the shards that it uses. An open client asks for the members of its
+ * Caches this node's clients of the shards that it uses. An open client asks for the members of its
  * shard from time to time, so unused clients are closed. Thread-safe.
  */
 final class ShardClients {

@@ -27,10 +27,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The replicas of shards on this node. The layout is the goal, the members of each Raft group are
- * the fact: this node opens the replicas that it should have, the leader of each shard changes the
- * members of its group, and a replica that is in neither of both is deleted. So a move continues
- * after the failure of any node. Owned by the loop.
+ * Hosts the replicas of shards on this node. The layout is the desired state, and the membership of
+ * each Raft group is the actual state. This node opens the replicas that it should have, the leader
+ * of each shard changes the members of its group, and a replica that is in neither the layout nor
+ * the group is deleted. So a move continues after the failure of any node. Owned by the loop.
  */
 final class ShardHost implements AgreedLayout.Follower {
   private static final Logger log = LoggerFactory.getLogger(ShardHost.class);
@@ -67,7 +67,7 @@ final class ShardHost implements AgreedLayout.Follower {
   private final SortedMap<Integer, Replica> replicas = new TreeMap<>();
   private final SortedSet<Integer> deleting = new TreeSet<>();
 
-  /** Shards that were opened in vain, in the order in which they are tried again. */
+  /** Shards that were opened but received no data, in the order in which they are retried. */
   private final Set<Integer> postponed = new LinkedHashSet<>();
 
   private ShardLayout layout;
@@ -211,7 +211,7 @@ final class ShardHost implements AgreedLayout.Follower {
 
   /**
    * Opens all replicas with data on this node. Some may have moved away while it was down, and are
-   * deleted in order.
+   * then deleted in an orderly way.
    */
   private void begin(SortedSet<String> groups, Throwable failure) {
     if (failure != null) {
@@ -366,7 +366,9 @@ final class ShardHost implements AgreedLayout.Follower {
     return backlog.isEmpty();
   }
 
-  /** Succeeds if this node has all its shards; otherwise is refused with why not. Thread-safe. */
+  /**
+   * Succeeds if this node has all its shards; otherwise is refused with the reason. Thread-safe.
+   */
   CompletableFuture<Void> caughtUp() {
     String reason = backlog;
     return reason.isEmpty() ? CompletableFuture.completedFuture(null) : AgreedLayout.notYet(reason);
@@ -441,7 +443,7 @@ final class ShardHost implements AgreedLayout.Follower {
     return moved.whenCompleteAsync((done, failure) -> moves--, loop);
   }
 
-  /** Leaves {@code replica} alone until {@code work} has ended. */
+  /** Starts no other work on {@code replica} until {@code work} has ended. */
   private void begin(Replica replica, CompletableFuture<Void> work) {
     replica.busy = true;
     work.whenCompleteAsync(

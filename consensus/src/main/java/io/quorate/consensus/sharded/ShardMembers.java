@@ -20,7 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.ConcurrentSkipListSet;
 
-/** Asks nodes for the members of the groups of a sharded store, as they know them. */
+/** Queries nodes for their view of the membership of a sharded store's groups. */
 final class ShardMembers {
   private final NodeQueries queries;
 
@@ -67,7 +67,7 @@ final class ShardMembers {
   }
 
   /**
-   * Leads the clients of {@code shard} on this node to its present members, if the shard has not
+   * Directs the clients of {@code shard} on this node to its present members, if the shard has not
    * begun to move to any of its owners.
    *
    * @return whether an owner knows the members, so that no search was necessary
@@ -117,7 +117,8 @@ final class ShardMembers {
   }
 
   /**
-   * Succeeds if all shards have the members of {@code layout}; otherwise is refused with why not.
+   * Succeeds if all shards have the members of {@code layout}; otherwise is refused with the
+   * reason.
    */
   CompletableFuture<Void> confirm(ShardLayout before, ShardLayout layout) {
     long startNanos = environment.clock().monotonicNanos();

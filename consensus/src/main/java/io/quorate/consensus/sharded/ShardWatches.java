@@ -82,7 +82,10 @@ final class ShardWatches<K, V> implements StoreWatch {
     }
   }
 
-  /** Queues the change of a value; locks of transactions are no changes. Call this on a loop. */
+  /**
+   * Queues the change of a value; locks of transactions do not count as changes. Call this on a
+   * loop.
+   */
   void accept(ShardWatch source, StoreEvent<byte[], byte[]> event) {
     if (event instanceof StoreEvent.Put<byte[], byte[]> put && !StoredKey.isValue(put.key())
         || event instanceof StoreEvent.Deleted<byte[], byte[]> deleted

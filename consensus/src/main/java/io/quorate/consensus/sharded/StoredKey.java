@@ -7,8 +7,9 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * The keys in the store of a shard. A user's key has one for its value, and one for the lock of a
- * transaction directly before it, so that both can be read at the same moment.
+ * Encodes the keys in the store of a shard. Each user key maps to two stored keys: one for its
+ * value and, directly before it, one for a transaction's lock, so that both can be read at the same
+ * moment.
  *
  * <pre>
  * bytes  field

@@ -21,7 +21,7 @@ final class TransactionCall<K, V, T> {
   /** The time after which no further attempt begins, unless there were few. */
   private static final Duration PATIENCE = Duration.ofSeconds(10);
 
-  /** On slow links, a call has so many attempts unless they take {@link #MAX_PATIENCE}. */
+  /** On slow links, a call has this many attempts unless they take {@link #MAX_PATIENCE}. */
   private static final int MIN_ATTEMPTS = 30;
 
   private static final Duration MAX_PATIENCE = Duration.ofMinutes(1);

@@ -64,10 +64,10 @@ final class Transactions {
   }
 
   /**
-   * As above. Versions never return, so a value that is the same in two looks did not change in
+   * As above. Versions are never reused, so a value that is the same in two reads did not change in
    * between. A key without a value may have had one, unless its shard has not changed at all.
    *
-   * @param before the index of its shard for each key that had no value at the last look
+   * @param before the index of its shard for each key that had no value at the last read
    */
   private CompletableFuture<Boolean> areCurrent(
       Footprint footprint, SortedMap<byte[], Long> before, int looks) {

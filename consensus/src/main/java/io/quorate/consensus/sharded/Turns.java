@@ -14,9 +14,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves the transactions that contend for a key in the order of their arrival. They wait in a line
- * at the leader of the key's shard. A turn only reduces conflicts: safety never depends on it, and
- * callers of earlier releases ignore it. Thread-safe.
+ * Serves the transactions that contend for a key in the order of their arrival. They wait in a
+ * queue at the leader of the key's shard. A turn only reduces conflicts: safety never depends on
+ * it, and callers of earlier releases ignore it. Thread-safe.
  */
 final class Turns {
   /** The longest wait for a turn. */
@@ -41,7 +41,7 @@ final class Turns {
     this.shards = shards;
   }
 
-  /** Returns a key of {@code footprint} for which transactions of this node stand in line. */
+  /** Returns a key of {@code footprint} for which transactions of this node are queued. */
   synchronized Optional<byte[]> contendedKey(Footprint footprint) {
     return contended.isEmpty()
         ? Optional.empty()

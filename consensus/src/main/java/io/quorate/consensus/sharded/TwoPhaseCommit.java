@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
  * </ol>
  */
 final class TwoPhaseCommit {
-  /** No release forgets a commit sooner than this. */
+  /** No release deletes the verdict of a commit sooner than this. */
   private static final long REMEMBERED_NANOS = 30_000_000_000L;
 
   private static final Logger log = LoggerFactory.getLogger(TwoPhaseCommit.class);
@@ -193,7 +193,7 @@ final class TwoPhaseCommit {
                     : is(new Failed(Failures.cause(failure))));
   }
 
-  /** Aborts the transaction unless it has committed, and finds out which of both has happened. */
+  /** Aborts the transaction unless it has committed, and determines the outcome. */
   private CompletableFuture<Outcome> recover(InDoubt doubt) {
     return CompletableFuture.completedFuture(hold.id())
         .thenCompose(id -> locks.abort(home, id))
@@ -202,7 +202,8 @@ final class TwoPhaseCommit {
   }
 
   /**
-   * A commit is forgotten once all its locks are gone, so only a lock proves that there was none.
+   * The verdict of a commit is deleted once all its locks are gone, so only a remaining lock proves
+   * that there was no commit.
    */
   private CompletableFuture<Outcome> withoutVerdict(InDoubt doubt) {
     SortedMap<byte[], Long> keys = lockedKeys();
@@ -220,13 +221,13 @@ final class TwoPhaseCommit {
         .thenCompose(
             found -> {
               if (found.isEmpty()) {
-                // Only a commit is forgotten so soon.
+                // Only the verdict of a commit is deleted so soon.
                 return is(isOld() ? doubt : new Committed());
               }
               if (Verdict.isCommit(found.get().value())) {
                 return is(new Committed());
               }
-              // A delayed abort may have taken the place of a commit that was forgotten.
+              // A delayed abort may have replaced the deleted verdict of a commit.
               return clock.monotonicNanos() - startNanos < REMEMBERED_NANOS
                   ? is(new Conflict())
                   : withoutVerdict(doubt);
@@ -278,8 +279,8 @@ final class TwoPhaseCommit {
   }
 
   /**
-   * Returns whether an abort of this transaction may be forgotten soon. The monotonic clock may
-   * stand still while a machine is suspended.
+   * Returns whether the verdict of an abort of this transaction may be deleted soon. The monotonic
+   * clock may stand still while a machine is suspended.
    */
   private boolean isOld() {
     Duration limit = LockBreaker.MEMORY.dividedBy(2);

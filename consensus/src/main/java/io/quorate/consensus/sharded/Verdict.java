@@ -9,8 +9,8 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The end of a transaction, stored in its home shard. A commit is remembered until all shards have
- * applied it; without a verdict, nothing may be applied.
+ * The decision to commit or abort a transaction, stored in its home shard. A commit is kept until
+ * all shards have applied it; without a verdict, nothing may be applied.
  *
  * @param committed false if the transaction was aborted
  * @param locked the keys that the transaction has locked in other shards

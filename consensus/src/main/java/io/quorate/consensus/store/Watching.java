@@ -10,7 +10,10 @@ import io.quorate.core.callback.Reply;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 
-/** A watcher, which may first have to determine the present index. Thread-safe. */
+/**
+ * An open watch of a store, which may have to determine the current index before it starts.
+ * Thread-safe.
+ */
 final class Watching implements StoreWatch, Access.PageReader {
   private final Access access;
   private final KeyFilter filter;

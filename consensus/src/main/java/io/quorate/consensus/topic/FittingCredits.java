@@ -9,9 +9,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Gives subscriptions fewer credits where messages are large: a topic may hold more than the heap,
- * and what a subscriber has not settled yet is in the heap. A subscription that is repeated gets
- * the same credits again. Thread-safe.
+ * Reduces the credits of subscriptions to topics with large messages: a topic may be larger than
+ * the heap, and a subscriber's unsettled messages are in the heap. A repeated subscription gets the
+ * same credits again. Thread-safe.
  */
 final class FittingCredits {
   private static final int MAX_REMEMBERED = 65_536;
@@ -25,7 +25,8 @@ final class FittingCredits {
   private final Map<String, Integer> given = new LinkedHashMap<>();
 
   /**
-   * @param bytes which the messages of one subscription may take, unless it has a single one
+   * @param bytes the memory that the messages of one subscription may take, unless there is only
+   *     one message
    */
   FittingCredits(long bytes) {
     this.bytes = bytes;
@@ -45,7 +46,10 @@ final class FittingCredits {
         .orElse(0);
   }
 
-  /** {@code wish} with as many credits as fit, if messages have {@code meanBytes} on average. */
+  /**
+   * Returns {@code wish} with as many credits as fit, if messages have {@code meanBytes} on
+   * average.
+   */
   synchronized BrokerCommand.Subscribe fit(BrokerCommand.Subscribe wish, long meanBytes) {
     String key = wish.session() + " " + wish.subscription();
     int credits =

@@ -54,7 +54,7 @@ final class GuestBroker implements Broker, WindowedBroker {
   private final FittingCredits credits;
   private final FastSubscribers fast;
 
-  /** True once a member has confirmed that the group takes messages for later. */
+  /** True once a member has confirmed that the group supports delayed messages. */
   private volatile boolean knowsTime;
 
   /** Creates the broker for a bus whose calls end within {@code timeout}. */
@@ -148,7 +148,7 @@ final class GuestBroker implements Broker, WindowedBroker {
   }
 
   /**
-   * Lets a member check that the group supports messages for later. The command has no messages, so
+   * Lets a member check that the group supports delayed messages. The command has no messages, so
    * it can be repeated at another member.
    */
   private CompletableFuture<Void> enableScheduling(String topic, Duration patience) {
@@ -173,7 +173,10 @@ final class GuestBroker implements Broker, WindowedBroker {
             });
   }
 
-  /** The question finds a member that runs, since a command for a dead one is indeterminate. */
+  /**
+   * The query finds a running member first, since a command to a dead member would have an unknown
+   * outcome.
+   */
   private CompletableFuture<List<Outcome>> throughMember(
       TopicPattern topics, BrokerCommand command, Duration patience) {
     long beganNanos = scope.nowNanos();

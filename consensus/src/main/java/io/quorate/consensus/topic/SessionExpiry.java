@@ -14,7 +14,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Ends silent sessions on the leader, a moment before every replica would do so by itself. Only the
- * deliveries in the hands of their subscribers then count as failed; see {@link Farewell}.
+ * deliveries that subscribers are processing then count as failed; see {@link Farewell}.
  */
 final class SessionExpiry {
   private static final Logger log = LoggerFactory.getLogger(SessionExpiry.class);

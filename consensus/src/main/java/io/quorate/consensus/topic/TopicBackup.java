@@ -26,7 +26,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Writes topics with their groups and their messages for later. The format is a {@link BlockStream}
+ * Writes topics with their groups and their delayed messages. The format is a {@link BlockStream}
  * of magic "QRT2". Each block is a {@link BrokerCommand}, and the last one is empty. A {@code Seek}
  * gives the positions of a group. "QRT1" had neither these nor the sequences of messages.
  *
@@ -109,8 +109,8 @@ final class TopicBackup {
   }
 
   /**
-   * A group skips settled messages only if they come first, so the messages for later follow them.
-   * Those that became due meanwhile are found by reading the partitions further.
+   * A group skips settled messages only if they come first, so the delayed messages follow them.
+   * Messages that became due meanwhile are found by reading the partitions further.
    */
   private CompletableFuture<Void> add(TopicStatus topic) throws IOException {
     SortedMap<String, List<Long>> groups = new TreeMap<>();

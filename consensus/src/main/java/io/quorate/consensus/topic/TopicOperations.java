@@ -34,7 +34,9 @@ import java.util.concurrent.ConcurrentSkipListSet;
 
 /** The report and the actions of replicated topics. Actions block their callback thread. */
 final class TopicOperations implements Operable {
-  /** The group whose position in a dead-letter topic marks the letters that were sent again. */
+  /**
+   * The group whose position in a dead-letter topic marks the dead letters that were republished.
+   */
   private static final String RESENT = "quorate-resent";
 
   private static final String REASON_HEADERS = "quorate-dead-letter-";
@@ -42,7 +44,10 @@ final class TopicOperations implements Operable {
 
   private final TopicPages pages;
 
-  /** The topics whose letters are being sent; the work goes on if its operator leaves. */
+  /**
+   * The topics whose dead letters are being republished. The work continues if the operator
+   * disconnects.
+   */
   private final Set<String> resending = new ConcurrentSkipListSet<>();
 
   TopicOperations(TopicPages pages) {

@@ -6,7 +6,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.random.RandomGenerator;
 
-/** Faults at the moments of the application's work that a random time would rarely hit. */
+/**
+ * Injects faults at specific moments of the application's work, which a random time would rarely
+ * hit.
+ */
 final class AimedFaults<S> {
   private static final int CRASHES = 3;
   private static final Duration PATIENCE = Duration.ofSeconds(5);

@@ -10,7 +10,10 @@ import java.util.random.RandomGenerator;
 final class Availability<S> {
   private static final long SETTLING_NANOS = 15_000_000_000L;
 
-  /** A life has about a hundred probes, too few to tell fewer failures from a share of 1 %. */
+  /**
+   * A simulation run has about a hundred probes, too few to distinguish fewer failures from a rate
+   * of 1 %.
+   */
   private static final int MIN_FAILURES = 3;
 
   private final Site<S> site;

@@ -10,7 +10,7 @@ import java.util.random.RandomGenerator;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** The operator's backups and restores. */
+/** Performs the operator's backups and restores. */
 final class Backups<S> {
   private static final Pattern UNREAD =
       Pattern.compile("(?:No report from|was saved without) ([^.]+)\\.");
@@ -163,7 +163,7 @@ final class Backups<S> {
     if (archive != null) {
       load(archive.beganNanos());
     }
-    // The new cluster owes every write from now on.
+    // The new cluster must keep every write from now on.
     site.life.losses.healthy(site.simulation.nowNanos(), site.members.size());
     site.loaded = true;
   }

@@ -12,7 +12,10 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 
-/** The calls of the application's callbacks in one life, and the moments at which faults aim. */
+/**
+ * Tracks the calls of the application's callbacks in one simulation run, and the moments that
+ * faults target.
+ */
 final class Callbacks<S> {
   /** A callback that fails so often and never succeeds is broken, whatever the faults. */
   private static final int MAX_FAILURES = 20;

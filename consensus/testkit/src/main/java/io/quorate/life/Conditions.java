@@ -7,7 +7,10 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.random.RandomGenerator;
 
-/** Hardships that last through the operator's next commands. Methods return whether they apply. */
+/**
+ * Injects adverse conditions that persist during the operator's next commands. Each method returns
+ * whether its condition applies.
+ */
 final class Conditions<S> {
   /** Little data on slow links stands for much data on fast ones: a full copy takes 24 s. */
   private static final int LARGE_BYTES = 30_000_000;

@@ -7,7 +7,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.ToIntFunction;
 
-/** Derives from the occurrences in some lives what these lives have not tested. */
+/** Derives the untested cases from the event counts of some simulation runs. */
 final class Coverage {
   static final String RETURNED = " returned";
   static final String THREW = " threw";

@@ -8,7 +8,8 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 
 /**
- * The faults that are in force or will be soon. Each ends by itself, or when the operator mends it.
+ * The faults that are active or scheduled. Each fault ends by itself, or when the operator repairs
+ * it.
  */
 final class Faults<S> {
   private final Site<S> site;
@@ -65,7 +66,10 @@ final class Faults<S> {
         });
   }
 
-  /** Records a fault that has begun, and lasts until the operator mends it or runs the result. */
+  /**
+   * Records a fault that has begun, and lasts until the operator repairs it or runs the returned
+   * action.
+   */
   Runnable hold(Step step, List<Machine<S>> victims, Runnable end) {
     Fault fault = new Fault(step);
     fault.victims = victims;

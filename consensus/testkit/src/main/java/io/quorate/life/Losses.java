@@ -7,7 +7,10 @@ import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.ObjLongConsumer;
 
-/** The periods whose writes may be missing, because disks were destroyed or a command said so. */
+/**
+ * Tracks the periods whose writes may be missing, because disks were destroyed or a command
+ * reported a loss.
+ */
 final class Losses {
   private final Simulation simulation;
   private final List<Period> periods = new ArrayList<>();
@@ -113,7 +116,7 @@ final class Losses {
     backupListeners.forEach(listener -> listener.accept(sources));
   }
 
-  /** A fault has destroyed a disk, or a command has given one up. */
+  /** A fault has destroyed a disk, or a command has discarded one. */
   void diskDestroyed(List<SimDisk> surviving) {
     destroyed++;
     listeners.forEach(listener -> listener.accept(surviving, 0));
@@ -134,7 +137,7 @@ final class Losses {
     periods.add(ended(Durability.ONE_DISK, askedNanos, simulation.nowNanos()));
   }
 
-  /** A command has rebuilt the replicas of a disk that it had given up. */
+  /** A command has rebuilt the replicas of a disk that it had discarded. */
   void diskRebuilt() {
     destroyed = Math.max(0, destroyed - 1);
   }
@@ -151,14 +154,19 @@ final class Losses {
     return destroyed >= (fewestMembers < 3 ? 1 : 2);
   }
 
-  /** A command gives up the writes that have not reached {@code survivor}. */
+  /**
+   * Records that a command accepts the loss of the writes that have not reached {@code survivor}.
+   */
   void forced(SimDisk survivor) {
     unreplicated.add(ended(Durability.MAJORITY, healthyNanos, simulation.nowNanos()));
     recoveryListeners.forEach(listener -> listener.accept(survivor, healthyNanos));
     era |= 1;
   }
 
-  /** A command gives up all writes from {@code fromNanos} until the cluster is healthy again. */
+  /**
+   * Records that a command accepts the loss of all writes from {@code fromNanos} until the cluster
+   * is healthy again.
+   */
   void named(long fromNanos) {
     repairedNanos = Math.min(repairedNanos, fromNanos);
     periods.add(new Period(Durability.MAJORITY, fromNanos));

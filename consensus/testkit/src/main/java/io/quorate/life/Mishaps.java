@@ -10,7 +10,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.random.RandomGenerator;
 
-/** Lost disks, and nodes that start with the wrong files. */
+/** Injects the loss of disks, and starts nodes with the wrong files. */
 final class Mishaps<S> {
   private static final String STAGING = "staging-";
 

@@ -15,7 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 
-/** The operator's changes of the nodes. It repeats a command until the command succeeds. */
+/** Performs the operator's membership changes. Each command is repeated until it succeeds. */
 final class NodeChanges<S> {
   private static final int USAGE = 2;
   private static final Duration JAVA_TIMEOUT = Duration.ofMinutes(2);
@@ -133,8 +133,8 @@ final class NodeChanges<S> {
   }
 
   /**
-   * Faults may defeat the first attempt. Full disks and a dead minority may not defeat the later
-   * ones.
+   * Faults may defeat the first attempt. Full disks and a dead minority must not defeat later
+   * attempts.
    */
   private void insist(String command, Optional<Machine<S>> old) {
     old.ifPresent(site.leaving::add);
@@ -149,7 +149,7 @@ final class NodeChanges<S> {
         givenUp = true;
         site.life.losses.diskDestroyed(site.disks());
       }
-      // An earlier attempt has gone on by itself, and the node is no longer listed.
+      // An earlier attempt has completed in the background, and the node is no longer listed.
       boolean gone =
           attempt > 1 && result.code() == USAGE && result.text().contains("must be one of");
       if (result.code() == 0 || gone) {

@@ -7,7 +7,9 @@ import java.util.SplittableRandom;
 import java.util.random.RandomGenerator;
 import java.util.regex.Pattern;
 
-/** Performs the steps of a plan. The operator uses only the real commands, and believes them. */
+/**
+ * Performs the steps of a plan. The operator uses only the real commands, and trusts their output.
+ */
 final class Operator<S> {
   private static final List<Step> COMMANDS =
       List.of(Step.ADD, Step.REPLACE, Step.REMOVE, Step.BACKUP, Step.RESTORE);
@@ -205,7 +207,7 @@ final class Operator<S> {
     }
   }
 
-  /** Lets the faults run their course, and cures the cluster. */
+  /** Waits for the faults to end, and repairs the cluster. */
   void finish() {
     site.within(20, () -> !faults.arePassing());
     if (site.story.occurrences().containsKey(Step.NEXT_DAY.title())) {

@@ -10,7 +10,7 @@ import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 
 /**
- * The cluster and the steps of one life.
+ * The cluster and the steps of one simulation run.
  *
  * @param zones 0 for nodes without zones
  * @param roundTripMillis between zones; 0 within one site

@@ -6,7 +6,7 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 
-/** The operator's restarts, which rely on {@code can-stop} and {@code /ready}. */
+/** Performs the operator's restarts, which rely on {@code can-stop} and {@code /ready}. */
 final class Restarts<S> {
   private static final int OUTAGE_SECONDS = 20;
   private static final long ASKING_NANOS = 20_000_000_000L;
@@ -153,7 +153,10 @@ final class Restarts<S> {
     return replaceDisk(victim, Machine::switchOff);
   }
 
-  /** An allowed stop excuses only the writes that were acknowledged after the question. */
+  /**
+   * An allowed stop excuses only the writes that were acknowledged after the call of {@code
+   * can-stop}.
+   */
   private boolean replaceDisk(Machine<S> machine, Consumer<Machine<S>> stop) {
     long endNanos = site.simulation.nowNanos() + (site.members.size() < 3 ? 0 : ASKING_NANOS);
     while (true) {

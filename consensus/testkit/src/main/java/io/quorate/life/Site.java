@@ -28,7 +28,7 @@ final class Site<S> implements AutoCloseable {
   private static final Pattern ASKS_FOR_OPENING =
       Pattern.compile("[Oo]pen (it|the same components)|application has not opened");
 
-  /** Far more than any life takes; ends a loop that takes no time. */
+  /** Far more than any simulation run takes; ends a loop in which no simulated time passes. */
   private static final long MAX_EVENTS = 20_000_000;
 
   final Plan plan;

@@ -7,7 +7,7 @@ import java.util.Locale;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** The events of a life, for people, and the number of times that each kind occurred. */
+/** A readable log of the events of one simulation run, with a count for each kind of event. */
 final class Story {
   static final int MAX_LINES = 30;
   private static final int MAX_WIDTH = 160;

@@ -7,11 +7,16 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 
-/** The operator's care for a sick cluster: it runs {@code doctor}, and follows the remedies. */
+/**
+ * Repairs an unhealthy cluster as an operator does: runs {@code doctor}, and follows its remedies.
+ */
 final class Treatment<S> {
   private static final int PATIENCE_SECONDS = 300;
 
-  /** The time for which a problem must stay before the operator restarts nodes or gives up data. */
+  /**
+   * The time for which a problem must stay before the operator restarts nodes or accepts a loss of
+   * data.
+   */
   private static final long PERSISTENCE_NANOS = 10_000_000_000L;
 
   private static final Pattern SURVIVOR = Pattern.compile("stop (n\\d+), run this");

@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.stream.Stream;
 
-/** A broken promise. */
+/** The violation of a guarantee that the simulation checks. */
 final class Violation extends AssertionError {
   final Check check;
 

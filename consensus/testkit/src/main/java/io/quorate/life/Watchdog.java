@@ -5,13 +5,14 @@ import java.util.concurrent.FutureTask;
 import java.util.function.Supplier;
 
 /**
- * Runs a life on its own thread, and reports if that thread blocks. All nodes share the thread, so
- * a wait for a plain future or a latch would never end, and {@code join} ignores interrupts.
+ * Runs a simulation on its own thread, and reports if that thread blocks. All nodes share the
+ * thread, so a wait for a plain future or a latch would never end, and {@code join} ignores
+ * interrupts.
  */
 final class Watchdog {
   private static final long SAMPLE_MILLIS = 100;
 
-  /** A busy machine slows a life down, but does not put its thread into a waiting state. */
+  /** A busy machine slows a simulation down, but does not put its thread into a waiting state. */
   private static final int MAX_WAITING_SAMPLES = 50;
 
   private Watchdog() {}

@@ -38,7 +38,7 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
-/** The registered components of a node, and the report that they make together. Thread-safe. */
+/** The registered components of a node, and their combined report. Thread-safe. */
 final class Components {
   /** A component that hangs must not hide the others. */
   private static final long REPORT_NANOS = 1_000_000_000L;

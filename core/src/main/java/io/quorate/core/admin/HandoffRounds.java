@@ -13,8 +13,9 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Lets the components of a node pass on the writes that only this node may have. Requests share a
- * round that begins after they have arrived. Owned by the scope.
+ * Schedules the rounds in which the components of a node hand off the writes that only this node
+ * may have. Concurrent requests share one round, which begins after all of them have arrived. Owned
+ * by the scope.
  */
 final class HandoffRounds {
   /** A request is answered after this time, while its round continues. */

@@ -17,8 +17,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /**
- * Collects the reports for a node's probes, and asks the {@link Judge}. Each probe completes with
- * its objection, if there is one. Thread-safe.
+ * Collects the reports for a node's probes, and evaluates them with {@link Judge}. Each probe
+ * completes with the reason for its failure, if it fails. Thread-safe.
  */
 final class Probes {
   private static final String EXCLUDE = "exclude=";

@@ -25,10 +25,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds the id of components that were opened without a {@code Cluster}. A node without an id takes
- * that of the other members of its components. The member with the first name draws an id once all
- * others have answered that they have none. Requests and answers hold the sender's {@link
- * ClusterId}, or nothing. Owned by the scope.
+ * Agrees on the cluster id for components that were opened without a {@code Cluster}. A node
+ * without an id adopts the id of the other members of its components. The member with the first
+ * name generates a random id once all other members have answered that they have none. Requests and
+ * answers hold the sender's {@link ClusterId}, or nothing. Owned by the scope.
  */
 final class StoreIdentity {
   private static final Logger log = LoggerFactory.getLogger(Identity.class);
@@ -36,7 +36,7 @@ final class StoreIdentity {
   private static final long FIRST_PAUSE_NANOS = 20_000_000L;
   private static final long MAX_PAUSE_NANOS = 60_000_000_000L;
 
-  /** The members that a node asks if it does not draw. */
+  /** The number of members that a node asks if it does not generate the id itself. */
   private static final int FEW = 3;
 
   private final Environment environment;

@@ -20,9 +20,9 @@ import java.util.random.RandomGenerator;
 
 /**
  * The backups and restores in progress on a node. Each holds two chunks at most. The operator
- * continues one with the actions {@code read}, {@code write}, {@code finish}, {@code touch} and
- * {@code cancel}, and the field {@code transfer}. A secured backup takes no thread until its first
- * {@code read}. Owned by the loop.
+ * continues a transfer with the actions {@code read}, {@code write}, {@code finish}, {@code touch}
+ * and {@code cancel}, and the field {@code transfer}. A secured backup takes no thread until its
+ * first {@code read}. Owned by the loop.
  */
 final class Transfers {
   private static final int MAX_RUNNING = 8;
@@ -49,7 +49,7 @@ final class Transfers {
 
     long usedNanos = scope.nowNanos();
 
-    /** Tells for each request that waits for the component whether its operator has left. */
+    /** For each request that waits for the component, reports whether its operator has left. */
     final List<BooleanSupplier> waiting = new ArrayList<>();
 
     Transfer(NodeId operator) {

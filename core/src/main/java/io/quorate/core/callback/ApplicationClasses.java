@@ -5,9 +5,9 @@ public final class ApplicationClasses {
   private ApplicationClasses() {}
 
   /**
-   * The context class loader of the calling thread, if it knows this library; otherwise the loader
-   * of this library. The common pool, for example, has the system class loader, which knows neither
-   * the library nor the application in an executable jar.
+   * The context class loader of the calling thread, if that loader can load this library; otherwise
+   * the loader of this library. The common pool, for example, has the system class loader, which
+   * can load neither the library nor the application in an executable jar.
    */
   public static ClassLoader loader() {
     ClassLoader own = ApplicationClasses.class.getClassLoader();

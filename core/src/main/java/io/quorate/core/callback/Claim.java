@@ -7,9 +7,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /**
- * A future of a resource that must be released. The claim is given up once {@code orTimeout} or
- * {@code cancel} has ended it, or all its dependent stages. A {@code get} that times out gives up
- * nothing, but a resource that then reaches no thread and no action is released.
+ * A future of a resource that must be released. The claim is abandoned once {@code orTimeout} or
+ * {@code cancel} has ended this future or all its dependent stages. A {@code get} that times out
+ * does not abandon the claim, but a resource that then reaches no thread and no action is released.
  */
 public final class Claim<T> extends ClaimStage<T> {
 
@@ -83,7 +83,9 @@ public final class Claim<T> extends ClaimStage<T> {
     abandoned = task;
   }
 
-  /** Gives up {@code source}, from which this claim gets its resource, together with this one. */
+  /**
+   * Abandons {@code source}, from which this claim gets its resource, when this claim is abandoned.
+   */
   public void waitsFor(CompletableFuture<?> source) {
     if (source instanceof Claim<?> inner) {
       inner.outer = this;

@@ -8,7 +8,8 @@ import java.util.Queue;
 import java.util.concurrent.CancellationException;
 
 /**
- * One stage in the tree of futures through which a resource travels to its caller.
+ * Tracks the ownership of a resource at one stage in the tree of futures that passes the resource
+ * to its caller.
  *
  * <p>The JDK skips the action of a stage that is complete, for example after {@code orTimeout}, and
  * drops the value. The tree releases the resource once no path leads to a caller. An action that
@@ -88,7 +89,7 @@ final class Custody {
     }
   }
 
-  /** Returns whether later stages may still decide the fate of a resource. */
+  /** Returns whether later stages may still decide whether a resource is released. */
   boolean isUndecided() {
     synchronized (root) {
       return !root.stage.isDone()

@@ -18,7 +18,7 @@ public final class Failures {
     try {
       text = failure.toString();
     } catch (Throwable e) {
-      // The failure's own methods are users' code as well: its class name has to do.
+      // The failure's own methods are users' code as well: fall back to its class name.
     }
     return text == null ? failure.getClass().getName() : Text.excerpt(text, text.length());
   }

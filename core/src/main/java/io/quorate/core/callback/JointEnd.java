@@ -9,8 +9,9 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
 /**
- * The end of a component that consists of other components. It fails with the first part that
- * fails, and completes once the component is closed and all parts have ended. Thread-safe.
+ * The termination of a component that consists of other components. The termination fails with the
+ * first part that fails, and completes once the component is closed and all parts have ended.
+ * Thread-safe.
  */
 public final class JointEnd {
   private final Environment environment;

@@ -7,7 +7,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
-/** A registration that is created by another thread, and may be closed before. */
+/** A registration that another thread creates, and that may be closed before it exists. */
 public final class LateRegistration implements Registration {
   private static final Registration CLOSED = () -> {};
 

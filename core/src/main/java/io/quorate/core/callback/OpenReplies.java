@@ -9,8 +9,8 @@ import java.util.List;
 import java.util.concurrent.Executor;
 
 /**
- * The uncompleted replies of one environment. When the environment has closed, no component is left
- * to complete them, so they fail, as does every later reply. Thread-safe.
+ * Tracks the uncompleted replies of one environment. When the environment has closed, no component
+ * is left to complete them, so they fail, as does every later reply. Thread-safe.
  */
 public final class OpenReplies {
   private static final int PARTS = 16;

@@ -12,7 +12,7 @@ import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 
 /**
- * The life of one component on its event loop. A scope hands work to the loop, repeats it, and
+ * The lifecycle of one component on its event loop. A scope hands work to the loop, repeats it, and
  * completes the component's open calls when the component or the loop ends. No method throws
  * because the loop has ended. Thread-safe.
  *

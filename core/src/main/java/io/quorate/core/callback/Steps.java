@@ -20,7 +20,7 @@ public final class Steps {
     CompletableFuture<R> take(T input) throws IOException;
   }
 
-  /** Takes {@code step} on {@code executor}, after {@code before}. */
+  /** Runs {@code step} on {@code executor}, after {@code before}. */
   public static <T, R> CompletableFuture<R> then(
       Executor executor, CompletableFuture<T> before, Step<T, R> step) {
     return before.thenComposeAsync(
@@ -34,7 +34,7 @@ public final class Steps {
         executor);
   }
 
-  /** Passes each result of {@code step} to it again, until the result is empty. */
+  /** Calls {@code step} repeatedly with its previous result, until the result is empty. */
   public static <T> CompletableFuture<Void> repeat(
       Executor executor, T first, Step<T, Optional<T>> step) {
     CompletableFuture<Void> end = new CompletableFuture<>();
@@ -52,7 +52,7 @@ public final class Steps {
                 more -> repeat(executor, more, step, end), () -> end.complete(null)));
   }
 
-  /** Takes {@code step} for one item after another. */
+  /** Runs {@code step} for one item after another. */
   public static <T> CompletableFuture<Void> each(
       Executor executor, Collection<T> items, Step<T, Void> step) {
     return repeat(

@@ -1,8 +1,9 @@
 package io.quorate.core.callback;
 
 /**
- * Waits that ignore interrupts until they are over. Interrupted threads often close components, as
- * after {@code shutdownNow} and in {@code finally} blocks, and these must still close in order.
+ * Waits without reacting to interrupts until the wait is over. Interrupted threads often close
+ * components, as after {@code shutdownNow} and in {@code finally} blocks, and these components must
+ * still close in order.
  */
 public final class Uninterrupted {
   private Uninterrupted() {}

@@ -1,8 +1,14 @@
 package io.quorate.core.flow;
 
-/** The round trip to one peer without the queue of this node's transfers. Not thread-safe. */
+/**
+ * Estimates the base round-trip time to one peer, called its distance: the time without the queue
+ * of this node's transfers. Not thread-safe.
+ */
 final class Distance {
-  /** A link of 500 kbit/s. A lasting delay that even this rate does not explain is distance. */
+  /**
+   * A link of 500 kbit/s. A lasting delay that even this rate does not explain counts as path
+   * latency.
+   */
   private static final long MAX_NANOS_PER_BYTE = 16_000;
 
   private static final long LASTING_NANOS = 2_000_000_000L;

@@ -1,8 +1,8 @@
 package io.quorate.core.flow;
 
 /**
- * Decides whether the next batch of a topic or a Raft group waits for the callers that have just
- * got their answers. Not thread-safe.
+ * Decides whether the next batch of a topic or a Raft group lingers for new messages from the
+ * callers that were just answered. Not thread-safe.
  *
  * <p>Callers that call again after each answer would otherwise split into two groups that take
  * turns, and each batch would have half the size for the same cost. So a batch waits for as many

@@ -50,7 +50,7 @@ public final class LinkBudget {
    */
   private static final long DRAIN_MILLIS = 8_000;
 
-  /** A turn has this part of the node's limit while other shares wait. */
+  /** While other shares wait, a turn is limited to the node's limit divided by this number. */
   private static final int TURNS = 8;
 
   private final LongSupplier clock;
@@ -182,7 +182,7 @@ public final class LinkBudget {
     long before = interval;
     interval = wallMillis.getAsLong() / DRAIN_MILLIS;
     if (interval == before + 1 && hasRebased) {
-      // Shares that take each other's queue for distance would raise their limits without end.
+      // Shares that mistake each other's queue for path latency would raise their limits forever.
       hasRebased = false;
       drainBytes = 2 * ByteLimit.MIN_BYTES;
       drainEndNanos = answeredNanos + 2 * baseNanos + delayNanos;
@@ -420,7 +420,7 @@ public final class LinkBudget {
         return;
       }
       if (baseNanos == Long.MAX_VALUE && batch.ofNodeBytes > batch.ofShareBytes) {
-        // A newcomer must not take the queue of the other shares for distance.
+        // A new share must not mistake the queue of the other shares for path latency.
         baseNanos = Math.min(tookNanos, Math.max(lastBaseNanos, tookNanos - lastDelayNanos));
         return;
       }

@@ -1,8 +1,8 @@
 package io.quorate.core.flow;
 
 /**
- * Tells lost packets from a queue on a long path. A connection hides a loss, but then delivers the
- * data behind it at once, which a full link cannot do. Not thread-safe.
+ * Distinguishes the delay of lost packets from queueing delay on a long path. A connection hides a
+ * loss, but then delivers the data behind it at once, which a full link cannot do. Not thread-safe.
  */
 final class Retransmissions {
   /** Shorter paths repair a loss within the delay that a queue may have. */

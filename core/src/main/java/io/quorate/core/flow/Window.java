@@ -20,7 +20,7 @@ import io.quorate.core.MemoryBudget;
  * sudden too, and the window grows to cover it for as long as it recurs.
  *
  * <p>The first answers may be slow, for example from a process that has just started. The window
- * would then mistake its own queue for distance. It therefore probes from time to time, as BBR
+ * would then mistake its own queue for path latency. It therefore probes from time to time, as BBR
  * does: it shrinks for as long as that shortens the round trip.
  *
  * <pre>{@code

@@ -9,7 +9,7 @@ import java.util.HexFormat;
 import java.util.UUID;
 
 /**
- * The id of a cluster, which is drawn once.
+ * The id of a cluster, which is generated once.
  *
  * <pre>
  * bytes  field

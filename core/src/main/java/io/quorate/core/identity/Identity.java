@@ -21,9 +21,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The cluster to which a node belongs. Every handshake passes this gate, so a foreign node reaches
- * no component. Nodes without an id, such as clients and nodes of earlier releases, are admitted by
- * name. Thread-safe.
+ * Holds the identity of a node's cluster, and checks each peer against that identity. Every
+ * handshake passes this gate, so a foreign node reaches no component. Nodes without an id, such as
+ * clients and nodes of earlier releases, are admitted by name. Thread-safe.
  *
  * <p>The file {@code cluster-id} holds the {@link ClusterId} and its CRC32C. A handshake carries
  * the id, and then one byte: 1 if the sender's cluster has a leader. Two fields follow that
@@ -98,7 +98,10 @@ public final class Identity implements Network.Gate {
     /** Returns whether this node has received entries of any cluster. */
     boolean hasLog();
 
-    /** Stops this node, since its founders have begun a second cluster beside an older one. */
+    /**
+     * Stops this node, since its initial members have bootstrapped a second cluster beside an older
+     * one.
+     */
     void stop(String reason);
   }
 
@@ -374,7 +377,10 @@ public final class Identity implements Network.Gate {
     return member.map(Member::ledLog).orElse(OptionalLong.empty());
   }
 
-  /** A node without a leader follows a recovered survivor, unless it knows that log as a rival. */
+  /**
+   * A node without a leader follows a node after its forced recovery, unless that node's log is
+   * known as another branch.
+   */
   private boolean isOtherBranch(long peersLog) {
     long nowNanos = clock.monotonicNanos();
     branches.values().removeIf(seenNanos -> nowNanos - seenNanos > BRANCH_NANOS);
@@ -397,7 +403,10 @@ public final class Identity implements Network.Gate {
         && clock.monotonicNanos() - heard.orElseThrow().nanos > FOREIGN_NANOS;
   }
 
-  /** Returns whether the founders of {@code older} have drawn {@code id} in a second founding. */
+  /**
+   * Returns whether the initial members of {@code older} have generated {@code id} in a second
+   * bootstrap.
+   */
   private static boolean repeats(ClusterId id, ClusterId older) {
     return id.isAgreed()
         && id.founders() == older.founders()

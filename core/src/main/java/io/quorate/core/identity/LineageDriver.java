@@ -24,8 +24,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Advances the {@link Lineage} of a running node, and sends it to the connected members. They can
- * then recognize even a snapshot that was taken while the node ran. The records of absent nodes go
- * along, for members that have missed their last run. Owned by the scope.
+ * then recognize even a snapshot that was taken while the node ran. The messages include the
+ * records of absent nodes, for members that have missed their last run. Owned by the scope.
  *
  * <pre>
  * int8 version 1 | own lineage | varint count | text absent node, lineage

@@ -15,9 +15,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The {@link Lineage} of this node's directory, and the last one of each peer. Peers only see times
- * that are durable, so a moved directory is never behind their knowledge. Thread-safe, with one
- * writer of the file at a time.
+ * Stores the {@link Lineage} of this node's directory, and the last known lineage of each peer.
+ * Peers only see times that are durable, so a moved directory is never older than their record of
+ * it. Thread-safe, with one writer of the file at a time.
  *
  * <pre>
  * int8 version 1 | own lineage | varint count | text node, lineage | CRC32C
@@ -57,7 +57,10 @@ final class Lineages {
     }
   }
 
-  /** A directory at a new location judges no peer by its past: all may have been restored. */
+  /**
+   * A directory at a new location does not check peers against its old records, since all peers may
+   * have been restored.
+   */
   synchronized void startAt(long location) {
     if (!own.includes(location)) {
       peers.clear();
@@ -92,8 +95,8 @@ final class Lineages {
 
   /**
    * Judges a handshake; returns false for a copy of the directory of {@code peer}. Another
-   * directory replaces no record yet, since the transport refuses it while its namesake is
-   * connected.
+   * directory replaces no record yet, since the transport refuses it while a peer with the same
+   * name is connected.
    */
   synchronized boolean admit(NodeId peer, Lineage presented) {
     return knows(peer) && of(peer).origin() != presented.origin()

@@ -7,8 +7,8 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 
 /**
- * Answers whether a set may contain a key, with about 1 % wrong positive and no wrong negative
- * answers. Takes 10 to 20 bits for each key.
+ * Answers whether a set may contain a key, with about 1 % false positives and no false negatives.
+ * Takes 10 to 20 bits for each key.
  */
 final class BloomFilter {
   private static final VarHandle LONGS =

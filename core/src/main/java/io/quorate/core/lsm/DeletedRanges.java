@@ -5,8 +5,8 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Ranges in which all keys have been deleted, as at the beginning of a queue. A scan that begins
- * there need not read the same deletions every time. Belongs to one thread at a time.
+ * Remembers ranges in which all keys have been deleted, as at the beginning of a queue. A scan that
+ * begins there need not read the same deletions every time. Belongs to one thread at a time.
  */
 final class DeletedRanges {
   static final int MIN_DELETIONS = 64;

@@ -27,7 +27,9 @@ public final class LsmTree<V> implements AutoCloseable {
   private final DeletedRanges deleted = new DeletedRanges();
   private ByteTree<V> memory;
 
-  /** Memories that are being written, or could not be written last time; the newest first. */
+  /**
+   * In-memory tables that are being written, or could not be written last time; the newest first.
+   */
   private List<ByteTree<V>> full = List.of();
 
   /** The newest first. */

@@ -10,7 +10,7 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Writes neighbouring runs as one, on the executor that writes files. */
+/** Merges neighbouring runs into one run, on the executor that writes files. */
 final class Merge<V> {
   private static final Logger log = LoggerFactory.getLogger(LsmTree.class);
 

@@ -8,8 +8,8 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The address of a member's transport, kept in the member's metadata, since that can be extended.
- * Hidden from users.
+ * Stores the address of a member's transport in the member's metadata, because the metadata can be
+ * extended. The entry is hidden from users.
  */
 final class TransportNote {
   static final String NAME = "quorate.transport";

@@ -12,7 +12,7 @@ import java.util.TreeMap;
 
 /**
  * The nodes of a cluster, as known to one node. An entry is replaced only by a later start of the
- * same node; a start that has ended is not added again. Owned by one event loop.
+ * same node; an entry is not added again for a start that has ended. Owned by one event loop.
  */
 final class Directory {
   /** Limit; beyond it, the nodes without contact for the longest time are removed. */

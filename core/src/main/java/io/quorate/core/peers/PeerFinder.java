@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
  * Finds the other nodes of a cluster and announces this node to them.
  *
  * <p>The finder repeatedly asks for nodes at a few of the configured addresses. The first node that
- * answers sends the addresses of all others. News spreads by gossip: each node forwards an entry
+ * answers sends the addresses of all others. Updates spread by gossip: each node forwards an entry
  * once, to a few connected nodes. Each node keeps connections to a few others for this purpose; all
  * further connections are made when there is a message to send.
  *
@@ -44,8 +44,8 @@ public final class PeerFinder {
   static final String SERVICE = "quorate.peers";
 
   /**
-   * Carries the whereabouts of nodes that have left, in the same format. Released nodes have no
-   * such service and drop these messages.
+   * Carries the addresses of nodes that have left, in the same format. Released nodes have no such
+   * service and drop these messages.
    */
   static final String DEPARTURES = "quorate.peers.left";
 
@@ -54,7 +54,7 @@ public final class PeerFinder {
   /** Addresses tried per search, and nodes to which a node stays connected. */
   private static final int FEW = 3;
 
-  /** Nodes to which news is forwarded. */
+  /** The number of nodes to which an update is forwarded. */
   private static final int FANOUT = 8;
 
   /** Searches at the short initial interval. */
@@ -64,13 +64,13 @@ public final class PeerFinder {
   private static final long ALONE_DELAY_NANOS = TimeUnit.SECONDS.toNanos(1);
   private static final long DELAY_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-  /** News that arrives within this time is forwarded together. */
+  /** Updates that arrive within this time are forwarded together. */
   private static final long GATHER_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   /** Addresses that become known within this time are stored together. */
   private static final long SAVE_DELAY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /** Searches between two messages with all known nodes, in case news was lost. */
+  /** Searches between two messages with all known nodes, in case an update was lost. */
   private static final int REPEAT_LOOKS = 6;
 
   /** Time without contact after which a node is asked whether it is still there. */
@@ -328,7 +328,7 @@ public final class PeerFinder {
     }
   }
 
-  /** The connected nodes that pass news on. A thousand clients must not crowd them out. */
+  /** The connected nodes that forward updates. A thousand clients must not crowd them out. */
   private Collection<NodeId> gossiping() {
     List<NodeId> known = connected.stream().filter(directory::knows).toList();
     return connected.size() <= FANOUT || known.isEmpty() ? connected : known;

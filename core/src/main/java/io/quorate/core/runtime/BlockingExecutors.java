@@ -42,11 +42,11 @@ final class BlockingExecutors {
   private volatile boolean closed;
 
   /**
-   * No threads yet.
+   * Creates the executors without starting a thread.
    *
    * @param prefix of the threads' names, before the executor's
    * @param closing whether the environment is being closed, so that loops may be gone
-   * @param timers schedules the looks at tasks that block
+   * @param timers schedules the checks for blocked tasks
    */
   BlockingExecutors(String prefix, BooleanSupplier closing, EventLoop timers) {
     this.prefix = prefix;
@@ -67,7 +67,9 @@ final class BlockingExecutors {
     return byName.computeIfAbsent(Text.requireName("executor name", name), Lane::new);
   }
 
-  /** Refuses new tasks and gives those that wait two seconds, then interrupts what still runs. */
+  /**
+   * Refuses new tasks and gives the waiting tasks two seconds, then interrupts the running ones.
+   */
   void close() {
     List<Lane> all;
     synchronized (this) {
@@ -148,10 +150,10 @@ final class BlockingExecutors {
         task.run();
       } catch (Throwable e) {
         if (e instanceof RejectedExecutionException && closing.getAsBoolean()) {
-          // The task was at work when its event loop ended: no component is left to hear of it.
+          // The task was running when its event loop ended, so no component can get its result.
           log.info("task finished after its event loop had closed name={}", name);
         } else {
-          // Errors too: the tasks behind this one go on.
+          // Catches errors too, so that the tasks behind this one still run.
           log.error("task of blocking executor failed name={}", name, e);
         }
       }
@@ -159,7 +161,7 @@ final class BlockingExecutors {
       Thread.interrupted();
     }
 
-    /** Forgets the tasks that wait, and returns their number. */
+    /** Drops the waiting tasks, and returns their number. */
     private int drop() {
       int dropped = 0;
       while (tasks.poll() != null) {

@@ -76,7 +76,8 @@ public final class RealEnvironment implements Environment {
   private final ProcessKeeper keeper = new ProcessKeeper();
 
   /**
-   * Completed if the heap is full. That takes no memory, and neither does its effect on the next.
+   * Completed if the heap is full. Completing this future, and through it {@link #ended}, allocates
+   * nothing.
    */
   private final CompletableFuture<Void> heapIsFull = new CompletableFuture<>();
 
@@ -166,7 +167,7 @@ public final class RealEnvironment implements Environment {
 
     @Override
     public String refusal(NodeId peer, byte[] credentials, boolean incoming) {
-      // Only a member's word can stop this node.
+      // Only the credentials of a member can stop this node.
       return identity.refusal(peer, credentials, incoming && rights.isMember(peer));
     }
 
@@ -323,7 +324,7 @@ public final class RealEnvironment implements Environment {
     end(noMemory, error);
   }
 
-  /** Tells the application first: whether the rest can still be closed is not certain. */
+  /** Notifies the application first, since closing the other parts may fail. */
   private void end(CompletionException reason, Throwable cause) {
     reason.getCause().initCause(cause);
     replies.endWith(reason.getCause());
@@ -335,7 +336,7 @@ public final class RealEnvironment implements Environment {
       try {
         ended.completeExceptionally(reason);
       } catch (OutOfMemoryError e) {
-        // Other threads take what becomes free, but not all of it each time.
+        // Other threads take the memory that becomes free, but not all of it each time.
         Thread.yield();
       }
     }

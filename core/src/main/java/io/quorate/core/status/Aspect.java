@@ -1,6 +1,6 @@
 package io.quorate.core.status;
 
-/** A question that a component answers about its part on one node. */
+/** An aspect of health that a component reports for its part on one node. */
 public enum Aspect {
   /** No error has stopped the part. */
   RUNNING,

@@ -1,7 +1,7 @@
 package io.quorate.core.status;
 
 /**
- * The answer to one {@link Aspect}.
+ * The state of one {@link Aspect} of a component.
  *
  * @param reason for programs
  * @param message for people; may be empty

@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * A component, and those of its members that do not serve it.
+ * The members of a component that do not serve the component.
  *
  * @param outage true if too few members are left for any quorum
  * @param pending true if the component is new, and no node has served it yet

@@ -15,7 +15,7 @@ public final class Group {
 
   private final List<Part> replicas;
 
-  /** Tells nodes that answer, but make no reports; they are assumed to work. */
+  /** Identifies nodes that answer but send no reports; they are assumed to work. */
   private final Predicate<String> isOlder;
 
   /** The replica that knows the members best. */

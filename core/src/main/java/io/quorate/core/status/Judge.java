@@ -17,9 +17,9 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * Answers every question about the health of a node or a cluster. Routes, commands, the Spring
- * starter and the reconciler only present or act on these answers. Pure: reachability and times are
- * input. A missing report never counts as healthy.
+ * Evaluates the health of a node or a cluster. Routes, commands, the Spring starter and the
+ * reconciler only present or act on these results. Pure: reachability and times are input. A
+ * missing report never counts as healthy.
  */
 public final class Judge {
   /** The readiness checks that a caller can exclude. */

@@ -9,7 +9,7 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 
-/** Judges one node by its own report. */
+/** Evaluates the probes of one node from its own report. */
 final class ProbeRules {
   private ProbeRules() {}
 

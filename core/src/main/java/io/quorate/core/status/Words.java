@@ -2,7 +2,7 @@ package io.quorate.core.status;
 
 import java.util.Collection;
 
-/** Lists and counts in sentences for operators. */
+/** Formats lists and counts for messages to operators. */
 public final class Words {
   private static final int MAX_NAMED = 8;
 

@@ -13,8 +13,8 @@ import java.util.function.Supplier;
 
 /**
  * Distinguishes a full device from a broken one. Java gives the reason only as text, in the
- * system's language. Linux has a device that is always full: its message is the one that all others
- * use.
+ * system's language. Linux has a device that is always full: its error message is also that of
+ * every other full device.
  */
 final class FullDevice {
   private static final Path ALWAYS_FULL = Path.of("/dev/full");

@@ -15,9 +15,10 @@ import java.util.Set;
 import java.util.function.LongSupplier;
 
 /**
- * The names of the files that a storage has open for writing. If another program deletes or
- * replaces such a file, writes and syncs still succeed, but a restart does not find the data. Also
- * remembers the files whose sync has failed, since the system reports that only once. Thread-safe.
+ * Checks that the files which a storage has open for writing still have their names. If another
+ * program deletes or replaces such a file, writes and syncs still succeed, but a restart does not
+ * find the data. Also remembers the files whose sync has failed, since the system reports that only
+ * once. Thread-safe.
  */
 final class OpenNames {
   /** The shortest interval between two checks of a file, so that frequent syncs share one. */

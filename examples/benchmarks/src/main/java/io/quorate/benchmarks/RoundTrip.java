@@ -8,7 +8,10 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.util.Arrays;
 
-/** The limit of the machine's loopback: 100 bytes there and back between two blocking sockets. */
+/**
+ * Measures the machine's loopback as a baseline: a round trip of 100 bytes between two blocking
+ * sockets.
+ */
 final class RoundTrip {
   private static final int BYTES = 100;
   private static final int TIMES = 5_000;

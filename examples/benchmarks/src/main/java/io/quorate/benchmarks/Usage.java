@@ -14,7 +14,8 @@ import java.util.stream.Stream;
 
 /**
  * The resources that a product has used so far. CPU time and thread switches include child
- * processes; allocation covers this JVM. Threads that end take their switches and allocation along.
+ * processes; allocation covers this JVM. The switches and allocation of threads that have ended are
+ * not counted.
  *
  * @param switches by thread; empty without Linux's {@code /proc}
  * @param bytes by thread

@@ -8,7 +8,10 @@ import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** A model whose training has diverged is released; overcome when the registry rolls it back. */
+/**
+ * A fault that releases a model whose training has diverged. The fault is overcome when the
+ * registry rolls the model back.
+ */
 final class BadModel implements Fault {
   private static final String VERSION = "3";
 

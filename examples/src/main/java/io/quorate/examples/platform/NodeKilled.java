@@ -4,7 +4,10 @@ import io.quorate.consensus.raft.Role;
 import java.util.Optional;
 import java.util.function.Predicate;
 
-/** A node is killed; overcome when a write that would have needed the node is acknowledged. */
+/**
+ * A fault that kills a node. The fault is overcome when a write that would have needed the node is
+ * acknowledged.
+ */
 final class NodeKilled implements Fault {
   /** A node of the feature store; empty for the leader of the strongly consistent store. */
   private final Optional<PlatformNode> target;

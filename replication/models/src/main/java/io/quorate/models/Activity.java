@@ -4,8 +4,8 @@ import io.quorate.core.callback.Scope;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Records that the code of a version on trial runs, before it runs. A crash at any other time is
- * not held against the version. Thread-safe.
+ * Records, in advance, that the code of a version on trial is about to run. A crash at any other
+ * time does not count against the version. Thread-safe.
  */
 final class Activity {
   /** The idle time after which the mark on disk is deleted. */

@@ -14,12 +14,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells a restarted node that its process ended while a version on trial was running. The driver
- * notices such a crash too, unless the version has stopped the driver as well.
+ * Keeps marker files from which a restarted node learns that its process ended while a version on
+ * trial was running. The driver notices such a crash too, unless the version has stopped the driver
+ * as well.
  *
  * <p>The empty file {@code NAME/RELEASE_PROCESS_MILLIS} exists while the version loads or computes.
- * It only has to outlive the process, so it is not synced. Its deletion is, or a power failure
- * could bring it back. Owned by the scope, unless stated otherwise.
+ * The file only has to outlive the process, so its creation is not synced. Its deletion is synced,
+ * because a power failure could otherwise bring the file back. Owned by the scope, unless stated
+ * otherwise.
  */
 final class CrashMarks {
   private static final Logger log = LoggerFactory.getLogger(ModelRegistry.class);

@@ -1,6 +1,6 @@
 package io.quorate.models;
 
-/** The next move of a trial. */
+/** The next action in the trial of a model version. */
 sealed interface Decision {
   /** Changes nothing. */
   record Wait(String progress) implements Decision {}

@@ -19,9 +19,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Brings versions to this node. The sources are, in order: a member's own checkpoint, the copy of
- * an earlier process, and the holder that the driver assigns. Without a driver, a member reads the
- * checkpoints of others, and a client asks its neighbours. Owned by the scope.
+ * Downloads the files of model versions to this node. The sources are, in order: a member's own
+ * checkpoint, the copy of an earlier process, and the holder that the driver assigns. Without a
+ * driver, a member reads the checkpoints of others, and a client asks its neighbours. Owned by the
+ * scope.
  */
 final class Downloads {
   private static final Logger log = LoggerFactory.getLogger(ModelRegistry.class);

@@ -16,8 +16,8 @@ import java.util.stream.Collectors;
 
 /**
  * Answers the replicas and their callers during one term of the driver. A heartbeat is held until
- * there is news for its replica, so a change reaches all replicas within a round trip. Owned by the
- * scope.
+ * there is an update for its replica, so a change reaches all replicas within a round trip. Owned
+ * by the scope.
  */
 final class Fleet {
   /** The longest time for which a heartbeat is held. */

@@ -11,8 +11,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps a replica's lease: reports its state to the driver, and passes on the answers. Owned by the
- * scope.
+ * Renews a replica's lease: reports the replica's state to the driver, and forwards the driver's
+ * answers. Owned by the scope.
  */
 final class Heartbeats {
   private static final Logger log = LoggerFactory.getLogger(ModelRegistry.class);

@@ -6,7 +6,7 @@ import io.quorate.core.callback.Scope;
 /**
  * The parts of a process that all classes of its registry share.
  *
- * @param process a random number that tells this start of the node from all others
+ * @param process a random number that distinguishes this start of the node from all others
  */
 record Host(
     Environment environment,

@@ -9,10 +9,11 @@ import java.util.stream.IntStream;
 /**
  * Decides whether a version is worse than the stable one. Pure.
  *
- * <p>The judge counts only pairs in which the versions differ. If they are equally good, each loses
- * half of those, however sick a replica or odd a caller is. The statistic of this sign test is a
- * mixture of likelihood ratios. By Ville's inequality, it ever reaches {@code n} for at most one in
- * {@code n} equal versions, however often it is computed.
+ * <p>The judge counts only pairs in which the versions differ. Equally good versions each lose half
+ * of those pairs, even with an unhealthy replica or an unusual caller. The statistic of this sign
+ * test is a mixture of likelihood ratios. By Ville's inequality, the probability that the statistic
+ * ever reaches {@code n} for an equally good version is at most {@code 1/n}, however often the
+ * statistic is computed.
  */
 final class Judge {
   /** The odds for all evidence of a trial, which 16 lost pairs in a row reach. */

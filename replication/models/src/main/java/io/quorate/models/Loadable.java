@@ -14,8 +14,8 @@ import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 
 /**
- * The versions whose files are ready and whose memory is reserved, as the model server's loader.
- * The server itself has no limit, so it never evicts a version. Thread-safe.
+ * The model server's loader, which loads the versions whose files are ready and whose memory is
+ * reserved. The server itself has no limit, so it never evicts a version. Thread-safe.
  */
 final class Loadable<I, O> implements ModelServer.Loader<I, O> {
   /**

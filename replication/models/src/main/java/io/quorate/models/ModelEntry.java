@@ -73,7 +73,9 @@ record ModelEntry(
     return probation.map(now -> now.trial().stable()).filter(stable -> !stable.isEmpty());
   }
 
-  /** The fallback of the next version. A main version that has never answered is no refuge. */
+  /**
+   * The fallback of the next version. A main version that has never answered cannot be a fallback.
+   */
   Optional<String> nextFallback() {
     return fallback().filter(any -> !probation.orElseThrow().tried()).or(() -> main);
   }

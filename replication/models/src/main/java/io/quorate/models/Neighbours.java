@@ -16,8 +16,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The nodes from which a client takes the catalog and files while it has no driver. Owned by the
- * scope.
+ * Finds the nodes from which a client reads the catalog and files while the client has no driver.
+ * Owned by the scope.
  */
 final class Neighbours {
   private static final Logger log = LoggerFactory.getLogger(ModelRegistry.class);

@@ -9,7 +9,10 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 
-/** Takes each call to the version of its user, and checks and counts the answer. Thread-safe. */
+/**
+ * Routes each call to the version that is assigned to the call's user, and checks and counts the
+ * answer. Thread-safe.
+ */
 final class Predictions<I, O> {
   private static final long REPLAY_NANOS = 60_000_000_000L;
 

@@ -4,7 +4,7 @@ import java.math.BigDecimal;
 import java.util.Optional;
 
 /**
- * A version on its way to all users, or one that keeps a share of them.
+ * The rollout of a version to all users, or to a fixed share of the users.
  *
  * @param id counts the releases of a model
  * @param stays true if the version remains at its only step

@@ -54,7 +54,7 @@ final class ReleaseCore {
   Decision decide(ModelEntry entry, Roster roster, CrashLog log) {
     long nowNanos = roster.nowNanos();
     Optional<Release> release = entry.release().filter(now -> now.version().equals(id.version()));
-    // The patience does not run while a model's replicas are all stopped, as at night.
+    // The time-out is paused while a model's replicas are all stopped, as at night.
     boolean isPaused = release.isPresent() && entry.main().isPresent() && !isServed(roster);
     if (!release.equals(phase) || isPaused) {
       phase = release;
@@ -76,7 +76,7 @@ final class ReleaseCore {
     }
     Release now = release.get();
     boolean isOverdue = nowNanos - phaseNanos >= now.options().patience().toNanos();
-    // A few calls prove nothing, but are no reason to go on either.
+    // A few calls cannot justify a rollback, but they do not justify advancing either.
     if (!now.isSettled() && Judge.failsMostly(total)) {
       return isOverdue
           ? new Decision.RollBack(Judge.failures(total) + quote)
@@ -142,7 +142,7 @@ final class ReleaseCore {
   private Decision inStep(Release step, Roster roster, boolean isOverdue) {
     long nowNanos = roster.nowNanos();
     long shortestNanos = step.options().stepTime().toNanos();
-    // A step without calls proves nothing. It ends all the same, since the probation awaits them.
+    // A step without calls proves nothing. It still ends, since the probation waits for calls.
     boolean isOver =
         total.get(Count.CALLS) >= step.neededCalls()
             || nowNanos - calledNanos >= shortestNanos

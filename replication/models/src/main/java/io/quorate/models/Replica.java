@@ -19,7 +19,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * All models on this node, be it a member or a client. Owned by the scope, unless stated otherwise.
+ * Serves all models on this node, which may be a member or a client. Owned by the scope, unless
+ * stated otherwise.
  */
 final class Replica {
   private static final Logger log = LoggerFactory.getLogger(ModelRegistry.class);

@@ -14,8 +14,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One version on this node, on its way from absent over fetched to loaded, and back. Owned by the
- * scope.
+ * The life cycle of one version on this node: from absent to fetched to loaded, and back. Owned by
+ * the scope.
  */
 final class Slot {
   private static final Logger log = LoggerFactory.getLogger(ModelRegistry.class);

@@ -12,9 +12,9 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * Matches replicas that want files with holders in their zone. A holder serves two at a time, so
- * the holders triple with each round. Only the first copy of a zone comes from outside. Pure, and
- * not thread-safe.
+ * Matches replicas that want files with holders in their zone. A holder serves two replicas at a
+ * time, so the number of holders triples with each round. Only the first copy of a zone comes from
+ * outside. Pure, and not thread-safe.
  */
 final class Sources {
   private static final int UPLOADS = 2;

@@ -1,8 +1,8 @@
 package io.quorate.models;
 
 /**
- * The queue that the stable version would have, if it got the calls of the version on trial. Pure,
- * and not thread-safe.
+ * Estimates the queue that the stable version would have if it received the calls of the version on
+ * trial. Pure, and not thread-safe.
  *
  * <p>Each call adds the version's own cost, divided by its slowdown in recent pairs, and time
  * drains the queue (Lindley's recursion). For an equally fast version, this queue grows with the

@@ -6,7 +6,10 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.LongAdder;
 
-/** The calls to one model on this node, as their callers see them. Thread-safe. */
+/**
+ * Monitors the calls to one model on this node, with the outcomes that the callers see.
+ * Thread-safe.
+ */
 final class Traffic {
   private static final long BUSY_NANOS = 3_000_000_000L;
   private static final long SAMPLE_NANOS = 100_000_000L;

@@ -24,7 +24,7 @@ final class TrialCall<T> {
     CompletableFuture<T> call(boolean isCopy);
   }
 
-  /** The way to one version, and the times of its batches. */
+  /** The call to one version, and the times of that version's batches. */
   record Version<T>(Computation<T> computation, BatchTimes times) {
     CompletableFuture<T> call(boolean isCopy) {
       return computation.call(isCopy);

@@ -18,7 +18,10 @@ import java.util.concurrent.atomic.AtomicLong;
  * all other methods are thread-safe.
  */
 public final class Admission {
-  /** This many never wait; the limit rises above it only after some have been answered. */
+  /**
+   * The number of operations that never wait. The limit rises above this number only after some
+   * operations have been answered.
+   */
   private static final int FREE = 64;
 
   /** The limit while the store answers nothing; these operations fail at their deadlines. */
@@ -197,7 +200,7 @@ public final class Admission {
     if (tookNanos >= Math.max(MEASURE_NANOS, baseNanos)) {
       long done = answered - measuredAnswers;
       long meanNanos = (long) (weightedNanos / done);
-      // The smallest limit builds no queue, so the latency is then that of the way.
+      // The smallest limit builds no queue, so the measured latency is the base latency.
       baseNanos = window == FREE ? meanNanos : Math.min(baseNanos, meanNanos);
       long spanNanos = Math.min(STALLED_NANOS, QUEUE_NANOS + 2 * baseNanos);
       window = (int) Math.max(FREE, Math.min(most, done * spanNanos / tookNanos));

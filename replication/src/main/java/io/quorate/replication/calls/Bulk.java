@@ -10,7 +10,8 @@ import java.util.function.Function;
 import java.util.function.IntPredicate;
 
 /**
- * Runs many operations, a limited number at a time: each that ends starts the next. Thread-safe.
+ * Runs many operations, a limited number at a time: when an operation ends, the next one starts.
+ * Thread-safe.
  */
 public final class Bulk<T> {
   private static final int AT_ONCE = 256;

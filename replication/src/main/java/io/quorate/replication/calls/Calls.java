@@ -15,9 +15,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
 /**
- * The operations of users at one store. Each runs on the store's event loop and completes exactly
- * once: with its result, at its deadline, or when the store closes. {@link #begin} may be called by
- * any thread; all other methods must run on the loop.
+ * Runs the user operations of one store. Each operation runs on the store's event loop and
+ * completes exactly once: with its result, at its deadline, or when the store closes. {@link
+ * #begin} may be called by any thread; all other methods must run on the loop.
  */
 public final class Calls {
   /** For operations whose duration depends on the amount of data. */

@@ -6,11 +6,12 @@ import io.quorate.core.flow.Window;
  * Limits the bytes that a transfer has sent and its peer has not stored yet. Not thread-safe.
  *
  * <p>A {@link Window} that waited for the peer's syncs would grow to cover them, and its bursts
- * would delay other messages. Such a transfer therefore asks for a receipt behind each piece, which
- * the peer gives without a sync. The window follows the receipts, and this credit follows the disk.
+ * would delay other messages. Such a transfer therefore requests a receipt after each piece, and
+ * the peer sends the receipt without a sync. The window follows the receipts, and this credit
+ * follows the disk.
  */
 public final class DiskCredit {
-  /** So many bytes may wait for the disk (33 ms of 1 Gbit/s), or a third of a larger window. */
+  /** The bytes that may wait for the disk (33 ms of 1 Gbit/s), or a third of a larger window. */
   private static final long WAITING_BYTES = 4 << 20;
 
   private final Window window;

@@ -12,8 +12,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
 
 /**
- * The stores of one node that are closing. They hold their directories and names until they have
- * closed, so a store that is reopened right after {@code close} waits for them. Thread-safe.
+ * Tracks the stores of one node that are closing. They hold their directories and names until they
+ * have closed, so a store that is reopened right after {@code close} waits for them. Thread-safe.
  */
 public final class Endings {
   /** Limit for the wait. Stores close within about a second, unless their disk hangs. */

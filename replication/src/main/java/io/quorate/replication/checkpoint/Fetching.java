@@ -13,9 +13,9 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 
 /**
- * Brings one checkpoint to this node from the nearest holder. If no node of this zone has it, the
- * nodes of the zone take turns by their names, so that usually only one of them fetches from
- * another zone. Owned by the event loop.
+ * Fetches one checkpoint from the nearest holder. If no node of this zone has the checkpoint, the
+ * nodes of the zone take turns in name order, so that usually only one of them fetches from another
+ * zone. Owned by the event loop.
  */
 final class Fetching {
   private static final long FIRST_PAUSE_NANOS = 250_000_000L;

@@ -17,7 +17,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * The checkpoints that some nodes have listed.
+ * The result of asking several nodes which checkpoints they hold.
  *
  * @param byId the nodes that hold each checkpoint, the newest checkpoint first
  * @param answered the nodes that have answered, sorted

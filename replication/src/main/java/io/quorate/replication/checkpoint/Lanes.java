@@ -5,8 +5,8 @@ import java.util.BitSet;
 import java.util.concurrent.Executor;
 
 /**
- * Threads for work that calls users' streams, one for each task, so that a blocked stream delays no
- * other. For use by one thread.
+ * Assigns a separate thread to each task that calls a user's stream, so that a blocked stream
+ * delays no other task. For use by one thread.
  */
 final class Lanes {
   private final Environment environment;

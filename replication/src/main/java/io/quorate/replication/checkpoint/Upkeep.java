@@ -25,8 +25,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps the number of copies while nodes change: fetches the checkpoints that have lost copies, and
- * hands all checkpoints over when this node leaves. Owned by the event loop.
+ * Maintains the replication factor of checkpoints while the membership changes: fetches the
+ * checkpoints that have lost copies, and hands all checkpoints over when this node leaves. Owned by
+ * the event loop.
  */
 final class Upkeep {
   private static final Logger log = LoggerFactory.getLogger(Upkeep.class);
@@ -90,7 +91,7 @@ final class Upkeep {
 
   /** Fetches the checkpoints that lack copies, as far as it is this node's turn. */
   CompletableFuture<Void> restore() {
-    // A node that has kept its disk lacks nothing that it had, even if a fetch fails.
+    // A node that has kept its disk still has its checkpoints, even if a fetch fails.
     return round(
         holders ->
             restore(holders)

@@ -11,8 +11,9 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 
 /**
- * Detects that a directory is an old copy that was restored. Beside the data are a few empty files,
- * created at each start, and a record of their file numbers and times. In a copy these differ.
+ * Detects that a directory is an old copy that was restored. Each start creates a few empty files
+ * beside the data, and records their file numbers and times. In a copy, the actual numbers and
+ * times differ from the record.
  *
  * <pre>
  * witness   1 byte version, 1; count (1 byte), then of each mark: name (text), file number (8), time

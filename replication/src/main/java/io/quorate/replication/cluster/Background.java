@@ -6,7 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Work of a component that no caller waits for. */
+/** Logs the failures of a component's background work, for which no caller waits. */
 public final class Background {
   private static final Logger log = LoggerFactory.getLogger(Background.class);
 

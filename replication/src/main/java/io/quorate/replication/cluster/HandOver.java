@@ -39,9 +39,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The last step of a change of a component's nodes. Each node that leaves gives all that it alone
- * may hold to the nodes that stay, and each new node fetches its data. The node that makes the
- * change asks these nodes until they have finished. Owned by the event loop.
+ * Runs the last step of a component's reconfiguration. Each leaving node hands off all data of
+ * which it may hold the only copy to the remaining nodes, and each new node fetches its data. The
+ * node that makes the change polls the leaving and new nodes until they have finished. Owned by the
+ * event loop.
  *
  * <p>A leaving node has missed its handoff once it has not answered for a few seconds: it is dead,
  * has not opened the component, or runs release 4aa5a810, which lacks this service. A node that
@@ -150,7 +151,7 @@ public final class HandOver implements AutoCloseable {
         PeerService.open(environment, service, loop, PROTOCOL, Responder.immediate(this::answer));
   }
 
-  /** Records the present nodes of the component; an empty list says nothing. */
+  /** Records the present nodes of the component; an empty list is ignored. */
   public void track(Collection<NodeId> nodes) {
     if (nodes.isEmpty()) {
       return;

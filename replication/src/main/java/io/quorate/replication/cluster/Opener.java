@@ -25,8 +25,8 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
- * The life of a store whose node opens in the background: the store can be called, and closed,
- * before its node exists. Thread-safe.
+ * Manages the life cycle of a store whose node opens in the background. The store can be called,
+ * and closed, before its node exists. Thread-safe.
  */
 public final class Opener {
   /** The part of a store that exists once its files are open. */
@@ -52,7 +52,7 @@ public final class Opener {
   private volatile long generation = 1;
   private volatile Registration claimEnd = () -> {};
 
-  /** Creates the life of a store that runs on the event loop called {@code loop}. */
+  /** Creates the opener of a store that runs on the event loop called {@code loop}. */
   public Opener(Environment environment, String loop) {
     this.environment = environment;
     this.scope = new Scope(environment.eventLoop(loop), environment.clock(), "the store");

@@ -13,7 +13,7 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
 /**
- * The way in which a CSV file was saved, as its first rows show it.
+ * The dialect of a CSV file, detected from its first rows.
  *
  * @param titles the rows before the table, not counting blank ones
  * @param header true if the first row of the table has names and no data; only tables of numbers

@@ -3,7 +3,7 @@ package io.quorate.replication.data;
 import java.io.IOException;
 import java.io.InputStream;
 
-/** A format of rows whose cells are found by their place. */
+/** A format of rows whose cells are identified by their position. */
 record CsvRows<E>(char separator, boolean header, Parser<String, E> parser)
     implements ExampleFormat<E> {
   @Override

@@ -7,7 +7,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.regex.Pattern;
 
-/** The beginning of one text file, and the facts that readers have found there. Thread-safe. */
+/**
+ * Caches the properties that readers have detected at the beginning of one text file, such as its
+ * CSV dialect. Thread-safe.
+ */
 final class FileHead implements ExampleFormat.Beginning {
   private final ExampleFormat.Beginning bytes;
 

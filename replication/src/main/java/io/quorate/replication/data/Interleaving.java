@@ -5,8 +5,9 @@ import java.util.Locale;
 import java.util.function.Consumer;
 
 /**
- * Decides at how many places each shard reads. The result determines the order of the examples, so
- * it must not depend on a worker's memory, and a change of these rules needs a new pinned setting.
+ * Decides from how many positions each shard reads its interleaved examples. The result determines
+ * the order of the examples, so it must not depend on a worker's memory, and a change of these
+ * rules needs a new pinned setting.
  */
 final class Interleaving {
   /** The least number of examples that justifies a seek. */

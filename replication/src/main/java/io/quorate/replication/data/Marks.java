@@ -4,8 +4,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Positions in one file from which to read. Their number is limited however long the file is, since
- * the positions of all files are in memory.
+ * A sparse index of the positions in one file at which reading can start. The number of positions
+ * is bounded regardless of the file's length, since the positions of all files are in memory.
  */
 final class Marks {
   private static final int MARKS_OF_A_FILE = 64;

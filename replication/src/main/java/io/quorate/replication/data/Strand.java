@@ -6,7 +6,7 @@ import java.util.Deque;
 import java.util.Optional;
 
 /**
- * Consecutive examples of an epoch, which one reader passes in order. Reading starts at an offset
+ * Consecutive examples of an epoch, which one reader reads in order. Reading starts at an offset
  * and wraps around at the end. Not thread-safe.
  */
 final class Strand<E> {

@@ -39,7 +39,7 @@ import org.slf4j.LoggerFactory;
  * 1 byte    version, 1
  * tag       of the list; NONE for that with which the store was opened
  * varint    count, then the members (texts)
- * varint    what the sender can do: 1, deletions of mergeable values; missing from release 0.2
+ * varint    the sender's features: 1, deletions of mergeable values; missing from release 0.2
  * varint    wall time of the sender, in milliseconds since 1970; likewise
  * </pre>
  */

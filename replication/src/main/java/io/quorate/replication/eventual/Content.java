@@ -6,7 +6,7 @@ import io.quorate.replication.local.Cell;
 import java.util.Arrays;
 
 /**
- * A mergeable value, with the time of the deletion after which it began. Older values belong to the
+ * A mergeable value, with the time of the deletion that preceded it. Older values belong to the
  * deleted data and are not merged with it.
  *
  * <p>A value whose key was never deleted is stored unchanged, as in all releases. Any other is

@@ -42,7 +42,10 @@ import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
-/** The common part of a member's stores, whichever way they resolve conflicts. */
+/**
+ * The base class of a member's eventually consistent stores, independent of how they resolve
+ * conflicts.
+ */
 abstract class MemberStore<K, V> implements Lifecycle {
   private static final long RECENT_NANOS = 60_000_000_000L;
 

@@ -20,7 +20,7 @@ interface Index {
 
   /**
    * Returns whether {@code entry} is known to be the newest of its key. Does not read the disk, and
-   * so may be wrong about the newest one, but never about others.
+   * so may return false for the newest entry, but never returns true for an older entry.
    *
    * @param version the result of {@link #version} when the index returned the entry
    */

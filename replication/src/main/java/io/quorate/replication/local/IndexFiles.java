@@ -6,8 +6,8 @@ import java.util.concurrent.Executor;
 import java.util.function.Predicate;
 
 /**
- * Saves an {@link Index}, so that a start reads only the end of the log. The log has everything, so
- * a damaged or missing copy costs time and nothing else.
+ * Saves an {@link Index}, so that a start reads only the end of the log. The index can be rebuilt
+ * from the log, so a damaged or missing copy only slows the start.
  */
 interface IndexFiles {
   /** A position in the log: where the next group begins, and its sequence. */
@@ -34,7 +34,7 @@ interface IndexFiles {
    */
   CompletableFuture<Runnable> capture(Position position);
 
-  /** Has the next start read the whole log, since the saved state is damaged. */
+  /** Makes the next start read the whole log, since the saved state is damaged. */
   void discard();
 
   /** The executor that writes the files of the index. */

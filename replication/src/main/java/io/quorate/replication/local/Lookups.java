@@ -14,8 +14,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds entries on disk before they are needed, many at once, so that the event loop does not wait.
- * Tasks for one key run in the order in which they came. Belongs to the loop.
+ * Looks up index entries on disk in batches, before they are needed, so that the event loop does
+ * not wait. Tasks for one key run in the order in which they came. Belongs to the loop.
  */
 final class Lookups {
   private static final Logger log = LoggerFactory.getLogger(Lookups.class);
@@ -30,7 +30,7 @@ final class Lookups {
   /** The tasks of each key that is being looked up, or will be. */
   private final Map<Key, Deque<Runnable>> waiting = new HashMap<>();
 
-  /** Keys that nobody has begun to look up. */
+  /** Keys whose lookup has not begun. */
   private final Deque<Key> next = new ArrayDeque<>();
 
   private boolean isReading;

@@ -7,7 +7,7 @@ import io.quorate.core.lsm.ValueFormat;
 import io.quorate.replication.Tag;
 
 /**
- * An {@link Entry} without its key.
+ * The location and version of a record in the log: an {@link Entry} without its key.
  *
  * <pre>
  * 1 byte    kind: 0 value, 1 tombstone

@@ -16,7 +16,10 @@ import org.slf4j.LoggerFactory;
 final class SnapshotSchedule {
   private static final Logger log = LoggerFactory.getLogger(LogStructuredStore.class);
 
-  /** An index that takes too much memory is not saved more often than this part of the log. */
+  /**
+   * An index that takes too much memory is saved early, but at most this many times per regular
+   * snapshot interval.
+   */
   private static final int PARTS = 16;
 
   private final EventLoop loop;

@@ -1,7 +1,7 @@
 package io.quorate.replication.local;
 
 /**
- * Figures about all entries of an index. Immutable.
+ * Statistics over all entries of an index. Immutable.
  *
  * @param keys their number, tombstones included
  * @param liveBytes the length of their records in the log

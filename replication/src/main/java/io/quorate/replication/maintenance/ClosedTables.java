@@ -16,7 +16,10 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
-/** Opens the tables of an ended job for their files. They take no rows into memory. */
+/**
+ * Opens the tables of an ended job so that their files can be maintained. The tables load no rows
+ * into memory.
+ */
 final class ClosedTables {
   private static final long MEMORY_BYTES = 1 << 20;
 

@@ -10,9 +10,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /**
- * Detects after a start that this disk is an old copy although it shows no sign of one: an image of
- * a device, a volume that was not mounted for some time, or the disk of a node that was not a
- * member meanwhile.
+ * Asks the peers after a start whether this disk is an old copy that cannot be recognized locally:
+ * an image of a device, a volume that was not mounted for some time, or the disk of a node that was
+ * not a member meanwhile.
  *
  * <p>No keys are exchanged with a peer before it has been asked, since deleted keys would come
  * back. The peer can give two kinds of evidence:
@@ -100,7 +100,7 @@ final class FirstContact {
     unknown.retainAll(peers);
   }
 
-  /** Nothing is left to find out. */
+  /** Ends the detection, since no further evidence is needed. */
   void end() {
     unknown.clear();
     isOldCopy = false;

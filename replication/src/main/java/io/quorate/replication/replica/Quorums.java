@@ -1,6 +1,8 @@
 package io.quorate.replication.replica;
 
-/** The number of members whose data must be known before others may rely on this replica. */
+/**
+ * Determines how many members a replica must sync with before other nodes may rely on the replica.
+ */
 public interface Quorums {
   /** The number of other members that includes one of every write quorum of {@code members}. */
   int catchUp(int members);

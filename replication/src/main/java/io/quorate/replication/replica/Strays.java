@@ -21,13 +21,13 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * Gives the keys of which this node is no longer a replica to their present replicas, and takes
- * such keys from other nodes. A node may be the only one with some writes: it has just left, or was
- * away while its keys moved. Uses the messages of repair on a service of its own. Owned by the
- * table's event loop.
+ * Hands off orphaned keys (strays), of which this node is no longer a replica, to their present
+ * replicas, and accepts such keys from other nodes. A node may hold the only copy of some writes if
+ * it has just left, or was down while its keys moved. Uses the messages of repair on a service of
+ * its own. Owned by the table's event loop.
  *
- * <p>A replica refuses the versions that are older than deletions which it has forgotten, since
- * deleted keys would come back.
+ * <p>A replica refuses versions that are older than the tombstones that it has dropped, since
+ * deleted keys would otherwise come back.
  */
 final class Strays implements AutoCloseable {
   private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);

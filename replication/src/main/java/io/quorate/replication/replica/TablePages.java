@@ -13,7 +13,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 
-/** Pages of one replica's keys. Owned by the table's event loop. */
+/** Reads the keys of one replica in pages. Owned by the table's event loop. */
 public final class TablePages implements Pages {
   private static final int KEYS = 500;
 

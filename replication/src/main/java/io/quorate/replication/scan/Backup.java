@@ -11,8 +11,8 @@ import java.io.InputStream;
 import java.io.OutputStream;
 
 /**
- * The contents of a store, in a form that does not depend on the node: any store with the same
- * codecs can read it.
+ * The backup format for the contents of a store. The format does not depend on the node: any store
+ * with the same codecs can read it.
  *
  * <pre>
  * a {@link BlockStream} of magic "QBK1", in each block:

@@ -4,9 +4,9 @@ import java.util.Arrays;
 import java.util.Collection;
 
 /**
- * Lifts the penalties of an outage that all replicas had in common. Such penalties do not tell the
- * replicas apart, and would hide their latencies for up to ten seconds. Guarded by the balancer's
- * lock.
+ * Lifts the penalties of an outage that all replicas had in common. Such penalties do not
+ * distinguish the replicas, and would hide their latencies for up to ten seconds. Guarded by the
+ * balancer's lock.
  *
  * <p>An outage begins when each replica of the preferred zone has failed its last call. It ends
  * after a run of calls without a failure. Ending it at the first answer would send all calls to the

@@ -60,7 +60,7 @@ final class Ejections<T> {
    */
   void decideProbation(
       Member<T> member, boolean success, long startNanos, long endNanos, long nowNanos) {
-    // A late answer from before the ejection says nothing about how it is now.
+    // A late answer from before the ejection says nothing about the member's present state.
     if (!member.onProbation || !member.pause.isJudgedBy(startNanos, member.ejected)) {
       return;
     }
@@ -204,7 +204,7 @@ final class Ejections<T> {
     return changed;
   }
 
-  /** Lets one call try an ejected member when that is due; returns whether it is from now on. */
+  /** Lets one call try an ejected member when that is due; returns true if a trial begins now. */
   private boolean offerTrial(Member<T> member, long nowNanos) {
     if (member.onProbation && !member.trial.get() && member.inFlight() == 0) {
       // The last trial was cancelled.

@@ -31,7 +31,10 @@ final class Following<T> {
   private static final double JITTER = 0.1;
   private static final long FIRST_RETRY_NANOS = 1_000_000_000;
 
-  /** Results without a common target, in a row, after which the targets seem to lack equals. */
+  /**
+   * The number of consecutive results without a common target after which the targets seem to lack
+   * {@code equals}.
+   */
   private static final int SUSPICIOUS = 3;
 
   /** A resolver that takes longer than this and the interval is interrupted and called again. */
@@ -158,8 +161,8 @@ final class Following<T> {
   }
 
   /**
-   * Calls the resolver now, and then at growing intervals: calls fail, so that replicas may have
-   * moved. Has no effect before the interval is the usual one again.
+   * Calls the resolver now, and then at growing intervals: calls are failing, so replicas may have
+   * moved. Has no effect until the interval is back to normal.
    */
   void hurry() {
     lock.lock();

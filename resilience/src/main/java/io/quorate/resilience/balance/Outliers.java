@@ -57,7 +57,7 @@ final class Outliers {
   }
 
   /**
-   * Counts a failed call on probation, and returns whether the replica is to blame. One call
+   * Counts a failed call on probation, and returns whether the replica is the cause. One call
    * decides, or three if requests often fail everywhere.
    */
   static <T> boolean hasFailedProbation(Member<T> member, Collection<Member<T>> members) {

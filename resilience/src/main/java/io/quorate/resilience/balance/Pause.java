@@ -20,13 +20,13 @@ final class Pause {
    */
   private static final long MIN_CALLS = 50;
 
-  /** A second ejection within so many first ones lasts longer than the first. */
+  /** A repeated ejection within this multiple of the first pause lasts longer than the first. */
   private static final long FIRST_EJECTIONS = 8;
 
   /** The shortest time between two trials. */
   private static final long TRIAL_NANOS = 5_000_000_000L;
 
-  /** Trials that fail take at most one part in so many of the time. */
+  /** The time until the next trial is at least this multiple of the duration of a failed trial. */
   private static final long TRIAL_PARTS = 1_000;
 
   private final long firstNanos;

@@ -94,7 +94,7 @@ final class Regions<T> {
 
   /**
    * The failures among the last calls at which a region is left. If requests fail as often in
-   * another region too, the requests are to blame, and random variation must not reach the limit.
+   * another region too, the requests are the cause, and random variation must not reach the limit.
    */
   private int limit(Region<T> region) {
     int usual =

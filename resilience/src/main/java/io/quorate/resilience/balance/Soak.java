@@ -6,7 +6,10 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
 
-/** The calls of a redeployed replica and of its peers while a deployment watches. Thread-safe. */
+/**
+ * Compares the calls of a redeployed replica with those of its peers during the soak time of a
+ * deployment. Thread-safe.
+ */
 final class Soak<T> {
   /** A replica that gets none of this many calls is not in use, in another zone for example. */
   private static final int PASSED_OVER = 1_000;

@@ -6,15 +6,15 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 
 /**
- * Numbered places, each taken by at most one holder. Safe for use by many threads, lock free;
- * taking and releasing allocate nothing.
+ * Numbered slots, called places, each leased to at most one holder. Safe for use by many threads,
+ * lock free; taking and releasing allocate nothing.
  *
  * <p>A place remembers when it was taken, and no place is taken twice at one tick. Place and tick
  * together thus name one holding: releasing it a second time, or after its lease has been taken
  * over, does nothing.
  *
  * <p>Invariant: marks of busy places never outnumber {@code inUse}. Taking counts first and then
- * marks; releasing unmarks first and then counts. So whoever has been counted finds a place.
+ * marks; releasing unmarks first and then counts. So every counted caller finds a free place.
  */
 public final class LeasedSlots {
   public static final int MAX_SIZE = 1_000_000;
@@ -22,7 +22,7 @@ public final class LeasedSlots {
 
   private static final int SLOT_BITS = 20;
 
-  /** Bounds the memory that callers cost which never report. */
+  /** Bounds the memory for callers that never report their outcome. */
   private static final int MAX_OVERDUE = 1000;
 
   private final AtomicInteger inUse = new AtomicInteger();
@@ -31,7 +31,7 @@ public final class LeasedSlots {
   /** Since when the clock has been seen behind, shifted by one, bit 0 set; 0 while it is not. */
   private final AtomicLong behindSince = new AtomicLong();
 
-  /** Holdings whose place was taken over; null if nobody wants to know. */
+  /** Holdings whose place was taken over; null if they are not tracked. */
   private final Set<Long> overdue;
 
   public LeasedSlots(int size) {
@@ -87,9 +87,9 @@ public final class LeasedSlots {
   }
 
   /**
-   * A reading of the clock from before a place was taken says nothing about its lease. Only if the
-   * clock has been set back is the lease over: the clock says so itself, or is seen behind for a
-   * whole lease.
+   * A reading of the clock from before a place was taken says nothing about its lease. Such a lease
+   * is over only if the clock has been set back: a fresh reading confirms that, or the readings
+   * stay behind for a whole lease.
    */
   private long takeOver(long nowTick, long leaseTicks, LongSupplier clock) {
     long behind = behindSince.get();
@@ -123,8 +123,9 @@ public final class LeasedSlots {
   }
 
   /**
-   * Counts in a holder without a place: for one who is sure to {@link #leave} once, where there are
-   * no leases. He marks nothing, so the others still find their places.
+   * Counts a holder without giving it a place. Use this only without leases, for a holder that
+   * calls {@link #leave} exactly once. The holder marks no place, so other holders still find
+   * theirs.
    */
   public boolean enter(int limit) {
     int count;
@@ -137,7 +138,7 @@ public final class LeasedSlots {
     return true;
   }
 
-  /** Ends what {@link #enter} has begun. */
+  /** Releases a holder that {@link #enter} has counted. */
   public void leave() {
     inUse.decrementAndGet();
   }

@@ -1,14 +1,17 @@
 package io.quorate.resilience.limits;
 
 /**
- * Points in time in 42 bits, in steps of 1,024 ns: what fits into a token. They come around after
- * 52 days, so only differences have a meaning.
+ * Arithmetic on 42-bit timestamps in steps of 1,024 ns, which fit into a token. The timestamps wrap
+ * around after 52 days, so only differences are meaningful.
  */
 public final class Ticks {
   static final int BITS = 42;
   static final long MASK = (1L << BITS) - 1;
 
-  /** Threads read the clock in one order and arrive in another: so much is not a step. */
+  /**
+   * Threads may arrive in another order than they read the clock. A difference up to this size is
+   * not a clock step.
+   */
   private static final long TOLERANCE = of(1_000_000_000);
 
   private Ticks() {}
@@ -23,7 +26,7 @@ public final class Ticks {
   }
 
   /**
-   * Returns whether what lies {@code since} ticks ahead of now can only be a clock that was set
+   * Returns whether the difference {@code since} is so negative that the clock must have been set
    * back.
    */
   static boolean isSetBack(long since) {

@@ -10,7 +10,10 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 
-/** The evidence about the versions on trial. Guarded by the lock of {@link SplitRouter}. */
+/**
+ * Collects the evidence on whether each canary version is worse than the main version. Guarded by
+ * the lock of {@link SplitRouter}.
+ */
 final class Canaries {
   /**
    * A call hangs if it takes this long, and ten times as long as recent calls of the main version.

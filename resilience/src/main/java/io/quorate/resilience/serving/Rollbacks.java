@@ -5,8 +5,8 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 
 /**
- * The split that routers share, and the rollbacks of one router that it does not contain yet.
- * Immutable.
+ * The traffic split that routers share, and one router's rollbacks that the shared split does not
+ * contain yet. Immutable.
  *
  * @param routed the split that calls follow: {@code shared} without the {@code worse} versions
  * @param worse versions that stay out until a shared split rolls them back or allows them

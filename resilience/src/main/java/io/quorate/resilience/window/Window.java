@@ -1,12 +1,13 @@
 package io.quorate.resilience.window;
 
 /**
- * The latest calls and how many of them were bad. Safe for use by many threads, without locks.
+ * A sliding window that counts the latest calls and the bad calls among them. Safe for use by many
+ * threads, without locks.
  *
  * <p>A reading is a {@code long}: bad calls in the upper half, all calls in the lower.
  */
 public abstract class Window {
-  /** The reading that says: the call changed nothing that could matter. */
+  /** The reading after a call that caused no relevant change. */
   public static final long UNCHANGED = -1;
 
   /** Records one call; returns the window's reading after it, or {@link #UNCHANGED}. */

@@ -17,9 +17,9 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Executes the calls for a key together that arrive while an earlier batch is being written. If
- * each call wrote by itself, all but one would fail and repeat, and n calls would cost n * n / 2
- * writes. Thread-safe.
+ * Batches the calls for a key that arrive while an earlier batch is being written. If each call
+ * wrote by itself, all but one would fail and repeat, and n calls would cost n * n / 2 writes.
+ * Thread-safe.
  */
 final class Batches {
   private static final long MAX_PAUSE_NANOS = 200_000_000;

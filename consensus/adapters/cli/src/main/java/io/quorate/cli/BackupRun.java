@@ -164,7 +164,7 @@ final class BackupRun implements AutoCloseable {
     return transfer;
   }
 
-  /** Nodes up to 0f55ed9e do not describe their data, so their last report has to do. */
+  /** Nodes up to 0f55ed9e do not describe their data, so their last report is used instead. */
   private long indexOf(Transfer transfer) {
     return inventory.groupsOf(transfer.part()).stream()
         .flatMap(group -> survey.group(group).stream())
@@ -328,7 +328,7 @@ final class BackupRun implements AutoCloseable {
     noteUnread(part, next.texts("unread"));
   }
 
-  /** A node may answer this command, and yet not the node that saves {@code part}. */
+  /** A node may be reachable from this command, but not from the node that saves {@code part}. */
   private void noteUnread(Part part, List<String> nodes) {
     List<String> unnamed = nodes.stream().filter(node -> !survey.silent().contains(node)).toList();
     if (!unnamed.isEmpty()) {

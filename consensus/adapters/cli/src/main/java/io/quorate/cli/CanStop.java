@@ -11,7 +11,7 @@ import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** Says whether a node may stop now. */
+/** The command that reports whether a node may stop now. */
 @Command(
     name = "can-stop",
     description = "Say whether all data keeps its quorum and its writes without a node.")

@@ -27,7 +27,7 @@ import java.util.UUID;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ScopeType;
 
-/** The options that say which cluster to reach, and as whom. */
+/** The options that select the cluster and the identity with which a command connects. */
 final class ConnectionOptions {
   private static final int DNS = 2;
   private static final int URI = 6;

@@ -46,7 +46,7 @@ record OlderStore(Session session, RestoreTargets targets, Part part) {
         readPresent(part, Report.EMPTY, present);
       }
       Comparison found = saved.compareWith(present);
-      // A merge never takes a value back.
+      // A merge never reverts a value.
       long reverted = part.kind().equals("merging") ? 0 : found.changed();
       newer.add(
           part.title(), present.count(), new Comparison(found.equal(), reverted, found.missing()));

@@ -202,7 +202,8 @@ final class RestoreChecks {
   List<Part> requireReplaceable() throws IOException {
     List<Part> others = othersWithData();
     List<String> stuck = new ArrayList<>(unopenedOthers());
-    // An older archive does not tell the components that it omits from those that were added later.
+    // An older archive cannot distinguish the components that it omits from those that were added
+    // later.
     others.stream()
         .filter(
             part ->

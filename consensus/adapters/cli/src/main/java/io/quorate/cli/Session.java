@@ -42,7 +42,10 @@ final class Session implements AutoCloseable {
   /** Returns once a future is done. */
   private final Consumer<CompletableFuture<?>> waiter;
 
-  /** The nodes at the given addresses; these addresses count, whatever the nodes advertise. */
+  /**
+   * The nodes at the given addresses, which take precedence over the addresses that nodes
+   * advertise.
+   */
   private final Set<String> contacts = new CopyOnWriteArraySet<>();
 
   private final Map<String, String> advertised = new TreeMap<>();

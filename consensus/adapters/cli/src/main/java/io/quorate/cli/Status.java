@@ -19,7 +19,7 @@ import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Shows the nodes, the groups and the stores. */
+/** The command that shows the nodes, the groups and the stores. */
 @Command(name = "status", description = "Show the nodes, and the leader and lag of each group.")
 final class Status extends Operation {
   @Option(names = "--shards", description = "Show each shard, also those that are healthy.")

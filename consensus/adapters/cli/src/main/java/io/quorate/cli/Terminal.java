@@ -132,7 +132,10 @@ final class Terminal {
     to.println((start + rest).stripTrailing());
   }
 
-  /** Shows that long work goes on; also with JSON, since it is not part of the result. */
+  /**
+   * Shows the progress of long work, even with JSON output, since progress is not part of the
+   * result.
+   */
   void progress(String text) {
     printWrapped(err, "... ", escaped(text));
   }

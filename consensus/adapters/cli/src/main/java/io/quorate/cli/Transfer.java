@@ -9,7 +9,8 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * The stream of one backup or restore on a node. The node keeps it, with the data that it has
- * secured, under a lease that is renewed in the background. Closing it cancels what is left.
+ * secured, under a lease that is renewed in the background. Closing the transfer cancels the rest
+ * of the stream.
  */
 final class Transfer implements AutoCloseable {
   /** A store may repair itself before its first chunk. The transport notices a dead node. */
@@ -89,7 +90,7 @@ final class Transfer implements AutoCloseable {
   public void close() {
     if (!ended) {
       ended = true;
-      // A node that does not hear this ends the transfer after two minutes.
+      // A node that misses this request ends the transfer after two minutes.
       session.awaitFor(session.begin(part, "cancel", id, Session.TIMEOUT), Duration.ofSeconds(1));
     }
   }

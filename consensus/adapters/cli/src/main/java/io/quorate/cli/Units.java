@@ -11,7 +11,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import picocli.CommandLine;
 
-/** Times, sizes and lists as people write them. */
+/** Parses and formats times, sizes and lists in human-readable form. */
 final class Units {
 
   private Units() {}

@@ -31,7 +31,7 @@ final class SharedLock implements Lock {
     private final Held held;
     private int count = 1;
 
-    /** True once an attempt to enter again has failed because the lock was lost. */
+    /** True once a reentrant acquisition has failed because the lock was lost. */
     private boolean lossReported;
 
     private Holding(Held held) {

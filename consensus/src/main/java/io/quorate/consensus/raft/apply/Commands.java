@@ -35,7 +35,7 @@ import org.slf4j.LoggerFactory;
  * replica and in every replay, so it is stored like a result. Users' replicas may run different
  * code, so their {@link AnswerGate} checks this. All other failures may be limited to one replica:
  * an {@link Error}, a disk that fails, a command that an older application cannot decode. Such a
- * replica must stop, or it would silently diverge from the others. This case is an {@link
+ * replica must stop, or it would silently diverge from the others. Such a failure is an {@link
  * Accident}.
  */
 public final class Commands<C, R> {

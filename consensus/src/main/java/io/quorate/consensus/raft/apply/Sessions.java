@@ -15,10 +15,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Remembers which commands of which session have been applied, and with what result, so that one
- * that was sent twice is applied once. Part of the replicated state: the same on all nodes, and in
- * every snapshot. Sessions are forgotten by log time, and the least recently used one when there
- * are too many.
+ * The table of client sessions, which deduplicates commands: it records the applied commands of
+ * each session with their results, so that a command that was sent twice is applied once. The table
+ * is part of the replicated state, equal on all nodes and included in every snapshot. Sessions
+ * expire by log time, and the least recently used session is evicted when there are too many.
  *
  * @see <a href="https://github.com/ongardie/dissertation">Ongaro, Consensus, 6.3</a>
  */
@@ -28,7 +28,7 @@ public final class Sessions<R> {
   private static final float LOAD = 0.75f;
   private static final byte[] NOTHING = {};
 
-  /** In the place of a result: why a command has none. */
+  /** Replaces a result, and holds the reason why the command has none. */
   record Failure(IndeterminateException cause) {}
 
   /** The status of a command in the session table. */
@@ -36,7 +36,7 @@ public final class Sessions<R> {
     NEW,
     /** Applied before; its result is known. */
     KNOWN,
-    /** Applied before, and its caller has said that it has the result. */
+    /** Applied before, and its caller has acknowledged the result. */
     CONFIRMED,
     /** The session is not known any more: the command must not be applied. */
     EXPIRED
@@ -49,8 +49,8 @@ public final class Sessions<R> {
   }
 
   /**
-   * In the place of an outcome that a snapshot does not tell: the command had no result, or failed,
-   * or its result could not be written.
+   * Replaces an outcome that a snapshot does not contain: the command had no result, or failed, or
+   * its result could not be written.
    */
   private static final Failure FORGOTTEN =
       new Failure(new IndeterminateException("applied before, but its result has expired"));
@@ -69,7 +69,7 @@ public final class Sessions<R> {
 
   final SessionOwners owners = new SessionOwners();
 
-  /** The one used last, which need not be looked up again; 0 and null if there is none. */
+  /** The most recently used session, cached to save a lookup; 0 and null if there is none. */
   private long latestId;
 
   private Session latest;
@@ -118,18 +118,18 @@ public final class Sessions<R> {
     return answers.at(answers.find(entry.sequence));
   }
 
-  /** Remembers a result, which may be null, or a {@link Failure}. */
+  /** Stores a result, which may be null, or a {@link Failure}. */
   void remember(Entry entry, Object outcome) {
     session(entry.session).answers.add(entry.sequence, outcome);
   }
 
-  /** The result that {@code outcome} is, if it is no failure. */
+  /** Returns {@code outcome} as a result, provided that it is not a failure. */
   @SuppressWarnings("unchecked")
   static <R> R result(Object outcome) {
     return (R) outcome;
   }
 
-  /** Forgets sessions that have not been used for the time-out. */
+  /** Removes the sessions that have been unused for the time-out. */
   void expire(long timeMillis) {
     long timeoutMillis = agreedTimeoutMillis > 0 ? agreedTimeoutMillis : ownTimeoutMillis;
     if (timeMillis - oldestMillis <= timeoutMillis) {
@@ -163,7 +163,10 @@ public final class Sessions<R> {
     }
   }
 
-  /** Without bytes if there is no result: released nodes know no other way to say so. */
+  /**
+   * Returns no bytes if there is no result, since released nodes support no other encoding of that
+   * case.
+   */
   private static <R> byte[] bytes(Codec<R> codec, Object outcome) {
     if (outcome == null || outcome instanceof Failure) {
       return NOTHING;
@@ -171,7 +174,7 @@ public final class Sessions<R> {
     try {
       return codec.encode(result(outcome));
     } catch (RuntimeException e) {
-      // Its caller may have had it by now; who asks again is told that it is not known.
+      // The caller may have received the result already. A retry learns that the result is unknown.
       log.warn("result left out of a snapshot, its codec cannot write it", e);
       return NOTHING;
     }
@@ -217,7 +220,7 @@ public final class Sessions<R> {
     return failureRows;
   }
 
-  /** Looks a session up, which makes it the one used last. */
+  /** Looks up a session, and marks it as the most recently used. */
   private Session session(long id) {
     if (id != latestId) {
       latest = sessions.get(id);

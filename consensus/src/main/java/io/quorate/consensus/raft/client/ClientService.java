@@ -185,7 +185,7 @@ public final class ClientService {
     }
   }
 
-  /** Records whether {@code node} has answered a client, or has let it wait in vain. */
+  /** Records whether {@code node} has answered a client, or has let a request time out. */
   public void noteContact(NodeId node, boolean answered) {
     if (answered) {
       silentSinceNanos.remove(node);
@@ -194,7 +194,9 @@ public final class ClientService {
     }
   }
 
-  /** Returns whether {@code node} has recently let a client of any group wait in vain. */
+  /**
+   * Returns whether a request from a client of any group to {@code node} has recently timed out.
+   */
   public boolean isSilent(NodeId node) {
     Long since = silentSinceNanos.get(node);
     return since != null && clock.monotonicNanos() - since < SILENT_NANOS;

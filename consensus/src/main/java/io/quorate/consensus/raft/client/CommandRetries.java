@@ -28,11 +28,11 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * Takes commands from the application, brings them to whoever leads, and tries again until they are
- * applied or their time is up. All of one node's commands belong to one session, so that an attempt
- * which did reach the log is not applied a second time.
+ * Sends the application's commands to the current leader, and retries until they are applied or
+ * time out. All commands of one node belong to one session, so that an attempt that did reach the
+ * log is not applied a second time.
  *
- * <p>Commands that come while others are being worked on share the next batch.
+ * <p>Commands that arrive while others are in progress share the next batch.
  */
 public final class CommandRetries<C, R> {
   private static final int OVERHEAD_BYTES = 64;
@@ -43,7 +43,10 @@ public final class CommandRetries<C, R> {
   /** All commands that wait in this process may take this part of the memory for data. */
   private static final int PART_OF_BUDGET = 2;
 
-  /** They may take this part even if the memory is full, where others will soon free some. */
+  /**
+   * Waiting commands may take this part even if the memory is full, provided that memory will soon
+   * be freed.
+   */
   private static final int RESERVED_PART = 4;
 
   private static final long MIN_PAUSE_NANOS = 1_000_000;
@@ -75,8 +78,8 @@ public final class CommandRetries<C, R> {
   private final MemoryBudget.Account memory;
 
   /**
-   * Bytes of the command before, a guess for the next: if it is right nothing is copied. Written by
-   * all callers without care, since a wrong guess costs a copy and no more.
+   * The size of the previous command, as an estimate for the next; a correct estimate saves a copy.
+   * All callers write this without synchronization, since a wrong estimate costs only a copy.
    */
   private int usualBytes = 64;
 
@@ -112,11 +115,11 @@ public final class CommandRetries<C, R> {
   /** True if a command was applied since the last refusal. */
   private volatile boolean applied;
 
-  /** The ways on which commands leave this node. Used on the group's loop. */
+  /** The route by which commands leave this node. Used on the group's loop. */
   public interface Routes<R> {
     long nowNanos();
 
-    /** The life of the group or its client. */
+    /** The scope of the group or its client. */
     Scope scope();
 
     /** The number of the first command, see {@link SessionNumbers}. */
@@ -124,7 +127,7 @@ public final class CommandRetries<C, R> {
 
     Optional<NodeId> leader();
 
-    /** Why no leader is known, for whoever has waited for one. */
+    /** The reason why no leader is known, for a caller that has waited for one. */
     default String whyNoLeader() {
       return "no leader";
     }
@@ -144,18 +147,18 @@ public final class CommandRetries<C, R> {
     }
 
     /**
-     * Commands wait: {@link CommandRetries#retry} and {@link CommandRetries#expire} are to be
-     * called at times.
+     * Signals that commands are waiting, so {@link CommandRetries#retry} and {@link
+     * CommandRetries#expire} must be called periodically.
      */
     void awake();
 
-    /** Gives {@code batch} to the leader {@code leader}; each completion is told how it went. */
+    /** Sends {@code batch} to {@code leader}, and reports each outcome to its completion. */
     void send(NodeId leader, List<Proposal> batch, List<? extends Completion<R>> completions);
   }
 
   /**
-   * A client whose codec is {@code own} to this library, or else has to show for each command that
-   * it can read what it wrote: a command in the log that nobody can read would stop all replicas.
+   * Creates a client. Unless the codec is the library's {@code own}, each command is decoded again
+   * as a check, since an undecodable command in the log would stop all replicas.
    */
   public CommandRetries(
       Routes<R> routes, EventLoop loop, Codec<C> codec, boolean own, RaftOptions options) {
@@ -178,7 +181,7 @@ public final class CommandRetries<C, R> {
   }
 
   /**
-   * Has {@code command} applied and {@code answer} told what became of it, once.
+   * Submits {@code command}, and reports the outcome to {@code answer} exactly once.
    *
    * @param frees whether it is accepted while memory is full, since it makes room
    * @throws IllegalArgumentException if it is too large, or cannot be read back
@@ -272,15 +275,15 @@ public final class CommandRetries<C, R> {
     return ready.limitBytes();
   }
 
-  /** Tries again what was refused. */
+  /** Retries the refused commands. */
   public void retry() {
     drain();
   }
 
   /**
-   * Handles a change of the leader. What was sent to another leader is sent again without waiting
-   * for an answer that may never come; if both attempts reach the log, the session tells them
-   * apart.
+   * Handles a change of the leader. Commands that were sent to another leader are resent without
+   * waiting for an answer that may never come. If both attempts reach the log, the session
+   * deduplicates them.
    */
   public void leaderChanged() {
     opening = false;
@@ -297,14 +300,15 @@ public final class CommandRetries<C, R> {
     drain();
   }
 
-  /** Fails what has waited too long. */
+  /** Fails the commands that have timed out. */
   public void expire() {
     List<Operation<R>> overdue = operations.takeLate(routes.nowNanos());
     if (overdue.isEmpty()) {
       return;
     }
     String limit = shortened ? " in time" : " within " + options.operationTimeout();
-    // Many fail at a time, and an exception takes more memory than a command: they share it.
+    // Many commands fail at once, and an exception takes more memory than a command, so they share
+    // one exception.
     OperationException shared = null;
     Operation<R> before = null;
     for (Operation<R> late : overdue) {
@@ -333,7 +337,7 @@ public final class CommandRetries<C, R> {
         : ready.isHeld() ? OVERLOADED : routes.whyNoLeader();
   }
 
-  /** Fails everything, now and from now on. */
+  /** Fails all pending and future commands. */
   public void close(OperationException cause) {
     operations.close(cause.getMessage(), cause);
     ready.removeAll();
@@ -371,7 +375,7 @@ public final class CommandRetries<C, R> {
     return Duration.ofNanos(Math.max(least.toNanos(), nanos) + largestBytes * NANOS_PER_BYTE);
   }
 
-  /** An attempt did not succeed: it is made again, unless that could apply the command twice. */
+  /** Retries after a failed attempt, unless that could apply the command twice. */
   void attemptFailed(Operation<R> operation, OperationException cause) {
     if (!loop.inLoop()) {
       operations.execute(() -> attemptFailed(operation, cause));

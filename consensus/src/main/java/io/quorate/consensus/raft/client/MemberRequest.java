@@ -16,7 +16,7 @@ import java.util.TreeSet;
  * <pre>
  * bytes  field
  * 1      0 without a change, 1 after one
- * n      1: the configuration's index that the change was made up from, a varint; then the voters
+ * n      1: the configuration's index on which the change is based, a varint; then the voters
  *        and the learners, each after their count
  *
  * 1      0 done, 1 refused now, 2 refused for good, 3 perhaps done

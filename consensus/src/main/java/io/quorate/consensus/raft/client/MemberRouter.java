@@ -25,7 +25,8 @@ import java.util.function.Consumer;
 
 /**
  * Chooses the member of a group to which a process outside the group sends its requests. Tracks the
- * members, the leader and the silent nodes. Owned by the loop of Raft, unless a method is public.
+ * members, the leader and the unreachable nodes. Owned by the loop of Raft, unless a method is
+ * public.
  */
 public final class MemberRouter {
   /** The shortest interval at which a client in use queries the members. */
@@ -265,8 +266,8 @@ public final class MemberRouter {
   }
 
   /**
-   * Returns the member for a request. Skips members that other clients have waited for in vain,
-   * unless this client is trying all members itself.
+   * Returns the member for a request. Skips members on which requests of other clients have timed
+   * out, unless this client is trying all members itself.
    */
   NodeId choose() {
     for (int i = 0; i < members.size() && tried.isEmpty() && service.isSilent(host()); i++) {

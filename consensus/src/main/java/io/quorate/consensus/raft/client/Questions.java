@@ -15,7 +15,7 @@ import java.time.Duration;
 import java.util.Arrays;
 
 /**
- * Encodes questions to the state machines of other nodes.
+ * Encodes queries ("questions") to the state machines of other nodes.
  *
  * <pre>
  * bytes  field

@@ -4,7 +4,7 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 
 /**
- * The state of a group on one node, for decisions about founding and voters. It is encoded as one
+ * The state of a group on one node, for decisions about bootstrap and voters. It is encoded as one
  * byte for each component, in their order.
  *
  * @param works false if the group has stopped on the node, or has waited long for its disk

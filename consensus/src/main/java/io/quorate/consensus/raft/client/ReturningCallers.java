@@ -6,8 +6,9 @@ import io.quorate.core.flow.Gathering;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * Lets a small batch of commands wait for the callers that have just got their answers, by the rule
- * of {@link Gathering}. Owned by the group's loop, unless stated otherwise.
+ * Delays a small batch of commands so that callers that have just received their answers can add
+ * their next commands, by the rule of {@link Gathering}. Owned by the group's loop, unless stated
+ * otherwise.
  */
 final class ReturningCallers {
   /** Larger batches gain more from overlapping with each other than from growing. */

@@ -23,13 +23,13 @@ import java.util.function.BiPredicate;
 public final class Electorate {
   static final Codec<Electorate> CODEC = new ElectorateCodec();
 
-  /** Stands for a directory id: the voter counts with any. */
+  /** A wildcard directory id: the voter counts with any directory. */
   static final long ANY_BIRTH = 0;
 
   /** The bits that the directory id of a copy shares with that of the original. */
   private static final long COPIED_FROM = -1L << 32;
 
-  /** Stands for a directory id: the voter counts with none. */
+  /** A placeholder directory id: the voter counts with no directory. */
   static final long NO_BIRTH = -1;
 
   private final Configuration configuration;

@@ -9,10 +9,10 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * One entry of the replicated log: a window on an encoded array that it shares with its neighbours.
+ * One entry of the replicated log: a slice of an encoded array that adjacent entries share.
  *
- * <p>The same bytes travel on the wire and lie on disk, so a follower never encodes what it
- * received.
+ * <p>The encoding is the same on the wire and on disk, so a follower never re-encodes received
+ * entries.
  *
  * <pre>
  * bytes  field
@@ -27,7 +27,7 @@ import java.util.List;
  * </pre>
  */
 public final class Entry {
-  /** Takes effect by its place in the log alone: the first of a term, or the passing of time. */
+  /** A no-op entry, which marks the start of a term or advances the log time. */
   static final int NOOP = 0;
 
   /** A command for the state machine. */
@@ -182,7 +182,7 @@ public final class Entry {
     return entries;
   }
 
-  /** Writes entries behind their count. */
+  /** Writes the number of entries, then the entries. */
   static void writeAll(ByteWriter out, List<Entry> entries) {
     out.varint(entries.size());
     copy(pieces(entries), out);
@@ -223,8 +223,8 @@ public final class Entry {
   }
 
   /**
-   * The same where it lies: what {@code head} holds, which must not be altered any more, then
-   * entries behind their count.
+   * Returns the same encoding as slices, without copying: the contents of {@code head}, which must
+   * not be modified afterwards, then the number of entries and the entries.
    */
   static List<ByteBuffer> piecesBehind(ByteWriter head, List<Entry> entries) {
     head.varint(entries.size());
@@ -234,7 +234,7 @@ public final class Entry {
     return pieces;
   }
 
-  /** Where the bytes of entries lie; neighbours in one array are one piece. */
+  /** Returns the slices that hold the entries. Adjacent entries in one array form one slice. */
   private static List<ByteBuffer> pieces(List<Entry> entries) {
     List<ByteBuffer> pieces = new ArrayList<>();
     int i = 0;
@@ -253,7 +253,7 @@ public final class Entry {
     return pieces;
   }
 
-  /** Reads what {@link #writeAll} writes; the entries alias the reader's array. */
+  /** Reads the output of {@link #writeAll}; the entries alias the reader's array. */
   static List<Entry> readAll(ByteReader in) {
     int count = in.count(MIN_BYTES, "entries");
     List<Entry> entries = new ArrayList<>(count);

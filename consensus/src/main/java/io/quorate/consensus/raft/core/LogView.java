@@ -7,12 +7,12 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The log of this node: entries behind a base that a snapshot covers, with their terms and
+ * The log of this node: the entries after a base that a snapshot covers, with their terms and
  * configurations. Only the latest entries are in the heap; see {@link Effect.Load} for the others.
  *
- * <p>Invariants: terms never fall; the configuration in force is that of the highest index in the
- * log, committed or not, and goes back with it when the log is truncated; an entry that is not in
- * the heap is durable.
+ * <p>Invariants: terms never decrease; the configuration in force is that of the highest index in
+ * the log, committed or not, and is reverted when the log is truncated; an entry that is not in the
+ * heap is durable.
  */
 public final class LogView {
   private long baseIndex;
@@ -32,10 +32,12 @@ public final class LogView {
 
   private long lastTermIndex;
 
-  /** By the index at which each came into force; the lowest is at or below the base. */
+  /**
+   * The configurations by the index at which each took effect; the lowest is at or below the base.
+   */
   private final TreeMap<Long, Electorate> configurations = new TreeMap<>();
 
-  /** The last of those, which every step asks for. */
+  /** The last configuration, cached because every step reads it. */
   private Electorate inForce;
 
   private long inForceIndex;
@@ -44,7 +46,7 @@ public final class LogView {
     reset(base);
   }
 
-  /** Forgets everything and begins again behind {@code base}. */
+  /** Discards all entries, and restarts the log after {@code base}. */
   void reset(SnapshotMark base) {
     baseIndex = base.index();
     lastIndex = baseIndex;
@@ -141,7 +143,7 @@ public final class LogView {
   }
 
   /**
-   * Drops the entry at {@code index} and all behind it, and the configurations among them. The
+   * Drops the entry at {@code index} and all later entries, and the configurations among them. The
    * caller must append a replacement, which corrects {@link #lastTimeMillis}.
    */
   void truncateFrom(long index) {
@@ -183,12 +185,12 @@ public final class LogView {
     return entries;
   }
 
-  /** Gives back the memory that is kept for later entries. */
+  /** Releases the memory that is reserved for later entries. */
   void trim() {
     latest.trim();
   }
 
-  /** The memory that this log takes, about. */
+  /** An estimate of the memory that this log takes. */
   long memoryBytes() {
     return latest.memoryBytes();
   }
@@ -199,8 +201,8 @@ public final class LogView {
   }
 
   /**
-   * Returns whether a log that ends with {@code (term, index)} has all that this one may have
-   * committed.
+   * Returns whether a log that ends with {@code (term, index)} has all entries that may be
+   * committed in this log.
    */
   boolean isUpToDate(long term, long index) {
     return term > lastTerm() || term == lastTerm() && index >= lastIndex;
@@ -225,9 +227,8 @@ public final class LogView {
   }
 
   /**
-   * Returns whether {@code node} votes in any configuration that may be in force. One that was
-   * removed by a change not known to be committed counts: perhaps nobody else has a log that can
-   * win.
+   * Returns whether {@code node} votes in any configuration that may be in force. This includes a
+   * voter whose removal is not known to be committed, since it may have the only log that can win.
    */
   boolean mayBeVoter(Member node, long commitIndex) {
     return configurations.tailMap(configurations.floorKey(commitIndex), true).values().stream()

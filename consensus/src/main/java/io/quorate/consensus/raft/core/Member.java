@@ -3,8 +3,8 @@ package io.quorate.consensus.raft.core;
 import io.quorate.core.NodeId;
 
 /**
- * A node with one of its directories. A node that has lost its directory returns as another member,
- * because it has lost its votes too.
+ * One incarnation of a member: a node and the id of its data directory. A node that has lost its
+ * directory returns as a different member, because it has lost its votes too.
  *
  * @param birth the random id of the directory; at least 1
  */
@@ -17,7 +17,8 @@ public record Member(NodeId id, long birth) {
   }
 
   /**
-   * Returns whether this is {@code node} and what it does counts, see {@link Electorate.Reached}.
+   * Returns whether this member is {@code node} and its directory counts for majorities, see {@link
+   * Electorate.Reached}.
    */
   boolean counts(NodeId node, long noted) {
     return id.equals(node) && Electorate.counts(noted, birth);

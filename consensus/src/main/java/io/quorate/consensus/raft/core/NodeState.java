@@ -14,7 +14,7 @@ public final class NodeState {
 
   final NodeId self;
 
-  /** This node, in its present birth. */
+  /** This node, with its current directory id. */
   final Member member;
 
   final CoreOptions options;
@@ -22,7 +22,7 @@ public final class NodeState {
   final Outbox out;
   final ApplyWindow applying;
 
-  /** The first term of a log that this node founds, see {@link LogIds}. */
+  /** The first term of a log that this node bootstraps, see {@link LogIds}. */
   final long firstTerm;
 
   long nowNanos;
@@ -91,7 +91,7 @@ public final class NodeState {
     }
   }
 
-  /** Appends to the log and has it made durable. */
+  /** Appends to the log, and requests a persist. */
   void append(List<Entry> entries) {
     out.appended(log.lastIndex() + 1, entries);
     for (Entry entry : entries) {
@@ -116,9 +116,7 @@ public final class NodeState {
     out.truncatedFrom(index);
   }
 
-  /**
-   * Takes over the state of a snapshot; keeps what follows it in the log if that is of one piece.
-   */
+  /** Installs a snapshot. Keeps the entries after the snapshot if the log matches it. */
   void install(SnapshotMark mark) {
     if (log.termAt(mark.index()) == mark.term()) {
       out.covered(mark.index());
@@ -152,7 +150,10 @@ public final class NodeState {
     return uncommittedBytes;
   }
 
-  /** Tells of a configuration that has come into force, or come back; whether one has. */
+  /**
+   * Reports a configuration that has taken effect or was restored by a truncation; returns whether
+   * there was one.
+   */
   boolean reportConfiguration() {
     boolean changed = log.configurationIndex() != reportedConfiguration;
     if (changed) {

@@ -7,7 +7,10 @@ import io.quorate.consensus.raft.core.Message.ReadIndexReply;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** Reads of this node that its leader was asked about. */
+/**
+ * Requests read indexes from the leader for the reads of this node, and tracks the pending
+ * requests.
+ */
 public final class RemoteReads {
   /** In election time-outs. */
   private static final int MAX_PATIENCE = 8;
@@ -15,16 +18,16 @@ public final class RemoteReads {
   private final NodeState state;
   private final long firstId;
 
-  /** When each was asked, by the id that the leader knows. */
+  /** The time at which each request was sent, by the id that the leader sees. */
   private final SortedMap<Long, Long> askedNanos = new TreeMap<>();
 
   /**
-   * The time after which the question counts as lost. It grows while nothing is answered, since the
+   * The time after which a request counts as lost. It grows while no request is answered, since the
    * leader may just be far away.
    */
   private long patienceNanos;
 
-  /** {@code firstId} tells them from those of an earlier life of this node. */
+  /** {@code firstId} distinguishes these requests from those of an earlier run of this node. */
   RemoteReads(NodeState state, long firstId) {
     this.state = state;
     this.firstId = firstId;
@@ -55,7 +58,7 @@ public final class RemoteReads {
     }
   }
 
-  /** Fails those that have had no answer for long. */
+  /** Fails the reads whose requests have timed out. */
   void expire() {
     boolean late =
         askedNanos

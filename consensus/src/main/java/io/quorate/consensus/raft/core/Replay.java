@@ -5,14 +5,14 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Rebuilds what a node remembers from its durable units, in the order in which they were written.
- * Nothing is skipped in silence: what does not fit together is an {@link IllegalStateException}.
- * The entries stay in the files, so a log may be larger than the heap.
+ * Rebuilds a node's persistent state from the units of its journal, in the order in which they were
+ * written. No unit is silently skipped: an inconsistency throws {@link IllegalStateException}. The
+ * entries stay in the files, so a log may be larger than the heap.
  */
 public final class Replay {
   private final SnapshotMark mark;
 
-  /** The entries behind the snapshot; empty unless {@link #joins}. */
+  /** The entries after the snapshot; empty unless {@link #joins}. */
   private final LogView log;
 
   private long term;
@@ -82,7 +82,7 @@ public final class Replay {
     nextIndex++;
   }
 
-  /** The first command that was written behind the snapshot. */
+  /** The first command that was written after the snapshot. */
   public Optional<Entry> firstCommand() {
     return Optional.ofNullable(firstCommand);
   }

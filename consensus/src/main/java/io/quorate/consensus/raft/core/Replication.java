@@ -12,9 +12,8 @@ import java.util.Optional;
 import java.util.function.ToIntFunction;
 
 /**
- * Brings every peer's log in step with the leader's. Entries are sent ahead of their answers up to
- * a limit in bytes; a gap that a lost message leaves is seen by the next one, at the latest by the
- * next sign of life.
+ * Replicates the leader's log to every peer. Entries are pipelined up to a limit in bytes. The gap
+ * that a lost message leaves is detected by the next message, at the latest by the next heartbeat.
  */
 public final class Replication {
   private static final int CHUNK_PATIENCE_HEARTBEATS = 6;
@@ -58,7 +57,10 @@ public final class Replication {
     return peer;
   }
 
-  /** As {@link #peer}; null as well if not in {@code birth}, see {@link Electorate.Reached}. */
+  /**
+   * As {@link #peer}, but also null if the peer's directory id does not match {@code birth}; see
+   * {@link Electorate.Reached}.
+   */
   Progress counted(NodeId node, long birth) {
     Progress peer = peer(node);
     return peer != null && Electorate.counts(birth, peer.birth) ? peer : null;
@@ -72,7 +74,9 @@ public final class Replication {
     return List.of(peers);
   }
 
-  /** Up to where {@code node} has the log, durably and in {@code birth}. */
+  /**
+   * The index up to which {@code node} has stored the log durably, in the directory {@code birth}.
+   */
   long matchIndex(NodeId node, long birth) {
     if (state.member.counts(node, birth)) {
       return state.out.storedIndex();
@@ -85,8 +89,8 @@ public final class Replication {
    * Returns whether all peers have the whole log and know that it is committed, except for voters
    * that are silent.
    *
-   * @param round the first round that told them
-   * @param awakeNanos the time that this leader has waited for signs of life
+   * @param round the first round that announced this commit index
+   * @param awakeNanos the time that this leader has waited for answers to its heartbeats
    */
   boolean mayRest(long round, long awakeNanos) {
     for (Progress peer : peers) {
@@ -164,7 +168,10 @@ public final class Replication {
     }
   }
 
-  /** Spares what a peer will need once it has the snapshot that it is being sent. */
+  /**
+   * Limits compaction, to keep the entries that a peer will need after the snapshot that it is
+   * receiving.
+   */
   long compactible(long index) {
     long spared = index;
     for (Progress peer : peers) {
@@ -176,7 +183,7 @@ public final class Replication {
     return spared;
   }
 
-  /** Follows the configuration in force: new members become peers, former ones are forgotten. */
+  /** Applies the current configuration: adds new members as peers, and removes former members. */
   private void reconfigured() {
     if (configurationIndex == state.log.configurationIndex()) {
       return;
@@ -222,7 +229,7 @@ public final class Replication {
     return parts;
   }
 
-  /** A sign of life to every peer, which also repairs what was lost on the way. */
+  /** Sends a heartbeat to every peer, which also triggers the resending of lost entries. */
   void beat() {
     for (Progress peer : peers) {
       if (peer.mode == Progress.Mode.SNAPSHOT) {
@@ -280,7 +287,8 @@ public final class Replication {
       throw new IllegalStateException(
           peer.peer + " acknowledges " + index + ", the log ends at " + state.log.lastIndex());
     }
-    // A sign of life during a transfer proves nothing that the log here could go on from.
+    // The answer to a heartbeat during a snapshot transfer gives no index from which replication
+    // could continue.
     if (peer.mode == Progress.Mode.SNAPSHOT && index < state.log.baseIndex()) {
       return;
     }
@@ -298,7 +306,8 @@ public final class Replication {
   }
 
   /**
-   * Returns whether a rejection is of what the leader believes now, not of what it has given up.
+   * Returns whether a rejection refers to the leader's current view of the peer, rather than to an
+   * outdated one.
    */
   private static boolean isNews(Progress peer, AppendReply reply) {
     return switch (peer.mode) {

@@ -22,9 +22,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The commands and reads that this node gives to one group: routes them to the leader or to the
- * local replica, and repeats them when the leader changes. Owned by the group's loop, unless stated
- * otherwise.
+ * Routes this node's commands and reads for one group to the leader or to the local replica, and
+ * retries them when the leader changes. Owned by the group's loop, unless stated otherwise.
  */
 public final class Callers<C, R> implements CommandRetries.Routes<R>, ReadQueue.Asker {
   private final GroupState<C, R> state;

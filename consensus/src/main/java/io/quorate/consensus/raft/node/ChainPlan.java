@@ -139,7 +139,7 @@ final class ChainPlan {
         .toList();
   }
 
-  /** Deals the nodes of one zone out to as few chains as possible, the voters first. */
+  /** Distributes the nodes of one zone over as few chains as possible, the voters first. */
   private void form(List<NodeId> nodes, long nowNanos) {
     List<NodeId> ordered = new ArrayList<>(nodes.stream().filter(members::votes).toList());
     int maxVoters = Math.max(1, spareVoters(nowNanos));

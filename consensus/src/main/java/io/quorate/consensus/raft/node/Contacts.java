@@ -12,8 +12,8 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 
 /**
- * Records the nodes from which this group's node has received messages, and those that it cannot
- * reach: explains to users why there is no leader. Owned by the group's loop.
+ * Tracks the peers from which this node has received messages of one group, and the peers that it
+ * cannot reach, in order to explain to users why there is no leader. Owned by the group's loop.
  */
 public final class Contacts {
   private final NodeId self;
@@ -37,9 +37,9 @@ public final class Contacts {
   private final Set<NodeId> unreachable = new TreeSet<>();
 
   /**
-   * Contacts of a node that has heard no other yet.
+   * Creates a tracker without any contacts.
    *
-   * @param silenceNanos after which a node is named as silent
+   * @param silenceNanos the time without a message after which a node is reported as silent
    */
   Contacts(NodeId self, String group, long silenceNanos) {
     this.self = self;

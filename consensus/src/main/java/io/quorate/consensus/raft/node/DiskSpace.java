@@ -13,7 +13,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The disk of a node, as all its groups use it together. Owned by the host's loop.
+ * Reclaims space on the disk that all groups of a node share. Owned by the host's loop.
  *
  * <p>Deleted and overwritten data takes space until a snapshot replaces the log, and until the
  * files of the state are rewritten. Further writes may never come, so a sweep does both for one

@@ -54,7 +54,7 @@ final class Eligibility {
     return obstacle;
   }
 
-  /** The reason why this node would decline the leadership now, if it would. */
+  /** The reason why this node would decline the leadership now; empty if it would accept. */
   Optional<String> whyNotLead() {
     if (!state.isRunning()) {
       return Optional.of("the group is not running");

@@ -8,11 +8,11 @@ import java.util.SortedSet;
 import java.util.function.Predicate;
 
 /**
- * The last contact of this node with a working group, which bounds the age of stale reads. Owned by
- * the group's loop.
+ * Tracks the last contact of this node with a working group, which bounds the age of stale reads.
+ * Owned by the group's loop.
  */
 final class Freshness {
-  /** The absence of pulses is noticed well within this number of election time-outs. */
+  /** The absence of node heartbeats is noticed well within this number of election time-outs. */
   private static final int NOTICED_TIMEOUTS = 10;
 
   /** A leader that runs steps down after about this number of time-outs without a majority. */
@@ -43,7 +43,9 @@ final class Freshness {
     }
   }
 
-  /** Records the contact by pulses, before a silent node ends the rest of the group. */
+  /**
+   * Records the contact through node heartbeats, before an unreachable node ends the group's rest.
+   */
   void restEnds(RaftCore core, long nowNanos) {
     long recentNanos = NOTICED_TIMEOUTS * node.options().electionTimeout().toNanos();
     if (restsInContactWithin(core, recentNanos)) {

@@ -12,10 +12,10 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * The members whose disks are full. They report it to the leader while they receive entries. If the
- * other members are no majority, the leader accepts only commands that free space, as it does when
- * its own disk is full. Otherwise the full members would store new data in the last part of their
- * logs, which deletions and elections need. Owned by the group's loop.
+ * Tracks the members whose disks are full. These members report to the leader while they receive
+ * entries. If the other members are not a majority, the leader accepts only commands that free
+ * space, as it does when its own disk is full. Otherwise the full members would store new data in
+ * the last part of their logs, which deletions and elections need. Owned by the group's loop.
  */
 final class FullDisks {
   /** The end of a refusal. */

@@ -26,7 +26,7 @@ import java.util.function.Supplier;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedOutputStream;
 
-/** The access of operators to the inner state of a group on this node. Thread-safe. */
+/** Gives operators access to the internal state of a group on this node. Thread-safe. */
 public final class GroupInspection {
   private static final int MAX_EMPTY_ENTRIES = 4_096;
 

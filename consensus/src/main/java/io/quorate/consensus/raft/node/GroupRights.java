@@ -20,7 +20,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Checks the rights for each request to a group, whichever service it came by. Runs on the loop.
+ * Checks the rights for each request to a group, regardless of the service through which it
+ * arrived. Runs on the loop.
  */
 final class GroupRights {
   private GroupRights() {}
@@ -100,7 +101,7 @@ final class GroupRights {
         : proposal;
   }
 
-  /** Without grants, only changes of the nodes by a peer outside the group need a look. */
+  /** Without grants, only changes of the nodes by a peer outside the group need a check. */
   private static boolean isHarmless(RaftDriver<?, ?> driver, NodeId peer, int kind) {
     boolean changesNodes =
         kind == ClientService.MEMBERS

@@ -105,7 +105,7 @@ final class GroupState<C, R> {
     return node.environment().self();
   }
 
-  /** The life of the group on its loop; closes when the group stops. */
+  /** The scope of the group on its loop; closes when the group stops. */
   Scope scope() {
     return scope;
   }

@@ -52,8 +52,8 @@ public final class LeaderCalls {
 
   /**
    * Begins the change when a majority of the new voters has answered since it was requested. A
-   * change cannot be taken back, and a voter with a new directory gets no vote during one: without
-   * that majority, the group would have no leader any more.
+   * change cannot be undone, and a voter with a new directory gets no vote during one: without that
+   * majority, the group would have no leader any more.
    */
   private void changeOnceAnswered(long expectedIndex, Electorate target, long sinceNanos) {
     if (changing == null) {

@@ -6,8 +6,8 @@ import io.quorate.consensus.raft.core.MessageCodec;
 import io.quorate.core.codec.ByteWriter;
 
 /**
- * Encodes the messages of all groups of a node, behind the group's id and the sender's directory
- * id. Owned by the host's loop.
+ * Encodes the messages of all groups of a node, each prefixed with the group's id and the sender's
+ * directory id. Owned by the host's loop.
  */
 final class MessageEncoder {
   private final ByteWriter out = new ByteWriter(128);

@@ -23,8 +23,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Asks the voters whether the same commands threw on their state machines as on this one. Each
- * replica judges only itself, so a leader is no exception. The library's own state machines take no
- * part. Owned by the group's loop.
+ * replica, including the leader, checks only itself. The library's own state machines take no part.
+ * Owned by the group's loop.
  *
  * <p>A round begins when an answer waits in the {@link AnswerGate}, and once after each start. A
  * replica that has thrown also repeats rounds until every member has seen its checksum; a member

@@ -1,9 +1,9 @@
 package io.quorate.consensus.raft.node;
 
 /**
- * Adjusts the size of snapshot chunks. It increases while chunks are accepted at once, since each
- * costs a round trip and work on both disks. It decreases when a chunk must be repeated or takes
- * long, so that a slow connection is not kept busy with abandoned chunks.
+ * Adjusts the size of snapshot chunks. The size increases while chunks are accepted at once, since
+ * each costs a round trip and work on both disks. The size decreases when a chunk must be repeated
+ * or takes long, so that a slow connection is not kept busy with abandoned chunks.
  */
 final class Pace {
   static final int MIN_BYTES = 64 << 10;

@@ -18,58 +18,58 @@ import java.util.TreeMap;
 import java.util.function.Supplier;
 
 /**
- * Signs of life between nodes, in place of those of all their groups that rest: a group without
- * work has neither timers nor messages of its own. Belongs to the host's loop.
+ * Exchanges heartbeats between nodes on behalf of all their resting groups, so that an idle group
+ * needs no timers or messages of its own. Owned by the host's loop.
  *
- * <p>A group that rests relies on the node of its leader, and its leader on those of all members
- * that rest too. When such a node falls silent for an election time-out, or turns out to have been
- * restarted, the groups that rely on it wake, and the rules of their cores apply as if the silence
- * had just begun.
+ * <p>A resting follower monitors the node of its leader, and a resting leader monitors the nodes of
+ * all resting members. When such a node is silent for an election time-out, or turns out to have
+ * been restarted, the groups that monitor it wake up, and the rules of their cores apply as if the
+ * silence had just begun.
  *
  * <p>If a group rests without a member, the leader's node keeps asking that member's node for a
- * sign of life. The answer of a node that has returned wakes the group, so that the member catches
- * up.
+ * heartbeat. The answer of a node that has returned wakes the group, so that the member catches up.
  */
 public final class Pulse {
   /** The group id of these messages; those of groups are not negative. */
   public static final long GROUP = -1;
 
   /**
-   * The group id of questions, which are answered with a sign of life. Release 0.1 ignores them.
+   * The group id of heartbeat requests, which are answered with a heartbeat. Release 0.1 ignores
+   * them.
    */
   static final long QUESTION = -2;
 
   private static final int BEATS_PER_TIMEOUT = 6;
 
   /**
-   * After so many beats a group looks for a missing member whose node answers: the member may have
-   * been started since.
+   * The number of heartbeats after which a group checks for a missing member whose node answers,
+   * since the member may have been started meanwhile.
    */
   private static final int BEATS_PER_LOOK = 200;
 
   /** A group that sends no messages of its own. */
   interface RestingGroup {
-    /** A node that the group relies on has fallen silent, or was restarted. */
+    /** Reports that a node that the group monitors has become unreachable, or was restarted. */
     void leaderSilent();
 
     /** The node of a missing member answers. */
     void endRest();
   }
 
-  /** Another node, as far as groups that rest rely on it. */
+  /** Another node that resting groups monitor. */
   private static final class Peer {
     final Set<RestingGroup> resting = new LinkedHashSet<>();
 
     /** The groups that rest without the member on this node. */
     final Set<RestingGroup> missing = new LinkedHashSet<>();
 
-    /** Questions since the last sign of life. */
+    /** The number of heartbeat requests since the last heartbeat. */
     int unanswered;
 
     int beatsUntilLook;
     long heardNanos;
 
-    /** Which of its lives it is in; 0 if that is not known. */
+    /** The id of the peer's current run; 0 if unknown. */
     long life;
   }
 
@@ -100,20 +100,21 @@ public final class Pulse {
     environment.metrics().gauge("raft_resting_groups", () -> restingGroups);
   }
 
-  /** A number that tells this life of this node from its others. */
+  /** A number that distinguishes this run of the node from its other runs. */
   long life() {
     return life;
   }
 
-  /** Has connections to {@code nodes} made before anything waits for them. */
+  /** Connects to {@code nodes} in advance, before any message has to wait for a connection. */
   void greet(Iterable<NodeId> nodes) {
     nodes.forEach(node -> send(node, GROUP));
   }
 
   /**
-   * {@code group} rests from now on and relies on {@code nodes}.
+   * Records that {@code group} rests from now on, and monitors {@code nodes} for it.
    *
-   * @param leaderLife the life of its leader's node in which that said so; 0 if this node leads
+   * @param leaderLife the id of the run of the leader's node that started the rest; 0 if this node
+   *     leads
    */
   void rests(RestingGroup group, Iterable<NodeId> nodes, long leaderLife) {
     all.add(group);
@@ -146,7 +147,7 @@ public final class Pulse {
     }
   }
 
-  /** {@code group} looks after itself again. */
+  /** Records that {@code group} has resumed its own timers and heartbeats. */
   void wakes(RestingGroup group) {
     if (all.remove(group)) {
       restingGroups = all.size();
@@ -184,7 +185,7 @@ public final class Pulse {
     }
   }
 
-  /** Answers a node that misses a member of some group here. */
+  /** Answers a heartbeat request from a leader whose group rests without a member on this node. */
   void asked(NodeId from) {
     send(from, GROUP);
   }

@@ -12,9 +12,9 @@ import java.util.SortedSet;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The time in which a group has no work and sends nothing. The {@link Pulse} of its node watches
- * the other members, and a timer wakes the leader when its state machine has something to do. Owned
- * by the group's loop.
+ * Begins and ends the rest of a group: the period in which an idle group sends no messages. The
+ * {@link Pulse} of its node monitors the other members, and a timer wakes the leader when its state
+ * machine has work to do. Owned by the group's loop.
  */
 final class Quiescence implements Pulse.RestingGroup {
   private static final long MAX_MILLIS = Duration.ofDays(1).toMillis();

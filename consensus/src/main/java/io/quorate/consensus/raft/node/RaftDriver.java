@@ -37,10 +37,10 @@ import org.slf4j.LoggerFactory;
  * Performs the effects of one group's core: on the journal, the network, the snapshot files and the
  * applier. Owned by the host's loop.
  *
- * <p>Rules of stopping: a failed write or sync, damaged or contradicting data and a broken
- * invariant stop the group on this node for good. Nothing is retried that could be acknowledged
- * without being durable; only a restart reads again what really survived. A state machine that
- * cannot go on stops nothing but itself: the log and the vote of its node count as before.
+ * <p>A failed write or sync, damaged or inconsistent data, or a broken invariant stops the group on
+ * this node until a restart. No operation is retried if its data could then be acknowledged without
+ * being durable; only a restart reads which data is really on disk. A failed state machine stops
+ * only itself: the log and the vote of its node still count.
  */
 public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Driver {
   /** The entry in which the first leader records the directories of the founders. */
@@ -142,7 +142,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     return group.name();
   }
 
-  /** The life of the group on its loop; closes when the group stops. */
+  /** The scope of the group on its loop; closes when the group stops. */
   public Scope scope() {
     return state.scope();
   }
@@ -275,8 +275,8 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
       fail("invariant broken", e);
       return;
     }
-    // Before any message leaves: nobody may learn of more than readers here wait for, nor of the
-    // end of a lease later than they do.
+    // This precedes all messages: no other node may learn of a commit index that local readers do
+    // not wait for yet, or learn of the end of a lease before they do.
     board.stepped(core);
     if (core.commitIndex() > committedBefore && !(input instanceof Input.SnapshotReceived)) {
       board.meters().committed(core.commitIndex() - committedBefore);

@@ -17,9 +17,9 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 /**
- * Reads of this node's application. Of the linearizable ones all that come while the loop is busy
- * ask the leader together; the others are served once this node has applied enough. Each ends by
- * its deadline, whatever it waits for.
+ * Queues the reads of this node's application. All linearizable reads that arrive while the loop is
+ * busy share one request to the leader. Other reads are served once this node has applied enough
+ * entries. Every read ends by its deadline.
  */
 public final class ReadQueue {
   /** Readers that the leader confirms together. */
@@ -39,13 +39,16 @@ public final class ReadQueue {
     }
   }
 
-  /** The way in which a batch asks and is served. Used on the group's loop. */
+  /** The operations that a batch needs to confirm and serve its reads. Used on the group's loop. */
   interface Asker {
     long nowNanos();
 
     void ask(long id, boolean lease);
 
-    /** Readers wait: {@link ReadQueue#retry} and {@link ReadQueue#expire} are to be called. */
+    /**
+     * Signals that reads are waiting, so {@link ReadQueue#retry} and {@link ReadQueue#expire} must
+     * be called.
+     */
     void awake();
 
     /** Returns whether a leader was heard, or this node led, within {@code bound}. */
@@ -77,7 +80,7 @@ public final class ReadQueue {
     this.timeout = timeout;
   }
 
-  /** From any thread. */
+  /** Adds a read. Thread-safe. */
   void add(Reader<?, ?> reader) {
     readers.submit(reader);
   }
@@ -102,7 +105,7 @@ public final class ReadQueue {
     }
   }
 
-  /** Asks again for those whom nobody could answer. */
+  /** Retries the reads that no leader could confirm. */
   void retry() {
     if (again.isEmpty()) {
       return;
@@ -113,7 +116,7 @@ public final class ReadQueue {
   }
 
   /**
-   * Fails what has waited too long.
+   * Fails the reads that have timed out.
    *
    * @param whyNoLeader returns the reason why there is no leader; empty if there is one
    * @param stranger returns whether the reason is that this node is not a member
@@ -125,7 +128,7 @@ public final class ReadQueue {
     }
     String noLeader = whyNoLeader.get();
     String reason = " within " + timeout + (noLeader.isEmpty() ? "" : ": " + noLeader);
-    // A new member that a leader is filling has only configurations from before its addition.
+    // A new member that is still catching up has only configurations from before its addition.
     Throwable cause =
         !noLeader.isEmpty() && stranger.getAsBoolean() ? new NotMemberException(noLeader) : null;
     late.forEach(reader -> reader.abort(reader.delay + reason, cause));
@@ -157,7 +160,7 @@ public final class ReadQueue {
     ask(leased);
   }
 
-  /** Serves a reader who needs no leader to confirm anything. */
+  /** Serves a read that needs no confirmation by the leader. */
   private void serveHere(Reader<?, ?> reader) {
     if (reader.mode instanceof Read.Stale stale && !asker.heardWithin(stale.bound())) {
       reader.abort("no leader heard within " + stale.bound(), null);

@@ -19,10 +19,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds out whether this node was removed from its group. The leader sends no more entries to a
- * removed node, so its log still names it as a member. The answer explains failures, and sends
- * clients to other nodes. It also reveals a leader that only others reach; see {@link BrokenLinks}.
- * Owned by the group's loop.
+ * Detects whether this node was removed from its group. The leader sends no more entries to a
+ * removed node, so that node's log still lists it as a member. The result is used to explain
+ * failures and to redirect clients. The check also reveals a leader that only other nodes can
+ * reach; see {@link BrokenLinks}. Owned by the group's loop.
  */
 final class Removal {
   private static final long WARNING_NANOS = 10_000_000_000L;

@@ -14,7 +14,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Checks a snapshot that a member has rejected, or that cannot be sent. A leader whose own files
- * are damaged would send them again for ever; it hands the leadership over instead. Owned by the
+ * are damaged would send them again forever, so it transfers the leadership instead. Owned by the
  * group's loop.
  */
 final class SnapshotAudit {

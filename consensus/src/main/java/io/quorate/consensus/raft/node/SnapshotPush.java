@@ -54,7 +54,9 @@ final class SnapshotPush {
   private final Sender sender;
   private final Source source;
 
-  /** Hears of nodes whose transfer continues, so that they are not offered a newer snapshot. */
+  /**
+   * Is notified of nodes whose transfer continues, so that they are not offered a newer snapshot.
+   */
   private final Consumer<NodeId> continuing;
 
   /** The size of chunks for each node. */

@@ -41,7 +41,10 @@ final class SnapshotReceiver {
   /** Bytes that have been pushed but not yet written. */
   private long unwrittenBytes;
 
-  /** The end of the bytes of the incoming snapshot that are written. Written where files are. */
+  /**
+   * The end of the bytes of the incoming snapshot that are written. Updated by the executor that
+   * writes files.
+   */
   private volatile long writtenBytes;
 
   /** {@code received} is called with each snapshot that is complete and durable. */

@@ -27,8 +27,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Takes and restores the snapshots of one group, and owns its {@link SnapshotSender} and {@link
- * SnapshotReceiver}. Files are touched on the host's blocking executor alone; the state machine is
- * frozen on the apply loop and written here while it goes on.
+ * SnapshotReceiver}. Files are accessed only on the host's blocking executor. The state is frozen
+ * on the apply loop, and written here while the state machine continues.
  */
 public final class Snapshots<C, R> {
   private static final long LARGE_BYTES = 64L << 20;
@@ -97,7 +97,7 @@ public final class Snapshots<C, R> {
         : CompletableFuture.completedFuture(false);
   }
 
-  /** Restores the newest snapshot if there is one, then goes on with {@code then} on the loop. */
+  /** Restores the newest snapshot if there is one, then calls {@code then} on the loop. */
   void recover(MachineKind kind, Consumer<Optional<SnapshotFiles.Stored>> then) {
     blocking(
         "cannot recover a snapshot",
@@ -209,7 +209,7 @@ public final class Snapshots<C, R> {
     }
   }
 
-  /** Takes a snapshot of all that is applied now. */
+  /** Takes a snapshot of the applied state. */
   void take(Consumer<Optional<Throwable>> done) {
     take(false, done);
   }
@@ -240,7 +240,7 @@ public final class Snapshots<C, R> {
     receiver.store(effect);
   }
 
-  /** Replaces the state; what is applied or read later waits. */
+  /** Replaces the state. Later entries and reads wait until that is done. */
   void restore(Effect.Restore effect) {
     SnapshotFiles.Stored stored = latest;
     applier.pause(
@@ -303,8 +303,8 @@ public final class Snapshots<C, R> {
             SnapshotFiles.Stored stored = files.write(mark, capture.sessions(), capture.frozen());
             scope.execute(() -> taken(stored, capture.frozen(), done));
           } catch (Throwable e) {
-            // Whether the disk failed or the state machine: the log is still whole, so nothing is
-            // lost, and the next attempt comes when it has grown.
+            // Whether the disk or the state machine has failed, the log is intact and no data is
+            // lost. The next attempt follows when the log has grown.
             scope.execute(() -> notTaken(e, done));
           }
         });

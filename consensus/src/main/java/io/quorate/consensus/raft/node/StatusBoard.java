@@ -28,7 +28,7 @@ public final class StatusBoard<C, R> {
   private final RaftMeters meters;
   private final Listeners<RaftStatus> listeners;
 
-  /** Told on the loop itself: parts of this library. */
+  /** Listeners inside this library, which are called on the loop itself. */
   private final List<Consumer<RaftStatus>> followers = new ArrayList<>();
 
   private volatile RaftStatus status;
@@ -77,12 +77,12 @@ public final class StatusBoard<C, R> {
     return rosterDigest.getAsInt();
   }
 
-  /** On the loop: {@code listener} hears the present state first. */
+  /** Adds {@code listener}, which first receives the current state. Call this on the loop. */
   public Registration listen(Consumer<? super RaftStatus> listener) {
     return listeners.add(listener, status());
   }
 
-  /** On the loop, on which {@code follower} is called too. */
+  /** Adds {@code follower}, which is called on the loop. Call this on the loop. */
   void follow(Consumer<RaftStatus> follower) {
     followers.add(follower);
     follower.accept(status());
@@ -92,8 +92,9 @@ public final class StatusBoard<C, R> {
    * Returns whether the state as applied here may be shown to a linearizable reader that began
    * before {@code nowNanos}. Any thread.
    *
-   * <p>The clock must have been read before this is called: a lease that is given up before a
-   * successor is nominated is then either seen to be gone, or had not been given up at that time.
+   * <p>The clock must have been read before this is called: a lease is revoked before a successor
+   * is nominated, so this method either sees the revocation, or the lease was still valid at that
+   * time.
    */
   boolean mayRead(long nowNanos) {
     Lease held = lease;
@@ -105,7 +106,7 @@ public final class StatusBoard<C, R> {
     return applier.appliedIndex() >= Math.max(index, backlogIndex);
   }
 
-  /** To be called before anybody is told what the last step decided. */
+  /** Call this before any effect of the last step becomes visible. */
   void stepped(RaftCore core) {
     if (core.hasBacklog()) {
       backlogIndex = core.commitIndex();
@@ -121,7 +122,7 @@ public final class StatusBoard<C, R> {
     }
   }
 
-  /** Notes what the last step has changed. */
+  /** Records the changes of the last step. */
   void update(RaftCore core) {
     LogView log = core.log();
     meters.indexes(core.commitIndex(), applier.appliedIndex(), log.lastIndex());
@@ -150,7 +151,7 @@ public final class StatusBoard<C, R> {
     return last.configuration().voters().size() == log.configuration().voters().size();
   }
 
-  /** This node takes part no more. */
+  /** Records that the group has stopped on this node. */
   void stopped() {
     lease = null;
     RaftStatus last = status;

@@ -34,8 +34,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /**
- * The Raft files of a node that does not run. The log stays locked until {@link #close}, so the
- * node cannot start meanwhile. Results complete on an event loop.
+ * The Raft files of a stopped node. The log stays locked until {@link #close}, so the node cannot
+ * start meanwhile. Results complete on an event loop.
  */
 public final class StoppedNode {
   private final Environment environment;

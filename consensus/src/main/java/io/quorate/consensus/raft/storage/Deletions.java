@@ -8,7 +8,7 @@ import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
 
 /**
- * Remembers the groups whose data was deleted on this node. Such a group has another directory id
+ * Records the groups whose data was deleted on this node. Such a group has another directory id
  * from then on, as on a new disk: this node may have voted or acknowledged entries there, so it has
  * no vote in the same group until it has caught up.
  *

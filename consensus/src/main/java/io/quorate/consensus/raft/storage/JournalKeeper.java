@@ -13,8 +13,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 
 /**
- * Keeps the journal of a group: writes persists in their order, holds them back while there is no
- * room, reads entries back, and drops units that a snapshot has made useless.
+ * Performs the journal I/O of a group: writes persists in order, holds them back while there is no
+ * room, reads entries back, and drops the units that a snapshot has made obsolete.
  */
 public final class JournalKeeper {
   public static final String FULL = "the disk is full";
@@ -27,7 +27,7 @@ public final class JournalKeeper {
   private UnitIndex units;
   private final Deque<Effect.Persist> waiting = new ArrayDeque<>();
 
-  /** Unit number minus persist number: the same for all persists of this life. */
+  /** Unit number minus persist number: the same for all persists of this run. */
   private long offset;
 
   private long durablePersist;
@@ -60,7 +60,7 @@ public final class JournalKeeper {
             });
   }
 
-  /** Takes up where the last life ended. */
+  /** Continues after the last unit of the previous run. */
   public void begin(Replay finished) {
     finished.reset().ifPresent(this::write);
     offset = journal.lastUnit();
@@ -106,7 +106,7 @@ public final class JournalKeeper {
     }
   }
 
-  /** Writes what had to wait for room. */
+  /** Writes the persists that were waiting for room. */
   public void retry() {
     while (!waiting.isEmpty() && tryAppend(waiting.peekFirst())) {
       waiting.pollFirst();
@@ -128,7 +128,7 @@ public final class JournalKeeper {
     units.add(persist);
   }
 
-  /** Returns whether only what frees room should be written. */
+  /** Returns whether only data that frees space should be written. */
   public boolean isFull() {
     return journal.isFull() || reserved.getAsBoolean();
   }
@@ -150,13 +150,13 @@ public final class JournalKeeper {
     return durablePersist;
   }
 
-  /** Unit {@code unit} is durable; returns the persist that it was. */
+  /** Records that {@code unit} is durable, and returns its persist number. */
   public long durable(long unit) {
     durablePersist = Math.max(durablePersist, unit - offset);
     return durablePersist;
   }
 
-  /** The log up to {@code index} is of no use any more. */
+  /** Drops the log up to {@code index}, which is no longer needed. */
   public void drop(long index) {
     if (units.drop(index)) {
       journal.dropBefore(units.firstUnit());

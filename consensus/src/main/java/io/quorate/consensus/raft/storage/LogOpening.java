@@ -15,7 +15,7 @@ import java.util.concurrent.Executor;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Opens the log of a node; repairs what is damaged if that is wanted. */
+/** Opens the log of a node, and repairs damage if repair is enabled. */
 public final class LogOpening {
   private static final Logger log = LoggerFactory.getLogger(LogOpening.class);
 
@@ -30,8 +30,8 @@ public final class LogOpening {
   /**
    * An open log.
    *
-   * @param birth in which this node takes part
-   * @param fetching the groups that must get what they had here from the others
+   * @param birth the directory id of this node
+   * @param fetching the groups that must fetch their former data from other nodes
    * @param recovering the groups that have {@link RecoveryOrders}
    */
   public record Opened(
@@ -57,7 +57,10 @@ public final class LogOpening {
     this.repairs = environment.metrics().counter("raft_repairs");
   }
 
-  /** Completes on the loop, unless that is closed by then; fails with what is in the way. */
+  /**
+   * Completes on the loop, unless the loop has closed by then; fails with the reason if the log
+   * cannot be opened.
+   */
   public CompletableFuture<Opened> run() {
     return open(repair);
   }
@@ -95,14 +98,15 @@ public final class LogOpening {
         .thenApplyAsync(opened -> opened, loop);
   }
 
-  /** The nonce of its log is a directory's birth, unless it was copied. */
+  /** The directory id is the nonce of the log, unless the directory was copied. */
   private long birth(WriteAheadLog opened) {
     DirectoryId premises = new DirectoryId(environment.storage());
     long first = birthOf(opened.nonce());
     try {
       OptionalLong known = premises.birth(opened.nonce(), environment.random("raft-copy")::nextInt);
       if (known.isEmpty()) {
-        // Nothing rests on this yet: the first commit of a new group does not wait for it.
+        // Nothing depends on this write yet, so the first commit of a new group does not wait for
+        // it.
         blocking.execute(() -> note(premises, opened.nonce(), first));
       }
       return known.orElse(first);

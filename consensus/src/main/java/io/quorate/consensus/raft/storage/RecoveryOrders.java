@@ -4,8 +4,9 @@ import io.quorate.core.storage.Storage;
 import java.util.List;
 
 /**
- * The groups of which a node becomes the only voter when it next opens them. Each has an empty file
- * {@code raft-recovery/GROUP}, until the change is committed. All methods block.
+ * Marks groups for a forced recovery: the node becomes their only voter when it next opens them.
+ * Each such group has an empty file {@code raft-recovery/GROUP}, until the change is committed. All
+ * methods block.
  */
 public final class RecoveryOrders {
   private static final String DIRECTORY = "raft-recovery";

@@ -28,16 +28,16 @@ import java.util.zip.CRC32C;
 /**
  * The snapshots of one group on disk. Every method blocks; used by one thread at a time.
  *
- * <p>A file counts once it has its final name, which it is given after its contents are durable. So
- * a crash at any moment leaves the former snapshot or the new one, never half of one, and the log
- * is cut only after that.
+ * <p>A file is valid once it has its final name, which it gets after its contents are durable. So a
+ * crash at any moment leaves the former snapshot or the new one, never a partial one. The log is
+ * truncated only after the rename.
  *
  * <pre>
  * bytes  field
  * 4      magic "QRSN"
  * 1      version, 1 or 2
  * 4      length of the header
- * n      name of the group behind its length, then the mark
+ * n      length and name of the group, then the mark
  * 4      length of the sessions
  * n      sessions
  * rest   state, as the state machine wrote it
@@ -126,10 +126,10 @@ public final class SnapshotFiles {
   }
 
   /**
-   * The newest snapshot, checked; what a crash left unfinished is removed.
+   * Checks and returns the newest snapshot. Removes unfinished files that a crash has left.
    *
    * @throws CorruptionException if the newest one is damaged: older entries may be gone by now, so
-   *     no other can stand in for it
+   *     no other snapshot can replace it
    * @throws StorageException if a newer release wrote it
    */
   public Optional<Stored> newest() {
@@ -155,7 +155,7 @@ public final class SnapshotFiles {
     check(stored.path);
   }
 
-  /** Keeps the snapshot at {@code path} under a name that does not count. */
+  /** Renames the snapshot at {@code path}, so that it is kept but ignored. */
   void setAside(String path) {
     String name = path.substring(directory.length() + 1);
     storage.rename(path, directory + "/" + DAMAGED + name);
@@ -193,7 +193,7 @@ public final class SnapshotFiles {
       storage.delete(path);
       throw new UncheckedIOException("cannot write a snapshot of group " + group, e);
     } catch (RuntimeException | Error e) {
-      // Half a snapshot would only take up room, which may be what is missing.
+      // A partial snapshot would only take up space, which may be scarce.
       storage.delete(path);
       throw e;
     }
@@ -229,9 +229,9 @@ public final class SnapshotFiles {
   }
 
   /**
-   * Adds a chunk to the snapshot that is being received; begins anew at offset 0.
+   * Adds a chunk to the snapshot that is being received; offset 0 restarts the file.
    *
-   * @return false if it was given up before and has not begun anew
+   * @return false if the file was discarded and has not been restarted
    */
   public boolean receive(long offset, byte[] bytes) {
     String path = directory + "/" + incoming;
@@ -249,14 +249,14 @@ public final class SnapshotFiles {
     return true;
   }
 
-  /** Makes room: what has been received of a snapshot is of no use any more. */
+  /** Deletes a partly received snapshot that is no longer needed, to free space. */
   public void discardIncoming() {
     storage.delete(directory + "/" + incoming);
   }
 
   /**
-   * Returns the snapshot that has been received, which does not count until it is {@linkplain
-   * #publish published}; empty if the file is not as {@code id} states.
+   * Returns the snapshot that has been received, which is ignored until it is {@linkplain #publish
+   * published}; empty if the file is not as {@code id} states.
    */
   public Optional<Stored> received(SnapshotId id) {
     String path = directory + "/" + incoming;
@@ -267,12 +267,12 @@ public final class SnapshotFiles {
       Stored stored = check(path);
       return stored.id.equals(id) ? Optional.of(stored) : Optional.empty();
     } catch (CorruptionException e) {
-      // Damaged on the way: the sender is asked to begin again.
+      // The file was damaged in transit, so the sender is asked to start again.
       return Optional.empty();
     }
   }
 
-  /** Gives sessions and state of a snapshot to {@code restore}. */
+  /** Passes the sessions and the state of a snapshot to {@code restore}. */
   public void restore(Stored stored, Restore restore) throws IOException {
     try (StorageFile file = storage.open(stored.path)) {
       ByteBuffer length = ByteBuffer.allocate(4);
@@ -304,7 +304,7 @@ public final class SnapshotFiles {
     }
   }
 
-  /** Deletes half copies of files to which no snapshot refers any more. */
+  /** Deletes partial copies of files to which no snapshot refers any more. */
   public void deleteHalfCopies() {
     for (String name : storage.list(directory)) {
       if (name.startsWith(UNFINISHED) && !name.equals(INCOMING)) {
@@ -376,7 +376,7 @@ public final class SnapshotFiles {
         .toByteArray();
   }
 
-  /** Reads the whole file; says where it is damaged. */
+  /** Reads the whole file, and reports the location of any damage. */
   private Stored check(String path) {
     try (StorageFile file = storage.open(path)) {
       ByteBuffer front = ByteBuffer.allocate(FRONT_BYTES);

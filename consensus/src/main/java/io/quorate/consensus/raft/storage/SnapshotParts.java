@@ -13,7 +13,8 @@ import java.util.zip.CRC32C;
 
 /**
  * The files to which the snapshots of one group refer. A file that is being copied from another
- * node has a name that does not count. Every method blocks; used by one thread at a time.
+ * node has a temporary name until it is complete. Every method blocks; used by one thread at a
+ * time.
  */
 public final class SnapshotParts {
   private static final int SYNC_BYTES = 16 << 20;
@@ -57,7 +58,7 @@ public final class SnapshotParts {
     }
   }
 
-  /** Keeps {@code files} under names that do not count. */
+  /** Renames {@code files}, so that they are kept but ignored. */
   void setAside(List<RunFile> files) {
     for (RunFile file : files) {
       if (storage.exists(path(file))) {

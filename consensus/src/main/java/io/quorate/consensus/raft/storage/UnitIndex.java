@@ -70,7 +70,7 @@ final class UnitIndex {
   }
 
   /**
-   * Drops the units without entries behind {@code index}, and returns whether there were any. The
+   * Drops the units without entries after {@code index}, and returns whether there were any. The
    * last unit stays, since it holds the term and the vote.
    */
   boolean drop(long index) {

@@ -19,8 +19,8 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 
 /**
- * The access of a store to its replicas: the one on this node, or those of others. Futures are for
- * users. Functions that decode values may call users' code, and run where that may block.
+ * A store's access to its replicas, either on this node or on other nodes. The returned futures are
+ * meant for users. Functions that decode values may call users' code, and run where that may block.
  */
 public interface Access extends AutoCloseable {
   Environment environment();
@@ -69,7 +69,7 @@ public interface Access extends AutoCloseable {
   /** The index up to which changes are immediately known here; 0 if unknown. */
   long appliedIndex();
 
-  /** Notes that a component keeps its layout under {@code key}, which no restore may take back. */
+  /** Notes that a component keeps its layout under {@code key}, which no restore may revert. */
   default void markAgreed(byte[] key) {}
 
   /** Declines a turn that was granted to the caller. */

@@ -15,9 +15,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /**
- * Sends the requests of a process outside a store's group that may wait at a member: watches and
- * turns for locks. They stay with one member until it refuses, and then go to the next one that the
- * {@link MemberRouter} names. Thread-safe.
+ * Routes the long-polling requests (watches, and turns for locks) of a process outside a store's
+ * group. Requests go to one member until it refuses, and then to the next member that the {@link
+ * MemberRouter} names. Thread-safe.
  */
 final class Hosts {
   private record Call(byte[] payload, Duration timeout, Consumer<NodeId> answered) {}
@@ -105,7 +105,7 @@ final class Hosts {
         });
     answer.whenComplete(
         (bytes, error) -> {
-          // Also after close: the member would otherwise keep the caller in its line.
+          // Even after close, since the member would otherwise keep the caller in its queue.
           request.cancel(false);
           ended(answer);
         });

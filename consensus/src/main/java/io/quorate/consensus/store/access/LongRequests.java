@@ -17,9 +17,9 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * The requests of this process that members answer only when there is news: for turns and changes.
- * Their silence does not show whether a member hangs, so each member with such requests is probed.
- * Thread-safe.
+ * Tracks this process's long-polling requests for turns and changes, which members answer only when
+ * an event occurs. A missing answer does not show whether a member hangs, so each member with such
+ * requests is probed. Thread-safe.
  */
 public final class LongRequests {
   /** Half of the requests that a transport allows in flight to one node by default. */

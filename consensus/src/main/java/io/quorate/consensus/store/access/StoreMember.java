@@ -35,8 +35,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A member's part in the waiting lines of its store, and in the watches of processes outside the
- * group. Only the leader keeps lines; other members forward callers. State is owned by the scope.
+ * Serves, on one member of a store, the wait queues and the watches of processes outside the group.
+ * Only the leader keeps queues; other members forward callers. State is owned by the scope.
  */
 public final class StoreMember {
   private static final Logger log = LoggerFactory.getLogger(StoreMember.class);
@@ -123,7 +123,10 @@ public final class StoreMember {
     return node.status().leader().isEmpty() || node.failure().isPresent();
   }
 
-  /** Reads until there is a leader, since a failed read tells an election from an end. */
+  /**
+   * Reads until there is a leader, since the failure of a read distinguishes an election from a
+   * permanent failure.
+   */
   private void askWhyCutOff() {
     if (askingWhy || readers.isEmpty() || !isCutOff()) {
       return;

@@ -12,7 +12,8 @@ import java.util.function.Function;
 
 /**
  * Gives each backup and restore of a node an executor of its own, because a user's stream may wait
- * for another one. Executors are reused, since an environment never forgets a name. Thread-safe.
+ * for another one. Executors are reused, since an environment never releases a named executor.
+ * Thread-safe.
  */
 final class StreamThreads {
   private final Environment environment;

@@ -8,7 +8,7 @@ import io.quorate.core.callback.Waits;
 import io.quorate.core.flow.ClosingTime;
 import java.util.concurrent.CompletableFuture;
 
-/** Waits of a closing node until other processes can take over. */
+/** Lets a closing node wait until other processes can take over its leases. */
 public final class Handover {
   private Handover() {}
 

@@ -20,10 +20,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
 /**
- * Waits in line for a resource, then takes it. State is owned by the scope.
+ * Waits in the queue for a resource, then acquires it. State is owned by the scope.
  *
- * <p>While the leader runs a release without lines, callers compete: each tries again when a key of
- * the resource is deleted.
+ * <p>While the leader runs a release without wait queues, callers compete: each tries again when a
+ * key of the resource is deleted.
  */
 public final class LockAcquisition<T extends Registration> implements Access.PageReader {
   private static final long RESUME_NANOS = 1_000_000_000;
@@ -309,7 +309,10 @@ public final class LockAcquisition<T extends Registration> implements Access.Pag
     }
   }
 
-  /** Tests the store, since a silent line looks the same during an outage as behind a holder. */
+  /**
+   * Probes the store, since an outage and a wait for the lock's holder both look like a missing
+   * answer.
+   */
   private void checkStore() {
     if (!ended) {
       access

@@ -9,8 +9,8 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 
 /**
- * Finds the parties interested in a key, at a cost that does not depend on the number of parties
- * interested in other keys. Not thread-safe.
+ * An index that finds the parties interested in a key, at a cost that does not depend on the number
+ * of parties interested in other keys. Not thread-safe.
  */
 final class KeyIndex<T> {
   private final Map<ByteBuffer, Set<T>> byKey = new LinkedHashMap<>();

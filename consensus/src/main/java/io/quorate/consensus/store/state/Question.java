@@ -10,13 +10,13 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A query from a process outside the store's group to a replica.
+ * Encodes and answers the queries that a process outside the store's group sends to a replica.
  *
  * <pre>
  * bytes  field
  * 1      version, 1
  * 1      1 a record, 2 a range, 3 changes, 4 the log time
- * rest   1: the key. 2: the limit, the first key, whether there is an end, that. 3: the first index
+ * rest   1: the key. 2: the limit, the first key, whether there is an end, the end. 3: the first index
  *        wanted, whether one key is meant, the key or prefix. Numbers are varints, keys blocks
  * </pre>
  *

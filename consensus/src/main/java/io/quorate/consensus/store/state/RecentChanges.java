@@ -8,16 +8,18 @@ import java.util.Set;
 import java.util.function.LongSupplier;
 
 /**
- * The latest changes, which watchers read at their own pace: one that is slow keeps nobody waiting
- * and no memory, but finds a gap when it comes too late. Not part of the replicated state. Written
- * by the thread that applies, read by any.
+ * A buffer of the latest changes, which watchers read at their own pace. A slow watcher blocks no
+ * writer and retains no memory, but sees a gap if it falls too far behind. Not part of the
+ * replicated state. Written by the thread that applies commands, and read by any thread.
  */
 public final class RecentChanges {
   private static final int OVERHEAD_BYTES = 64;
   private static final int PAGE_CHANGES = 128;
   private static final int PAGE_BYTES = 256 << 10;
 
-  /** The number of changes that are skipped at a time because they do not concern a watcher. */
+  /**
+   * The number of changes that are skipped at a time because they do not match a watcher's filter.
+   */
   private static final int PAGE_LOOKS = 4_096;
 
   /** The limit is read only now and then, since it depends on counters that many threads write. */
@@ -29,12 +31,14 @@ public final class RecentChanges {
 
   private final ChangeRing ring = new ChangeRing();
 
-  /** Everything from this index on is in {@link #ring}. */
+  /** All changes from this index on are in {@link #ring}. */
   private long completeFrom = 1;
 
   private long limitBytes;
 
-  /** The progress of a watcher: from {@code position} on it wants what is at or behind an index. */
+  /**
+   * The progress of a watcher: from {@code position} on, it needs the changes at or after an index.
+   */
   private record Place(long position, long fromIndex) {}
 
   /** A reader of the changes of some keys; guarded by its {@link RecentChanges}. */
@@ -43,7 +47,10 @@ public final class RecentChanges {
     private final Runnable waking;
     private Place place;
 
-    /** True if it has read all that concerns it: then the next such change moves its place. */
+    /**
+     * True if the watcher has read all matching changes. The next matching change then moves its
+     * place.
+     */
     private boolean idle;
 
     private Watcher(KeyFilter filter, Runnable waking, Place place) {
@@ -56,7 +63,7 @@ public final class RecentChanges {
   /**
    * The next changes for a watcher.
    *
-   * @param gap changes before this index are not known here any more; 0 if nothing is missing
+   * @param gap changes before this index are no longer available; 0 if nothing is missing
    */
   public record Page(long gap, List<KeyChange> changes) {}
 
@@ -99,11 +106,13 @@ public final class RecentChanges {
     return woken;
   }
 
-  /** The state has jumped to {@code index}: what led there is not known here. */
+  /**
+   * Records that the state has jumped to {@code index}, so the preceding changes are unavailable.
+   */
   void jumpedTo(long index) {
     List<Watcher> woken = new ArrayList<>();
     synchronized (this) {
-      // One position is left out, so that whoever had read all finds that something is missing.
+      // One position is skipped, so that a watcher that had read all changes detects the gap.
       ring.clear();
       completeFrom = index + 1;
       for (Watcher watcher : all) {
@@ -117,7 +126,7 @@ public final class RecentChanges {
   }
 
   /**
-   * A new watcher of all changes from {@code fromIndex} on, which are there to be read now.
+   * Adds a watcher of all changes from {@code fromIndex} on, which may be read at once.
    *
    * @param waking run when there is something to read after {@link #rest}; must be quick
    */
@@ -133,7 +142,7 @@ public final class RecentChanges {
     all.remove(watcher);
   }
 
-  /** Where a watcher begins who wants all from {@code fromIndex} on. */
+  /** The start position of a watcher of all changes from {@code fromIndex} on. */
   private Place from(long fromIndex) {
     if (fromIndex < completeFrom) {
       return new Place(-1, fromIndex);
@@ -181,7 +190,7 @@ public final class RecentChanges {
   }
 
   /**
-   * Has {@code watcher} woken by the next change that concerns it, if it has read all changes.
+   * Wakes {@code watcher} at the next matching change, provided that it has read all changes.
    *
    * @return false if there is more to read at once
    */
@@ -200,7 +209,8 @@ public final class RecentChanges {
   }
 
   /**
-   * As {@link #next}, for who keeps no {@link Place}: all changes of an index, or none of them.
+   * As {@link #next}, for a caller without a {@link Place}. Returns all changes of an index, or
+   * none of them.
    *
    * @param newest the index of the newest change that can be known here
    */

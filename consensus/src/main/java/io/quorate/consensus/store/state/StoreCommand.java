@@ -12,7 +12,8 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
- * If all conditions hold, then the first changes, else the second; all at one index.
+ * A conditional write: applies the first list of changes if all conditions hold, and otherwise the
+ * second. All changes take effect at one index.
  *
  * @param logId the log to which the versions belong, or {@link #ANY_LOG}. The leader checks it
  *     before it appends the command, since replicas of earlier releases ignore it
@@ -35,9 +36,9 @@ public record StoreCommand(
   private static final List<Condition.Kind> CONDITIONS = List.of(Condition.Kind.values());
 
   /**
-   * A version byte, then each list behind its count: a kind, the key, and what the kind needs. A
-   * varint follows unless it is 0, and earlier releases ignore it: the identity of the log plus 1,
-   * times 2, plus 1 for {@link #evenIfFull}.
+   * A version byte, then each list, preceded by its count. An element has a kind, the key, and the
+   * fields of that kind. A varint follows unless it is 0, and earlier releases ignore it: the
+   * identity of the log plus 1, times 2, plus 1 for {@link #evenIfFull}.
    */
   public static final Codec<StoreCommand> CODEC =
       new Codec<>() {
@@ -134,7 +135,7 @@ public record StoreCommand(
     return new StoreResult(held, index, effective);
   }
 
-  /** Narrows {@code in} to the value for {@code target}, and then continues behind the change. */
+  /** Narrows {@code in} to the value for {@code target}, and then continues after the change. */
   private static void put(byte[] key, int kind, ByteReader in, Target target) {
     int length = in.varint(in.remaining(), "value");
     int from = in.skip(length);
@@ -204,7 +205,7 @@ public record StoreCommand(
 
   /**
    * Returns whether this command deletes values only, or renews a value that has a time to live,
-   * such as a lock. Those must not be lost when there is no room for anything else.
+   * such as a lock. Such commands must succeed even if there is no room for other commands.
    */
   boolean frees() {
     if (evenIfFull) {

@@ -70,7 +70,7 @@ final class StoreSnapshot {
     data.write(block.array(), 0, block.size());
   }
 
-  /** Copies the next {@code length} bytes of {@code in} behind their length. */
+  /** Writes the length, then copies the next {@code length} bytes of {@code in}. */
   private static void copy(ByteReader in, int length, ByteWriter out) {
     out.int32(length).bytes(in.array(), in.skip(length), length);
   }

@@ -13,13 +13,13 @@ import java.util.TreeSet;
 
 /**
  * The callers that wait for locks and other resources, in the order of their requests. The leader
- * of a store keeps these lines in memory; they are not part of the replicated state.
+ * of a store keeps these queues in memory; they are not part of the replicated state.
  *
- * <p>A line only decides the order. A resource belongs to the caller that has written its keys, and
- * a caller whose turn it is may still find them written by a program that did not queue. So a line
- * may be lost, or exist on two nodes for a moment, without harm.
+ * <p>A queue only decides the order. A resource belongs to the caller that has written its keys,
+ * and a caller whose turn it is may still find them written by a program that did not queue. So a
+ * queue may be lost, or exist on two nodes for a moment, without harm.
  *
- * <p>Methods with records are called while the records do not change. Thread-safe.
+ * <p>The records must not change during a call of a method that takes them. Thread-safe.
  */
 public final class WaitQueues {
   /** The time that a caller has to write its keys before the next one gets its turn as well. */
@@ -147,7 +147,7 @@ public final class WaitQueues {
     }
   }
 
-  /** Records that {@code key} has got its first value, or has lost its value. */
+  /** Records that {@code key} has received its first value, or has lost its value. */
   public synchronized void changed(byte[] key, boolean written) {
     lines.forEach(
         key,

@@ -12,8 +12,8 @@ import org.apache.kafka.clients.consumer.Consumer;
 import org.apache.kafka.common.TopicPartition;
 
 /**
- * Places a member of a group in partitions for which Kafka has no position of the group. For the
- * thread of the consumer.
+ * Seeks a group member to its start offset in partitions for which Kafka has no committed offset of
+ * the group. Owned by the consumer's thread.
  */
 final class Beginnings {
   private final KafkaBus bus;
@@ -85,7 +85,7 @@ final class Beginnings {
         .getOrDefault(where, beginning);
   }
 
-  /** Begins in partitions that have a leader again; to be called now and then. */
+  /** Begins in partitions that have a leader again; call this periodically. */
   void look() {
     waiting.retainAll(consumer.assignment());
     Set<TopicPartition> back = new HashSet<>();

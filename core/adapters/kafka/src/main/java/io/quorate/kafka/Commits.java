@@ -21,8 +21,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Stores the positions of a group in Kafka, and completes the futures of acknowledgements then. All
- * methods but {@link #whenStored} are for the thread of the consumer.
+ * Commits the offsets of a group to Kafka, and then completes the futures of the acknowledgements.
+ * All methods but {@link #whenStored} are for the thread of the consumer.
  */
 final class Commits {
   private static final Logger log = LoggerFactory.getLogger(Commits.class);

@@ -12,7 +12,7 @@ import org.apache.kafka.common.errors.RecordTooLargeException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Stores messages that were given up in their dead-letter topic. Thread-safe. */
+/** Writes messages that will not be retried to their dead-letter topic. Thread-safe. */
 final class DeadLetters {
   private static final Logger log = LoggerFactory.getLogger(DeadLetters.class);
   private static final int MAX_REASON = 4_096;

@@ -5,20 +5,20 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * Where the consumer reads a partition: behind the newest message, or once more at messages whose
- * content is no longer in memory. Guarded by the shelf.
+ * The offset at which the consumer reads a partition: after the newest fetched message, or back at
+ * messages whose content is no longer in memory. Guarded by the shelf.
  */
 final class FetchPosition {
-  /** Reading over so many messages is cheaper than a new position, which discards a fetch. */
+  /** Reading past this many messages is cheaper than a seek, which discards a fetch. */
   private static final int NEAR = 100;
 
   /** Messages to fetch again, by offset; all before {@link #next}. */
   private final TreeMap<Long, Shelf.Item> absent = new TreeMap<>();
 
-  /** Of the next new message; -1 before the first. */
+  /** The offset of the next new message; -1 before the first. */
   private long next = -1;
 
-  /** Behind the last message that the consumer has returned. */
+  /** The offset after the last message that the consumer has returned. */
   private long position = -1;
 
   /** True if the consumer reads before {@link #next}. */
@@ -51,7 +51,10 @@ final class FetchPosition {
     next = position;
   }
 
-  /** The consumer has returned a known message: the item that waits for it, or null. */
+  /**
+   * Records that the consumer has returned a known message. Returns the item that waits for that
+   * message, or null.
+   */
   Shelf.Item reread(long offset) {
     position = offset + 1;
     return absent.get(offset);

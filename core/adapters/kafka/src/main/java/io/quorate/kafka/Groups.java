@@ -36,7 +36,10 @@ import org.apache.kafka.common.errors.UnknownMemberIdException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Positions of groups, which Kafka also keeps for some days without members. */
+/**
+ * Creates, lists and deletes the offsets of consumer groups. Kafka keeps these offsets for some
+ * days even if a group has no members.
+ */
 final class Groups {
   private static final Logger log = LoggerFactory.getLogger(Groups.class);
 

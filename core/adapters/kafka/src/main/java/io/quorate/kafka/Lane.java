@@ -16,16 +16,17 @@ import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.errors.RetriableException;
 
 /**
- * The messages for one topic that wait for the producer, and the thread that passes them on.
+ * The queue of one topic's messages that wait for the producer, and the thread that passes them to
+ * the producer.
  *
  * <p>The producer waits up to a minute for a topic that was deleted. So the lane asks Kafka if the
  * topic still exists when messages remain without an answer, and after a pause.
  */
 final class Lane {
-  /** Without an answer for so long, the topic may be gone. */
+  /** After this time without an answer, the topic may have been deleted. */
   private static final long DOUBT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /** After so long without messages, the topic may be gone. */
+  /** After this time without messages, the topic may have been deleted. */
   private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   /** Precision of {@link #answeredNanos}, which each answer would otherwise write. */

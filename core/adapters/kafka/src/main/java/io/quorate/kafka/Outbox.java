@@ -39,7 +39,7 @@ final class Outbox {
   private final KafkaBus bus;
   private final int maxPending;
 
-  /** A message counts once more against {@link #maxPending} for each so many bytes. */
+  /** Each multiple of this size counts as a further message against {@link #maxPending}. */
   private final long bytesPerMessage;
 
   private final Map<String, Lane> lanes = new ConcurrentHashMap<>();

@@ -34,9 +34,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A subscription. One thread fetches messages, and another one calls the subscriber, so a slow
- * subscriber never delays the fetching. A job may therefore take any time without Kafka removing
- * its member from the group.
+ * A subscription on a Kafka consumer. One thread fetches messages, and another one calls the
+ * subscriber, so a slow subscriber never delays the fetching. A job may therefore take any time
+ * without Kafka removing its member from the group.
  */
 final class Reader implements Subscription {
   private static final Logger log = LoggerFactory.getLogger(Reader.class);
@@ -84,7 +84,7 @@ final class Reader implements Subscription {
 
   private boolean left;
 
-  /** Errors in a row, and when to try again. */
+  /** The number of consecutive errors, and the time of the next attempt. */
   private int outages;
 
   private long againNanos;
@@ -149,7 +149,7 @@ final class Reader implements Subscription {
     }
   }
 
-  /** Goes on after an outage or a missing right, once the subscription has begun. */
+  /** Continues after an outage or an authorization failure, once the subscription has begun. */
   private void stepOrWait() {
     if (outages > 0 && nowNanos() - againNanos < 0) {
       pause();
@@ -364,10 +364,10 @@ final class Reader implements Subscription {
     if (fresh.isEmpty()) {
       return;
     }
-    // First the question, which may fail: then the next look begins with the same partitions.
+    // Query Kafka first: if that fails, the next check begins with the same partitions.
     Map<TopicPartition, Long> places =
         bus.groups().placesOf(start, fresh.keySet(), compacted, bus.wallMillis());
-    // The next look finds those that do not answer.
+    // Partitions that do not answer are retried at the next check.
     fresh.keySet().retainAll(places.keySet());
     compacted.retainAll(places.keySet());
     all.addAll(places.keySet());

@@ -11,7 +11,10 @@ import org.apache.kafka.common.TopicPartition;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Follows the partitions of a group's member. For the thread of the consumer. */
+/**
+ * Handles the assignment and revocation of a group member's partitions. Owned by the consumer's
+ * thread.
+ */
 final class Rebalance implements ConsumerRebalanceListener {
   private static final Logger log = LoggerFactory.getLogger(Rebalance.class);
 

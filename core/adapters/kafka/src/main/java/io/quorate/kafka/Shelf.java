@@ -19,16 +19,22 @@ import org.apache.kafka.common.TopicPartition;
  * partition: all messages before it are done. The shelf knows which of the later messages are done,
  * which are delivered again, and which wait behind a failed message of their key.
  *
- * <p>Memory is bounded: beyond {@link #MAX_WAITING_BYTES}, messages that wait for a retry give up
+ * <p>Memory is bounded: beyond {@link #MAX_WAITING_BYTES}, messages that wait for a retry drop
  * their content, and {@link #seeks} tells the reader to fetch them again when they are due.
  *
  * <p>Thread-safe.
  */
 final class Shelf {
-  /** Content of messages that wait for a retry; more is fetched again. */
+  /**
+   * Limit for the content of messages that wait for a retry. Further content is dropped and fetched
+   * again.
+   */
   private static final long MAX_WAITING_BYTES = 16L << 20;
 
-  /** Content of messages on their way to a dead-letter topic, before no more are fetched. */
+  /**
+   * Limit for the content of messages on their way to a dead-letter topic. Fetching pauses at this
+   * limit.
+   */
   private static final long MAX_LEAVING_BYTES = 16L << 20;
 
   /** The state of a message. */
@@ -165,7 +171,7 @@ final class Shelf {
     return part.gone;
   }
 
-  /** Changes the state of {@code item}, and counts or gives up its content. */
+  /** Changes the state of {@code item}, and counts or drops its content. */
   private void move(Item item, State to) {
     if (item.record != null) {
       count(item.state, -item.bytes);

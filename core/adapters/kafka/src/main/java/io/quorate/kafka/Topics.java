@@ -61,7 +61,7 @@ final class Topics implements AutoCloseable {
   /** The partitions of each topic in Kafka, which may have more than options can declare. */
   private final Map<String, Integer> partitions = new ConcurrentHashMap<>();
 
-  /** Partitions without a leader, whose offsets Kafka does not tell, as of its last answer. */
+  /** Partitions that had no leader in Kafka's last answer. Kafka does not report their offsets. */
   private final Set<TopicPartition> offline = ConcurrentHashMap.newKeySet();
 
   /** Guarded by this, as are the next two. */
@@ -216,7 +216,10 @@ final class Topics implements AutoCloseable {
     }
   }
 
-  /** The partitions of those of {@code topics} that exist; the others are known no more. */
+  /**
+   * The partitions of those of {@code topics} that exist; the other topics are removed from the
+   * cache.
+   */
   private Map<String, Integer> count(Collection<String> topics) {
     Map<String, KafkaFuture<TopicDescription>> asked =
         clients
@@ -297,7 +300,7 @@ final class Topics implements AutoCloseable {
       return settings;
     } catch (OperationException e) {
       if (e.getCause() instanceof AuthorizationException) {
-        // Without the right DESCRIBE_CONFIGS the declared options have to do.
+        // Without the right DESCRIBE_CONFIGS the declared options are used.
         return Map.of();
       }
       throw e;

@@ -10,7 +10,10 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The application's propagator, whose failures lose the trace context but never a message. */
+/**
+ * Wraps the application's propagator, so that a failure loses the trace context but never a
+ * message.
+ */
 final class Propagation {
   private static final Logger log = LoggerFactory.getLogger(Propagation.class);
 

@@ -9,7 +9,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Supplier;
 
-/** Spans around operations that complete later. */
+/** Records spans around asynchronous operations. */
 final class Spans {
   private Spans() {}
 

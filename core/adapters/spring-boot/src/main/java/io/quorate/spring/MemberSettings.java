@@ -28,9 +28,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Applies changes of {@code quorate.members} to the list of nodes. The cluster remembers the last
- * settings of each node under {@code settings/NODE}, and only the difference to them counts. So a
- * node that restarts with old settings undoes nothing. A new node adds itself, and removes the
- * nodes that it does not name if they stay silent for half a minute.
+ * settings of each node under {@code settings/NODE}, and only the difference from those settings is
+ * applied. So a node that restarts with old settings undoes nothing. A new node adds itself, and
+ * removes the nodes that it does not name if they stay unreachable for half a minute.
  */
 final class MemberSettings implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(MemberSettings.class);

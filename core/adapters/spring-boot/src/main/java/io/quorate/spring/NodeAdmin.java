@@ -5,7 +5,10 @@ import io.quorate.core.admin.Admin;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
-/** The {@link Admin} of the application's node, once a bean has started that node. Thread-safe. */
+/**
+ * Holds the {@link Admin} of the application's node, once a bean has started that node.
+ * Thread-safe.
+ */
 final class NodeAdmin {
   private final CompletableFuture<Admin> admin = new CompletableFuture<>();
 

@@ -9,7 +9,7 @@ import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 
 /**
- * The place of this node. An empty value, which a placeholder may yield, means no zone.
+ * The zone settings of this node. An empty value, which a placeholder may yield, means no zone.
  *
  * @param zone the zone of this node; copies of data are spread over zones
  * @param leaderZone the zone in which the leaders of stores and topics should be

@@ -5,8 +5,8 @@ import java.util.Arrays;
 import java.util.zip.CRC32C;
 
 /**
- * The places of the entries in the block of a chunk, so that one entry can be read without the
- * others. Messages for later are due in any order, and would each load a whole block otherwise.
+ * The offsets of the entries in the block of a chunk, so that one entry can be read without the
+ * others. Scheduled messages become due in any order, and would otherwise each load a whole block.
  */
 final class BlockIndex {
   private final Chunk chunk;

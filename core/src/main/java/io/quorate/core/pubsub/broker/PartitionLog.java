@@ -13,8 +13,8 @@ import java.util.function.Supplier;
 
 /**
  * The messages of one partition, in chunks: reading, appending and dropping the oldest cost O(log
- * chunks). Capturing it costs O(chunks), for arrays are then shared with the capture: appending
- * writes behind what was captured, and anything else copies the array first.
+ * chunks). A capture costs O(chunks), because it shares the arrays: an append writes after the
+ * captured entries, and any other change copies the array first.
  */
 final class PartitionLog {
   /**
@@ -56,16 +56,16 @@ final class PartitionLog {
 
   private Chunk last;
 
-  /** Of a compacted log: the newest sequence of each key. */
+  /** In a compacted log: the newest sequence of each key. */
   private final Map<String, Long> newest = new HashMap<>();
 
-  /** Of a compacted log: sequences without a value. */
+  /** In a compacted log: the sequences without a value. */
   private final TreeSet<Long> tombstones = new TreeSet<>();
 
-  /** Where the last read was; readers go on from one message to the next. */
+  /** The position of the last read, since readers usually continue with the next message. */
   private Chunk lastRead = new Chunk();
 
-  /** Below this, entries may have been dropped that somebody may miss. */
+  /** Entries below this sequence may have been dropped, which a subscriber sees as a gap. */
   private long start;
 
   private long end;
@@ -200,17 +200,17 @@ final class PartitionLog {
     return chunks.isEmpty();
   }
 
-  /** The sequence of the oldest entry of a log that has one. */
+  /** The sequence of the oldest entry. The log must not be empty. */
   long oldestSequence() {
     return oldest.firstSequence();
   }
 
-  /** When the oldest entry was stored, of a log that has one. */
+  /** The time at which the oldest entry was stored. The log must not be empty. */
   long oldestMillis() {
     return oldest.firstMillis();
   }
 
-  /** The sequence of the newest entry of a log that has one. */
+  /** The sequence of the newest entry. The log must not be empty. */
   long latestSequence() {
     return last.lastSequence();
   }
@@ -229,7 +229,7 @@ final class PartitionLog {
     return end;
   }
 
-  /** Drops the oldest entry, which somebody may miss. */
+  /** Drops the oldest entry, which may cause a gap for subscribers. */
   void dropOldest() {
     if (!holds.isEmpty()) {
       holds.removeIf(MessageHold.Held::isClosed);
@@ -259,7 +259,7 @@ final class PartitionLog {
     return tombstones.isEmpty() ? null : get(tombstones.first());
   }
 
-  /** Drops the oldest tombstone, which nobody misses. */
+  /** Drops the oldest tombstone, which causes no gap. */
   void dropTombstone() {
     Entry tombstone = oldestTombstone();
     forget(tombstone);
@@ -322,14 +322,14 @@ final class PartitionLog {
     lastRead = merged;
   }
 
-  /** All entries are gone. */
+  /** Removes all entries. */
   void clear() {
     chunks.values().forEach(memory::forget);
     chunks.clear();
     findEnds();
   }
 
-  /** All entries as they are now, whatever becomes of the log. */
+  /** Captures all entries. Later changes of the log do not affect the result. */
   List<Slice> capture() {
     List<Slice> slices = new ArrayList<>(chunks.size());
     BitSet nothing = new BitSet();

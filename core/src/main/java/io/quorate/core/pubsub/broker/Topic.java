@@ -45,7 +45,7 @@ final class Topic {
       return log.isEmpty() ? NEVER : log.oldestMillis() + maxAgeMillis;
     }
 
-    /** Drops what is too old. */
+    /** Drops expired messages. */
     void timePassed(long nowMillis) {
       while (dueMillis() <= nowMillis) {
         if (compacted) {
@@ -60,7 +60,7 @@ final class Topic {
   final String name;
   TopicOptions options;
 
-  /** When it was created, so that it is not taken for another one of its name. */
+  /** The creation time, which distinguishes this topic from others that have had its name. */
   final long epoch;
 
   final Turn turn;
@@ -69,10 +69,10 @@ final class Topic {
   final SortedMap<String, Group> groups = new TreeMap<>();
   final Dedup dedup;
 
-  /** Messages for later; null until there is the first. */
+  /** The scheduled messages; null until the first one is published. */
   Waiting waiting;
 
-  /** Where the next message without a key goes. */
+  /** The partition for the next message without a key. */
   int roundRobin;
 
   Topic(String name, TopicOptions options, long epoch, Turn turn) {
@@ -84,7 +84,10 @@ final class Topic {
     this.dedup = new Dedup(options.dedupWindow(), options.maxProducers());
   }
 
-  /** With {@code wish} for what comes, and for what is there as far as it is too old. */
+  /**
+   * Applies the options {@code wish} to new messages. The maximum age applies to stored messages
+   * too.
+   */
   void change(TopicOptions wish) {
     options = wish;
     ackTimeoutMillis = wish.redelivery().ackTimeout().toMillis();
@@ -95,7 +98,7 @@ final class Topic {
     }
   }
 
-  /** With partitions that are empty. */
+  /** Creates a topic with empty partitions. */
   static Topic create(String name, TopicOptions options, Turn turn) {
     Topic topic = new Topic(name, options, turn.nowMillis, turn);
     for (int i = 0; i < options.partitions(); i++) {
@@ -197,7 +200,8 @@ final class Topic {
   /**
    * Stores {@code message}, unless it is stored already or refused.
    *
-   * @param stamp what it is recognised by if it does not say; null if there is none
+   * @param stamp identifies the message for deduplication unless the message has its own id; null
+   *     if there is none
    * @param replyTo null if no answer is wanted
    */
   Outcome store(Message message, ProducerSequence stamp, ReplyTo replyTo) {
@@ -325,7 +329,10 @@ final class Topic {
     return null;
   }
 
-  /** Where {@code message} goes; depends on the key's characters and the number of partitions. */
+  /**
+   * The partition for {@code message}; depends on the key's characters and the number of
+   * partitions.
+   */
   int partitionOf(Message message) {
     String key = Entry.keyOf(message);
     if (key.isEmpty()) {
@@ -335,7 +342,10 @@ final class Topic {
     return Math.floorMod(hash ^ (hash >>> 16), partitions.size());
   }
 
-  /** Drops what nobody needs to make room for {@code message}; whether there is room then. */
+  /**
+   * Drops messages that no group needs, to make room for {@code message}; returns whether there is
+   * room.
+   */
   private boolean makeRoom(PartitionLog log, int index, Message message) {
     Entry replaced = log.replacedBy(message);
     int freedCount = replaced == null ? 0 : 1;
@@ -344,7 +354,7 @@ final class Topic {
     while (log.count() - freedCount >= retention.maxMessages()
         || log.bytes() - freedBytes + message.sizeBytes() > retention.maxBytes()) {
       if (log.isEmpty()) {
-        // A message for later that was accepted when the topic took larger ones.
+        // A scheduled message that was accepted when the topic allowed larger messages.
         return true;
       }
       Entry tombstone = log.oldestTombstone();
@@ -407,7 +417,7 @@ final class Topic {
         .orElse("");
   }
 
-  /** Every group has settled what is below. */
+  /** The sequence below which every group that holds back messages has settled them all. */
   private long floor(int partition) {
     long floor = NO_FLOOR;
     for (Group group : groups.values()) {

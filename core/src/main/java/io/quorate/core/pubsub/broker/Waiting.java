@@ -11,9 +11,9 @@ import java.util.PriorityQueue;
 import java.util.TreeMap;
 
 /**
- * The messages of a topic with a later delivery time. Each is an {@link Entry} with its due time,
- * at which it moves to its partition. Messages that are due together move in the order in which
- * they were published.
+ * The scheduled messages of a topic, whose delivery time is still ahead. Each is an {@link Entry}
+ * with its due time, at which it moves to its partition. Messages that are due together move in the
+ * order in which they were published.
  *
  * <p>Delivery times are wall time; see {@link Turn#wallMillis}.
  */

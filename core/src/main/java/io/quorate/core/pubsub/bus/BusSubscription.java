@@ -134,7 +134,10 @@ final class BusSubscription implements Subscription {
     rewinds.clear();
   }
 
-  /** On the loop: has left its group for a while, and returns to it with {@code nextNumber}. */
+  /**
+   * On the loop: records that the subscription has left its group for a while, and will rejoin with
+   * {@code nextNumber}.
+   */
   void hasLeft(long nextNumber) {
     List<BrokerEffect.Assign> none = renewals.withoutPartitions();
     dropDeliveries("the member has left its group for a while");
@@ -147,7 +150,7 @@ final class BusSubscription implements Subscription {
     return inHand.get();
   }
 
-  /** Returns whether it has left its group for a while, or is about to. */
+  /** Returns whether the subscription has left its group for a while, or is about to. */
   boolean isAway() {
     return failing.isAway();
   }

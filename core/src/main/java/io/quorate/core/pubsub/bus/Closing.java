@@ -7,7 +7,7 @@ import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A shutdown that takes time, and the callers that wait for it. Thread-safe. */
+/** Lets callers wait for an asynchronous shutdown, with a time limit. Thread-safe. */
 final class Closing {
   private static final Logger log = LoggerFactory.getLogger(Closing.class);
 

@@ -30,7 +30,7 @@ import java.util.function.Predicate;
  * them again. A delivery that the subscriber is working on is <em>renewed</em>: it is returned as
  * well, and continues under its new tag when the broker repeats it. Settlements made meanwhile are
  * kept until then. Queued deliveries are returned after the renewed one, so that the latter has the
- * lowest tag: it is the one that is blamed if this process dies.
+ * lowest tag: only that delivery counts as failed if this process dies.
  *
  * <p>Owned by the bus's loop, unless stated otherwise.
  */

@@ -7,9 +7,9 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * Subscriptions that are ending. Each lets its subscriber finish its deliveries, and sends the
- * settlements to the broker, before it leaves. After a time limit it leaves at once. Owned by the
- * bus's loop.
+ * Drains the subscriptions that are ending. Each subscription lets its subscriber finish its
+ * deliveries, and sends the settlements to the broker, before it leaves. After a time limit it
+ * leaves at once. Owned by the bus's loop.
  */
 final class Departures {
   /** A subscription that is about to leave, and the tasks to run afterwards. */

@@ -14,14 +14,14 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Lets a member leave its group for a while when its subscriber only fails, so that other members
- * handle the messages before they are given up. The last member stays. Thread-safe.
+ * handle the messages before their attempts run out. The last member stays. Thread-safe.
  */
 final class FailingMember {
   private static final Logger log = LoggerFactory.getLogger(FailingMember.class);
   private static final long MIN_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
   private static final long MAX_PAUSE_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-  /** The time between two questions for the other members. */
+  /** The interval between two queries for the other members. */
   private static final long LOOK_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   private final BrokerBus bus;

@@ -34,7 +34,7 @@ final class HeldDelivery implements Delivery {
   private final BusSubscription subscription;
   private final int attempt;
 
-  /** The broker's latest message about it; changes while the bus renews the delivery. */
+  /** The broker's latest message about this delivery; changes while the bus renews the delivery. */
   private volatile BrokerEffect.Deliver effect;
 
   /** The time at which that message arrived. */
@@ -87,7 +87,7 @@ final class HeldDelivery implements Delivery {
     return effect.kind() != TopicKind.MEMORY;
   }
 
-  /** Passes it to the subscriber; true at most once. */
+  /** Passes this delivery to the subscriber; true at most once. */
   synchronized boolean take(long nowNanos) {
     if (stage != Stage.QUEUED) {
       return false;
@@ -97,7 +97,7 @@ final class HeldDelivery implements Delivery {
     return true;
   }
 
-  /** Returns whether it waits in the queue. */
+  /** Returns whether this delivery waits in the queue. */
   synchronized boolean isWaiting() {
     return stage == Stage.QUEUED;
   }
@@ -112,21 +112,21 @@ final class HeldDelivery implements Delivery {
     return isTaken() && subscription.isWithinItsTime(this, nowNanos);
   }
 
-  /** Returns it to the broker, unless the subscriber has it. */
+  /** Returns this delivery to the broker, unless the subscriber has it. */
   void release() {
     if (forget()) {
       sayReleased();
     }
   }
 
-  /** Notifies the broker that it was returned. */
+  /** Notifies the broker that this delivery was returned. */
   void sayReleased() {
     subscription.settle(this, settlement(Verdict.RELEASE, 0, ""), null);
   }
 
   /**
-   * Drops it without notifying the broker, unless the subscriber has it; returns whether it was
-   * dropped.
+   * Drops this delivery without notifying the broker, unless the subscriber has it; returns whether
+   * it was dropped.
    */
   synchronized boolean forget() {
     if (stage != Stage.QUEUED) {
@@ -193,7 +193,7 @@ final class HeldDelivery implements Delivery {
     }
   }
 
-  /** Settles it on behalf of the subscriber, unless the subscriber has done so. */
+  /** Settles this delivery on behalf of the subscriber, unless the subscriber has done so. */
   void settleIfOpen(Verdict verdict, long delayMillis, String reason) {
     settle(new Said(verdict, delayMillis, reason, null));
   }
@@ -212,7 +212,7 @@ final class HeldDelivery implements Delivery {
     return future;
   }
 
-  /** Settles it; returns whether this was the first settlement. */
+  /** Settles this delivery; returns whether this was the first settlement. */
   private boolean settle(Said said) {
     boolean waits;
     synchronized (this) {

@@ -401,7 +401,7 @@ final class Publisher {
   }
 
   private void fail(Lane lane, Batch batch, OperationException problem) {
-    // That the last attempt was refused says nothing about those before it.
+    // A refusal of the last attempt does not show that earlier attempts had no effect.
     OperationException told =
         batch.uncertain && !problem.mayHaveTakenEffect()
             ? new IndeterminateException("an earlier attempt was not answered", problem)
@@ -460,7 +460,7 @@ final class Publisher {
         each.settle(stored.receipt(), null);
       } else if (outcome instanceof Outcome.Refused refused) {
         if (refused.refusal().code() == Refusal.Code.NO_TOPIC) {
-          // If it is created anew it may be of another kind.
+          // The topic may be created again with another kind.
           kinds.remove(lane.topic);
         }
         each.fail(refused.refusal().toException());
@@ -481,7 +481,7 @@ final class Publisher {
     return "not published to " + lane.topic + " in time: " + reason;
   }
 
-  /** On the loop, or when there is none any more: fails what waits. */
+  /** On the loop, or after the loop has ended: fails the waiting messages. */
   void close() {
     for (Lane lane : lanes.values()) {
       lane.inFlight.clear();

@@ -11,11 +11,11 @@ import java.util.Set;
 import java.util.concurrent.RejectedExecutionException;
 
 /**
- * Deliveries that have failed before, or must not fail again: each may crash its process. The
- * broker is notified before a subscriber starts one, so that it knows which delivery to blame. A
- * delivery on its last two attempts starts only while subscribers work on no other such delivery,
- * so that a crash does not affect the others. It waits for them for up to their time limits. Owned
- * by the bus's loop.
+ * Controls the start of deliveries that may crash their process: those that have failed before, or
+ * must not fail again. The broker is notified before a subscriber starts such a delivery, so that
+ * it can attribute a crash. A delivery on its last two attempts starts only while subscribers work
+ * on no other such delivery, so that a crash does not affect the others. The delivery waits for the
+ * others for up to their time limits. Owned by the bus's loop.
  */
 final class Suspects {
   /** A delivery that is to start, with the action that starts it. */

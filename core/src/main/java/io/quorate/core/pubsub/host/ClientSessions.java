@@ -25,9 +25,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The sessions that clients with grants use through this host. Each session belongs to one peer.
- * Its subscriptions are compared with that peer's rights every second, and the session is closed if
- * a right has ended. The client's other subscriptions continue in a new session. Thread-safe.
+ * Enforces the rights of clients with grants on the sessions that they use through this host. Each
+ * session belongs to one peer. Its subscriptions are compared with that peer's rights every second,
+ * and the session is closed if a right has ended. The client's other subscriptions continue in a
+ * new session. Thread-safe.
  */
 public final class ClientSessions {
   private static final Logger log = LoggerFactory.getLogger(Rights.class);

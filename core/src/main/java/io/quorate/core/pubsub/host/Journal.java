@@ -3,16 +3,16 @@ package io.quorate.core.pubsub.host;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
-/** Where a broker writes its commands before anybody hears of what they did. */
+/** The write-ahead log of a broker. A command is written here before its results are reported. */
 interface Journal {
-  /** Keeps nothing. */
+  /** A journal that stores nothing. */
   Journal NONE = records -> CompletableFuture.completedFuture(null);
 
   /**
    * Appends {@code records}, all or none.
    *
    * @return completes on the broker's loop once they are durable, in the order of the calls; or
-   *     fails, after which nobody knows
+   *     fails, in which case the records may or may not be durable
    * @throws io.quorate.core.RefusedException if there is no room; nothing is appended
    */
   CompletableFuture<Void> append(List<byte[]> records);

@@ -37,8 +37,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A broker in this process: one core on one event loop, with a journal or without. With one, nobody
- * hears of what a command did before the command is durable.
+ * A broker in this process: one core on one event loop, with an optional journal. With a journal,
+ * the results of a command are reported only after the command is durable.
  *
  * <p>The broker's time is the wall time at its start, and the monotonic time since, so that no
  * lease runs out because the clock was set. After a restart, the time continues from the journal,
@@ -67,7 +67,7 @@ public final class LocalBroker implements Broker, ClientSessions.Inspectable {
   /** Commands that are journalled together. */
   private static final int MAX_BATCH = 1_024;
 
-  /** Called as in 0.1, for who filters by it. */
+  /** Has the name from release 0.1, for users who filter by it. */
   private static final Logger log = LoggerFactory.getLogger("io.quorate.core.pubsub.LocalBroker");
 
   private record Waiting(BrokerCommand command, CompletableFuture<List<Outcome>> future) {
@@ -109,10 +109,10 @@ public final class LocalBroker implements Broker, ClientSessions.Inspectable {
   /** True once messages for later have their wall time. */
   private final AtomicBoolean knowsWallTime = new AtomicBoolean();
 
-  /** True if no command is taken any more; those before go their way. */
+  /** True if new commands are refused; earlier commands still complete. */
   private volatile boolean closing;
 
-  /** True if none is carried out any more; owned by the loop. */
+  /** True if no more commands are applied; owned by the loop. */
   private boolean closed;
 
   private final CompletableFuture<Void> over = new CompletableFuture<>();
@@ -214,7 +214,7 @@ public final class LocalBroker implements Broker, ClientSessions.Inspectable {
     }
     inbox.add(new Waiting(command, future));
     if (!inboxFilled.wake()) {
-      // The environment is closed, and the loop with it: nobody else touches this any more.
+      // The environment and its loop have closed, so no other thread uses this state.
       drain();
     }
     return future;
@@ -252,12 +252,12 @@ public final class LocalBroker implements Broker, ClientSessions.Inspectable {
     return true;
   }
 
-  /** A broker that keeps nothing. */
+  /** Creates a broker without a journal. */
   public static Broker inMemory(Environment environment, String name) {
     return new LocalBroker(environment, name, new BrokerCore(), Journal.NONE, null);
   }
 
-  /** A broker on what {@code wal} holds. */
+  /** Creates a broker that recovers its state from {@code wal}. */
   public static CompletableFuture<Broker> durable(
       Environment environment, String name, WriteAheadLog wal, long logId, long snapshotBytes) {
     CompletableFuture<Broker> opened = new CompletableFuture<>();
@@ -326,7 +326,7 @@ public final class LocalBroker implements Broker, ClientSessions.Inspectable {
         : waiting;
   }
 
-  /** Ends the sessions that would be lost by now, before they are. */
+  /** Applies the {@link Farewell} of the sessions that are due to expire, before they expire. */
   private void takeLeave(long now) {
     if (closed) {
       return;
@@ -359,7 +359,7 @@ public final class LocalBroker implements Broker, ClientSessions.Inspectable {
       }
       return;
     } catch (IllegalArgumentException e) {
-      // One of them is larger than a record may be; the others are not to suffer from it.
+      // One command exceeds the size of a record, which must not fail the others.
       if (batch.size() == 1) {
         batch.get(0).fail(new RefusedException("command is too large for the broker's log", e));
       } else {
@@ -367,7 +367,7 @@ public final class LocalBroker implements Broker, ClientSessions.Inspectable {
       }
       return;
     } catch (RuntimeException e) {
-      // The disk has failed, or the log is closed: nothing can be promised any more.
+      // The disk has failed, or the log is closed: no command can become durable any more.
       batch.forEach(each -> each.fail(new RefusedException("broker's log has failed", e)));
       fail(e);
       return;
@@ -376,7 +376,7 @@ public final class LocalBroker implements Broker, ClientSessions.Inspectable {
     try {
       batch.forEach(each -> steps.add(core.step(now, each.command())));
     } catch (RuntimeException | AssertionError e) {
-      // The state cannot be trusted any more, and the next start would come to the same.
+      // The state cannot be trusted any more, and the next start would reach the same state.
       batch.forEach(each -> each.fail(new IndeterminateException("broker has failed", e)));
       fail(e);
       return;
@@ -403,7 +403,7 @@ public final class LocalBroker implements Broker, ClientSessions.Inspectable {
         batch.stream().map(each -> WalJournal.record(now, each.command())).toList());
   }
 
-  /** The oldest of what is held is durable. */
+  /** Reports the oldest held results once their commands are durable, or fails them. */
   private void release(Throwable failure) {
     Held oldest = held.poll();
     if (oldest == null) {
@@ -435,7 +435,7 @@ public final class LocalBroker implements Broker, ClientSessions.Inspectable {
     }
   }
 
-  /** Tells each session what is for it, in order. */
+  /** Passes the effects to their sessions, in order. */
   private void tell(List<BrokerEffect> effects) {
     for (int from = 0; from < effects.size(); ) {
       String session = effects.get(from).session();

@@ -36,14 +36,14 @@ import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 
 /**
- * The broker of another node. Commands are numbered and repeated until they are answered or their
- * time is up; the host carries each out once. Owned by one event loop.
+ * A client for the broker on another node. Commands are numbered and repeated until they are
+ * answered or their time is up; the host applies each command once. Owned by one event loop.
  *
  * <p>Several nodes may host replicas of one broker. If one of them does not answer, the next takes
  * its place, and sessions are lost as if the host had restarted.
  *
- * <p>A command fails as refused if it was never sent, or the host never took it; if it may have
- * been taken, as indeterminate.
+ * <p>A command fails as refused if it was never sent or the host never accepted it, and as
+ * indeterminate if the host may have accepted it.
  */
 public final class RemoteBroker implements Broker {
   private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
@@ -112,7 +112,7 @@ public final class RemoteBroker implements Broker {
   private long nextNumber = 1;
   private long incarnation;
 
-  /** True if nothing is sent until what is on its way is answered. */
+  /** True if nothing is sent until all requests in flight are answered. */
   private boolean restarting;
 
   private EventLoop.Timer retry;
@@ -303,7 +303,7 @@ public final class RemoteBroker implements Broker {
   private void send(Pending each) {
     long leftNanos = each.deadlineNanos() - nowNanos();
     if (leftNanos <= 0) {
-      // The expiry is about to find it.
+      // The command is about to time out.
       return;
     }
     each.asked = true;
@@ -324,7 +324,7 @@ public final class RemoteBroker implements Broker {
   private void answered(Pending each, byte[] payload, Throwable failure) {
     each.asked = false;
     if (pending.get(each.number) != each) {
-      // Its time was up before.
+      // The command has already timed out.
       return;
     }
     problem = Failures.cause(failure);
@@ -375,8 +375,9 @@ public final class RemoteBroker implements Broker {
   }
 
   /**
-   * Another host than this client knew, or the first. What is on its way is waited for, since only
-   * its answers tell whether the former host may have taken it; then all goes on in order.
+   * Handles the first or a new incarnation of the host. Waits for the requests in flight, since
+   * only their answers show whether the former host may have accepted them, and then continues in
+   * order.
    */
   private void restarted(long now) {
     incarnation = now;

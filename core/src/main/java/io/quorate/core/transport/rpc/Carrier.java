@@ -20,7 +20,7 @@ public interface Carrier extends ChecksPeers {
   /** Takes over {@code request}, whose future it completes in every case. */
   void request(OutgoingRequest request);
 
-  /** The caller has cancelled {@code request}, whose future is complete. */
+  /** Called when the caller has cancelled {@code request}, whose future is complete. */
   void cancel(OutgoingRequest request);
 
   boolean isWritable(NodeId to);
@@ -30,7 +30,7 @@ public interface Carrier extends ChecksPeers {
     return false;
   }
 
-  /** {@code endpoint} takes nothing any more; its requests are to fail. */
+  /** Fails the requests of {@code endpoint}, which has closed. */
   void closed(ServiceEndpoint endpoint);
 
   int maxPayloadBytes();

@@ -9,7 +9,10 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
-/** Threads for what would block an event loop: name resolution and certificate files. */
+/**
+ * Runs the transport's work that would block an event loop: resolving names and reading certificate
+ * files.
+ */
 public final class Background implements AutoCloseable {
   /** The time to wait for a name that was resolved before, until the former answer is used. */
   private static final long PATIENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
@@ -40,7 +43,7 @@ public final class Background implements AutoCloseable {
     void resolved(List<InetAddress> addresses, String problem);
   }
 
-  /** Runs {@code task} again and again, {@code period} after it has ended. */
+  /** Runs {@code task} repeatedly, with a pause of {@code period} between runs. */
   void repeat(Duration period, Runnable task) {
     long nanos = period.toNanos();
     periodic.scheduleWithFixedDelay(
@@ -48,7 +51,7 @@ public final class Background implements AutoCloseable {
           try {
             task.run();
           } catch (Throwable e) {
-            // It would not be run any more, in silence.
+            // An exception would silently cancel all later runs.
             NettyLoops.log.error("periodic task failed", e);
           }
         },
@@ -58,9 +61,8 @@ public final class Background implements AutoCloseable {
   }
 
   /**
-   * Resolves {@code host} and calls back on {@code loop}; literal addresses at once. A name service
-   * that is slow delays nobody but those who ask for that very name, and those only until its first
-   * answer.
+   * Resolves {@code host} and calls back on {@code loop}; literal addresses at once. A slow name
+   * service delays only the callers that ask for that name, and only until its first answer.
    */
   void resolve(String host, NettyLoop loop, Resolved resolved) {
     InetAddress literal = literal(host);
@@ -129,7 +131,7 @@ public final class Background implements AutoCloseable {
     lookUps.close();
   }
 
-  /** The address that {@code host} is; null if it is a name. */
+  /** Parses {@code host} as a literal address; null if it is a name. */
   static InetAddress literal(String host) {
     return NetUtil.createInetAddressFromIpAddressString(host);
   }

@@ -5,7 +5,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.stream.Collectors;
 
-/** The addresses at which recently no node was found, and the reasons. Thread-safe. */
+/** The addresses at which no node was found recently, and the reasons. Thread-safe. */
 final class FailedVisits {
   /** Keeps the message short enough to read. */
   private static final int MAX_REMEMBERED = 4;

@@ -9,7 +9,7 @@ import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.rpc.Carrier;
 
 /**
- * The introduction of one side of a connection.
+ * The HELLO frame, with which each side of a connection identifies itself.
  *
  * <pre>
  * bytes  content
@@ -38,13 +38,16 @@ record Hello(
     long echo,
     long features,
     byte[] credentials) {
-  /** The feature bit of who only asks who is there: no connection of that node is to end for it. */
+  /**
+   * The feature bit of a connection that only asks for the node's id. Such a connection replaces no
+   * other connection of the dialling node.
+   */
   static final long VISIT = 1;
 
   static final long CREDENTIALS = 2;
   private static final byte[] NONE = {};
 
-  /** The most that a frame of the handshake may have. */
+  /** The maximum size of a frame of the handshake. */
   static final int MAX_BYTES = 1_024;
 
   private static final int MAX_NAME_BYTES = 64;
@@ -136,7 +139,10 @@ record Hello(
     return echo == nonce ? "" : "peer answers another handshake";
   }
 
-  /** The newest version that it and a node with versions up to {@code highest} speak; 0 if none. */
+  /**
+   * The newest version that the sender and a node with versions up to {@code highest} speak; 0 if
+   * none.
+   */
   int versionWith(int highest) {
     int version = Math.min(maxVersion, highest);
     return version >= Math.max(minVersion, Carrier.LOWEST_LEVEL) ? version : 0;

@@ -7,7 +7,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
-/** Asks for the node at each address of a host name. Owned by one event loop. */
+/** Finds the id of the node at each address of a host name. Owned by one event loop. */
 final class Meeting {
   private final CompletableFuture<List<NodeId>> met = new CompletableFuture<>();
   private final TreeSet<NodeId> nodes = new TreeSet<>();

@@ -13,13 +13,12 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongSupplier;
 
 /**
- * An event loop that is one of Netty's, so that what arrives on its channels reaches handlers
- * without a change of thread.
+ * An event loop on top of a Netty loop, so that data from its channels reaches handlers without a
+ * change of thread.
  *
- * <p>Netty runs tasks for up to a second before it looks at its channels again, those that were
- * added meanwhile included: work in slices that give themselves to the loop again would keep the
- * network waiting. So tasks wait here, and are run for at most {@link #TURN_NANOS} between two
- * looks at the channels.
+ * <p>Netty runs tasks for up to a second before it polls its channels again, including tasks that
+ * were added meanwhile. Work that resubmits itself in slices would therefore delay network I/O. So
+ * this class queues the tasks, and runs them for at most {@link #TURN_NANOS} between two polls.
  */
 public final class NettyLoop implements EventLoop {
   /** The time that tasks may run, except for the last one, before the network has its turn. */
@@ -35,7 +34,7 @@ public final class NettyLoop implements EventLoop {
   private final Runnable turn = this::turn;
   private final Runnable nextTurn = this::nextTurn;
 
-  /** When tasks are not run any more, once {@link #ends} is set. */
+  /** The time after which no more tasks run, once {@link #ends} is set. */
   private volatile long endNanos;
 
   private volatile boolean ends;
@@ -68,7 +67,7 @@ public final class NettyLoop implements EventLoop {
     }
   }
 
-  /** Unless it has been run after all. */
+  /** Rejects {@code task}, unless the loop has already taken it. */
   private void refuse(Runnable task) {
     if (tasks.remove(task)) {
       throw new RejectedExecutionException("event loop has ended");
@@ -90,7 +89,7 @@ public final class NettyLoop implements EventLoop {
     do {
       for (Runnable task = tasks.poll(); task != null; task = tasks.poll()) {
         run(task);
-        // A loop that is shutting down has no later turn: it does what is left at once.
+        // A loop that is shutting down has no later turn: it runs the remaining tasks at once.
         if (nanos.getAsLong() - startNanos >= TURN_NANOS && !netty.isShuttingDown()) {
           netty.executeAfterEventLoopIteration(nextTurn);
           return;
@@ -105,7 +104,9 @@ public final class NettyLoop implements EventLoop {
     } while (!tasks.isEmpty() && turnDue.compareAndSet(false, true));
   }
 
-  /** After the last task of Netty's iteration: what it is given now waits for the network. */
+  /**
+   * Runs after the last task of Netty's iteration, so that the next turn follows the network I/O.
+   */
   private void nextTurn() {
     netty.execute(turn);
   }
@@ -131,7 +132,7 @@ public final class NettyLoop implements EventLoop {
     try {
       task.run();
     } catch (Throwable e) {
-      // Whatever it was, the tasks behind it go on.
+      // Catches errors too, so that the tasks behind this one still run.
       NettyLoops.log.error("task of event loop failed", e);
     }
     // An interrupt was meant for the task that is over.

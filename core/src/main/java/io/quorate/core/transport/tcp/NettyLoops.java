@@ -74,13 +74,14 @@ public final class NettyLoops implements AutoCloseable {
     return byName.computeIfAbsent(name, unused -> loops.get(byName.size() % loops.size()));
   }
 
-  /** Loops in turn, for what has no name. */
+  /** The next loop in round-robin order, for work without a name. */
   NettyLoop next() {
     return loops.get(Math.floorMod(next.getAndIncrement(), loops.size()));
   }
 
   /**
-   * Waits up to a second until every loop has done what it was given before, unless on one of them.
+   * Waits up to a second until every loop has run its earlier tasks, unless called on one of the
+   * loops.
    */
   public void settle() {
     if (group.isShuttingDown() || loops.stream().anyMatch(NettyLoop::inLoop)) {
@@ -95,7 +96,10 @@ public final class NettyLoops implements AutoCloseable {
     }
   }
 
-  /** Refuses new tasks and waits up to two seconds for the threads, unless on one of them. */
+  /**
+   * Refuses new tasks and waits up to two seconds for the threads, unless called on one of the
+   * loops.
+   */
   @Override
   public void close() {
     loops.forEach(loop -> loop.endWithin(TimeUnit.SECONDS.toNanos(CLOSE_SECONDS)));

@@ -122,7 +122,7 @@ final class Sockets implements Connector {
     }
   }
 
-  /** Returns whether a node at {@code host} may be spoken to, and is not this one. */
+  /** Returns whether a node at {@code host} may be contacted, and is not this node. */
   private boolean isAnother(InetAddress host, int port) {
     InetAddress local = boundHost();
     boolean same = local.isAnyLocalAddress() ? LocalHosts.isOwn(host) : local.equals(host);
@@ -202,7 +202,7 @@ final class Sockets implements Connector {
             Throwable cause = done.cause();
             boolean refused =
                 cause instanceof ConnectException && !(cause instanceof ConnectTimeoutException);
-            // Without a channel, for want of descriptors say, another thread tells of it.
+            // Without a channel, as when descriptors run out, another thread reports the failure.
             onLoop(loop, () -> failed.failed(String.valueOf(cause.getMessage()), refused));
           }
         });

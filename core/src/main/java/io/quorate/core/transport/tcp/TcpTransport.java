@@ -43,7 +43,7 @@ public final class TcpTransport
     implements Transport, Carrier, ReportsListening, AcceptedConnection.Acceptor {
   private static final long CLOSE_SECONDS = 1;
 
-  /** Peers for whom requests wait before they are found; beyond it they are refused. */
+  /** Limit for undiscovered peers with waiting requests. Requests to further peers are refused. */
   private static final int MAX_PEERS = 10_000;
 
   private final TcpContext shared;
@@ -51,7 +51,7 @@ public final class TcpTransport
   private final NettyLoops loops;
   private final TlsContexts tls;
 
-  /** For looking up; what is done to all is done in the order of their names. */
+  /** For look-ups. Operations on all links run in the order of the peers' names. */
   private final ConcurrentMap<NodeId, Link> links = new ConcurrentHashMap<>();
 
   /**
@@ -75,7 +75,7 @@ public final class TcpTransport
     this(node, options, loops, background, NEWEST_LEVEL);
   }
 
-  /** One that speaks all protocol versions up to {@code version}. */
+  /** Creates a transport that speaks all protocol versions up to {@code version}. */
   TcpTransport(
       Network.Node node,
       TransportOptions options,
@@ -223,7 +223,10 @@ public final class TcpTransport
     return meeting.future();
   }
 
-  /** Finds out who is at {@code to}, unless that is known; tells null if nobody is. */
+  /**
+   * Passes the id of the node at {@code to} to {@code outcome}, or null if there is no node.
+   * Connects only if the id is not known.
+   */
   private void greet(InetSocketAddress to, NettyLoop loop, Consumer<NodeId> outcome) {
     Optional<Link> known = links.values().stream().filter(link -> link.isAt(to)).findAny();
     if (known.isPresent()) {
@@ -306,7 +309,10 @@ public final class TcpTransport
     }
   }
 
-  /** A link on which requests wait until {@code peer} is found; null if nobody looks for peers. */
+  /**
+   * A link on which requests wait until {@code peer} is found; null if this node does not discover
+   * peers.
+   */
   private synchronized Link awaited(NodeId peer) {
     boolean looks = !closed && shared.options().peers().isPresent() && !peer.equals(self());
     if (looks && !links.containsKey(peer) && links.size() < MAX_PEERS) {
@@ -373,8 +379,8 @@ public final class TcpTransport
   }
 
   /**
-   * Stops accepting, fails what is pending and says goodbye. Waits up to a second for the goodbyes
-   * to leave, unless on an event loop.
+   * Stops accepting, fails the pending requests and sends GOODBYE. Waits up to a second for these
+   * frames to be sent, unless called on an event loop.
    */
   public void close() {
     List<AcceptedConnection> callers;

@@ -23,7 +23,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
-/** The TLS of one node, or its absence. New connections take what was read last. Thread-safe. */
+/**
+ * The TLS contexts of one node, if it uses TLS. New connections use the files that were read last.
+ * Thread-safe.
+ */
 final class TlsContexts {
   private static final String PROTOCOL = "TLSv1.3";
 
@@ -104,7 +107,8 @@ final class TlsContexts {
     try {
       if (!closed && !changed(options).equals(loaded.changed())) {
         Loaded next = load(options);
-        // Files that had the problem from the start may be meant so, as with separate authorities.
+        // A problem that the files had from the start may be intended, as with separate
+        // authorities.
         if (!next.problem().isEmpty() && loaded.problem().isEmpty()) {
           throw new IllegalArgumentException(next.problem());
         }
@@ -168,8 +172,8 @@ final class TlsContexts {
   }
 
   /**
-   * A group may read it, since Kubernetes mounts secrets so and has no other way; whoever may write
-   * to it could take this node's place.
+   * A group may read the file, since Kubernetes can mount secrets in no other way. A user who can
+   * write the file could impersonate this node.
    */
   private static void checkRights(Path privateKey) throws IOException {
     if (!privateKey.getFileSystem().supportedFileAttributeViews().contains("posix")) {

@@ -41,7 +41,7 @@ final class Warnings {
 
   private final Clock clock;
 
-  /** When each cause and peer was last logged; the longest ago is forgotten first. */
+  /** When each cause and peer was last logged; the oldest entry is evicted first. */
   private final Map<String, Long> lastNanos =
       new LinkedHashMap<>() {
         @Override
@@ -82,7 +82,7 @@ final class Warnings {
     }
   }
 
-  /** Connections are refused for want of room. */
+  /** Logs that connections are refused because of a limit. */
   void connectionRefused(String host, String limit) {
     if (isDue("connection refused", limit + " " + host)) {
       log.warn("connection refused host={} limit={}", host, limit);

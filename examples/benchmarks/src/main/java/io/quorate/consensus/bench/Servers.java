@@ -9,7 +9,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Installed servers, started on loopback with a directory of their own. */
+/** Starts installed servers on loopback, each with its own directory. */
 final class Servers {
   /** PostgreSQL refuses to run as root. */
   private static final String USER = "nobody";

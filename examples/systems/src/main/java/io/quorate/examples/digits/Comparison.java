@@ -49,7 +49,7 @@ final class Comparison implements Callable<Integer> {
   private void compare(PrintWriter out, String task, List<String> figures) throws Exception {
     List<List<double[]>> results = List.of(new ArrayList<>(), new ArrayList<>());
     for (int round = 0; round < rounds; round++) {
-      // The one that begins changes, since a machine may become slower or faster.
+      // The order of the contestants alternates, since a machine may become slower or faster.
       for (int turn = 0; turn < 2; turn++) {
         int which = (round + turn) % 2;
         results.get(which).add(run(which == 0 ? DjlAlone.class : WithLibrary.class, task));

@@ -16,7 +16,8 @@ import java.util.function.BooleanSupplier;
 import java.util.zip.CRC32C;
 
 /**
- * Users send requests and visits while the components are killed and restarted one after the other.
+ * Runs the scenario: users send requests and visits while the components are killed and restarted
+ * one after the other.
  */
 final class Play {
   private static final List<String> REGIONS = List.of("eu", "us");

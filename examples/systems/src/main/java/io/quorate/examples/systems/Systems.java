@@ -47,7 +47,7 @@ interface Systems extends AutoCloseable {
 
   Replica replica(String name, Model model);
 
-  /** Returns a door that sends clients to {@code regions}, and avoids a region that is down. */
+  /** Returns a selector that sends clients to {@code regions}, and avoids a region that is down. */
   Door door(List<Region> regions);
 
   /** The servers of these systems; empty if everything is in this process. */

@@ -7,8 +7,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
- * A future that a thread of the driver completes. Such a thread cannot wait for the future: it
- * would stop all requests of its connections until they time out.
+ * A future that a thread of the Cassandra driver completes. Such a thread must not wait for the
+ * future: the wait would stall all requests on the thread's connections until they time out.
  */
 final class Answer<T> extends CompletableFuture<T> {
   /** The name of the session, which begins the names of its threads. */

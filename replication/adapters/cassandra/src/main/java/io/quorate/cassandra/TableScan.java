@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Reads a table once, outside the driver's threads: one range of tokens after the other, and page
- * by page. The size of pages depends on that of the rows read so far. A range that the server
+ * by page. The page size depends on the size of the rows read so far. A range that the server
  * cannot read at once, for example because of too many tombstones, is divided. While the server
  * does not answer, the scan waits, since it may have run for hours.
  *

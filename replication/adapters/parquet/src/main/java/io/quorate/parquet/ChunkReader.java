@@ -24,9 +24,9 @@ import org.apache.parquet.io.api.Binary;
 
 /**
  * Reads one leaf of one row group, with one page and the dictionary in memory. Pages before the
- * wanted row are passed by the offset index or their headers. Without an index, pages of lists must
- * be decompressed, since their headers do not count rows. Only the first reader of a chunk passes
- * them.
+ * wanted row are skipped, using the offset index or the page headers. Without an index, pages of
+ * lists must be decompressed, since their headers do not count rows. Only the first reader of a
+ * chunk has to scan those pages.
  */
 final class ChunkReader implements Page.Chunk {
   private static final int HEADER_BUFFER_BYTES = 256;
@@ -104,7 +104,7 @@ final class ChunkReader implements Page.Chunk {
     return cells;
   }
 
-  /** Loads the next page if necessary, passing pages that end before {@code row}. */
+  /** Loads the next page if necessary, skipping pages that end before {@code row}. */
   private boolean hasEntry(long row) throws IOException {
     while (page == null || !page.hasNext()) {
       if (offset >= chunk.getStartingPos() + chunk.getTotalSize()) {

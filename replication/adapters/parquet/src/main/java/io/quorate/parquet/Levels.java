@@ -4,7 +4,7 @@ package io.quorate.parquet;
 interface Levels {
   int next();
 
-  /** Passes {@code count} levels, and returns how many of them equal {@code wanted}. */
+  /** Skips {@code count} levels, and returns how many of them equal {@code wanted}. */
   default int count(int count, int wanted) {
     int found = 0;
     for (int i = 0; i < count; i++) {

@@ -106,9 +106,9 @@ final class Page {
   }
 
   /**
-   * Passes the rest of a row that has begun, and then up to {@code rows} rows.
+   * Skips the rest of a row that has begun, and then up to {@code rows} rows.
    *
-   * @return the number of rows whose beginning was passed; less than {@code rows} only at the end
+   * @return the number of rows whose beginning was skipped; less than {@code rows} only at the end
    */
   int skipRows(long rows) {
     int before = left;

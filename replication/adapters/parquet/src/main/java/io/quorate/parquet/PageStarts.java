@@ -4,7 +4,7 @@ import java.util.Arrays;
 
 /**
  * The pages of a column chunk that its readers have found so far, from the offset index or by
- * passing them. Thread-safe.
+ * scanning the pages. Thread-safe.
  */
 final class PageStarts {
   /** The offset of a page, and the number of rows that begin before that page. */

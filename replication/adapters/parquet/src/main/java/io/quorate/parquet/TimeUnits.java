@@ -12,8 +12,8 @@ import java.util.function.Function;
 import org.apache.parquet.schema.LogicalTypeAnnotation.TimeUnit;
 
 /**
- * The units of the timestamps and durations in a folder, as its first files have them. A timestamp
- * may be read as its stored integer only if all files count in one unit. Thread-safe.
+ * The units of the timestamps and durations in a folder, as declared by the folder's first files. A
+ * timestamp may be read as its stored integer only if all files count in one unit. Thread-safe.
  */
 final class TimeUnits {
   /** Compares the units of one file with those of its folder. */

@@ -28,7 +28,7 @@ import java.util.function.BiFunction;
 import java.util.function.Function;
 
 /**
- * A network of its own for one thread at a time.
+ * A separate instance of a network, used by one thread at a time.
  *
  * <p>On a CPU, the memory of each trained parameter is a direct buffer, so that new values need no
  * call of PyTorch. The array of the parameter keeps the buffer reachable.

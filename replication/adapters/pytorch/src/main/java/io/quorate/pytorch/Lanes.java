@@ -11,7 +11,10 @@ import java.util.Optional;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
 
-/** The lanes of a model: as many as gradients were computed at the same time. Thread-safe. */
+/**
+ * A pool of a model's network instances (lanes). The pool grows to the number of gradients that are
+ * computed concurrently. Thread-safe.
+ */
 final class Lanes implements AutoCloseable {
   private final NetworkSource source;
   private final Device device;

@@ -34,7 +34,7 @@ import java.util.zip.ZipFile;
 import java.util.zip.ZipOutputStream;
 
 /**
- * The modules and buffers in a TorchScript file. DJL shows neither, and sets one mode for all
+ * The modules and buffers in a TorchScript file. DJL exposes neither, and sets one mode for all
  * modules.
  *
  * <p>A module is <i>frozen</i> if it has parameters and none of them is trained, if it was saved in

@@ -6,7 +6,8 @@ import io.quorate.core.codec.MalformedException;
 import java.util.function.Consumer;
 
 /**
- * The questions that nodes of a job send each other. All are idempotent, so they can be repeated.
+ * The requests that the nodes of a job send each other. All are idempotent, so they can be
+ * repeated.
  *
  * <pre>
  *  int8      version, 1

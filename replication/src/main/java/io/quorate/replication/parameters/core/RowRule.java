@@ -3,8 +3,9 @@ package io.quorate.replication.parameters.core;
 import io.quorate.replication.parameters.RowOptimizer;
 
 /**
- * The implementation of a {@link RowOptimizer}, as the rows call it. It is separate because users
- * should not see its methods, and the sealed class and its subclasses must share a package.
+ * The update rule behind a {@link RowOptimizer}, called by the code that stores the rows. This
+ * interface is separate because users should not see its methods, and the sealed class and its
+ * subclasses must share a package.
  */
 public interface RowRule {
   /** The number of floats of state for a row of {@code width}; initially all zero. */

@@ -30,8 +30,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Drives the rows of this node. Forwards questions to the thread that owns the rows, with lookups
- * first; reports to the leader, and follows its plan.
+ * Drives the row server of this node. Forwards questions to the thread that owns the rows, with
+ * lookups first; reports to the leader, and follows its plan.
  */
 final class RowHost implements Exchange.Role {
   private static final Logger log =

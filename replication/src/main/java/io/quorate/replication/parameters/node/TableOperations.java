@@ -27,7 +27,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 
 /**
- * The tables of a job as operators and the cluster see them. The methods of the interfaces may be
+ * Exposes the tables of a job to operators and to the cluster. The methods of the interfaces may be
  * called by any thread; the state belongs to the event loop.
  */
 final class TableOperations implements Operable {

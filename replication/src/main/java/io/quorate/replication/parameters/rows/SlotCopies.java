@@ -12,7 +12,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/** Copies of slots for new owners, which request one part after the other. */
+/** Serves copies of slots to new owners, which request each copy part by part. */
 public final class SlotCopies {
   /** Slots that a node copies concurrently. */
   public static final int AT_ONCE = 4;

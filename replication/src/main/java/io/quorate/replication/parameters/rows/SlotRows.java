@@ -8,8 +8,8 @@ import java.util.stream.LongStream;
 
 /**
  * The rows of one slot in one table, with their state at the last cuts. The first change after a
- * cut goes to a new record, and a layer keeps the old one. So a cut is free, can be read while
- * training continues, and knows the changes since the previous one.
+ * cut goes to a new record, and a layer keeps the old one. Taking a cut therefore copies no rows. A
+ * cut can be read while training continues, and the changes since the previous cut are known.
  */
 final class SlotRows {
   /** The records as of {@code cut} of all rows changed since, or {@link KeyIndex#NONE}. */

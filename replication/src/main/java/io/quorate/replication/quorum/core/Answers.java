@@ -13,7 +13,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 
-/** The answers of the nodes about one range of keys. For use by one thread. */
+/** Collects the versions that the nodes report for one range of keys. For use by one thread. */
 public final class Answers {
   private final PlacementState state;
   private final List<List<NodeId>> sets;

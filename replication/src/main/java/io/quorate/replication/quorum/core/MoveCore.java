@@ -43,7 +43,7 @@ public final class MoveCore {
 
   private final SortedMap<NodeId, MoveMessage.Report> reports = new TreeMap<>();
 
-  /** The nodes that an operator has given up, until they answer again. */
+  /** The nodes that an operator has declared lost, until they answer again. */
   private final Set<NodeId> abandoned = new TreeSet<>();
 
   private long rounds;

@@ -7,8 +7,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The response times of the replicas, so that quick ones are asked first, and others only when
- * those take longer than usual. Belongs to one thread.
+ * Tracks the response times of the replicas. Fast replicas are asked first, and the others only
+ * when the fast replicas take longer than usual. Belongs to one thread.
  */
 final class Peers {
   /** The shortest wait before a request is sent again. */
@@ -113,7 +113,10 @@ final class Peers {
     return nanos;
   }
 
-  /** The replica has let somebody wait: others come first until it answers quickly again. */
+  /**
+   * Records that the replica has delayed an operation. Other replicas are preferred until it
+   * answers quickly again.
+   */
   void wasSlow(NodeId peer, long nanos) {
     Mean mean = meanOf(peer, nanos);
     mean.nanos = Math.max(mean.nanos, nanos);
@@ -133,7 +136,10 @@ final class Peers {
     return patienceNanos;
   }
 
-  /** Of {@code replicas} at the positions {@code among} this node if it is one, or the quickest. */
+  /**
+   * Chooses one of {@code replicas} at the positions {@code among}: this node if possible, or else
+   * the fastest.
+   */
   int quickest(List<NodeId> replicas, long among) {
     int best = -1;
     double bestNanos = 0;

@@ -19,7 +19,7 @@ public record PlacementTopology(PlacementState state, Moves moves) implements To
     this(state, Moves.of(state));
   }
 
-  /** One placement for ever, under its own epoch. */
+  /** A fixed placement, with its own epoch. */
   public static PlacementTopology of(Placement placement) {
     return new PlacementTopology(
         new PlacementState(placement.epoch(), placement, Optional.empty()));
@@ -72,7 +72,10 @@ public record PlacementTopology(PlacementState state, Moves moves) implements To
     return zones;
   }
 
-  /** Quorums are needed in each of these: of the sources, and of where the key moves to. */
+  /**
+   * The replica sets that each need a quorum: the key's present replicas and, during a move, its
+   * next replicas.
+   */
   List<List<NodeId>> quorumSetsOf(byte[] key) {
     List<NodeId> sources = state.current().replicasOf(key);
     if (state.next().isEmpty()) {

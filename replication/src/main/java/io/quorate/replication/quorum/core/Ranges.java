@@ -8,7 +8,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 
-/** Reads the replicas of one range of hashes after the other. For use by one thread. */
+/** Reads the replicas of a placement's hash ranges, one range at a time. For use by one thread. */
 final class Ranges {
   /** Empty if every node holds every key. */
   private final Optional<Partitioner<NodeId>> partitioner;

@@ -6,7 +6,7 @@ package io.quorate.replication.quorum.core;
  * @param certain replicas that have room
  * @param full replicas whose disk is full or has failed
  * @param crowded replicas without memory for a new key
- * @param unknown replicas that can still tell
+ * @param unknown replicas that may still answer
  */
 record Room(long certain, long full, long crowded, long unknown) {
   static Room of(Operation operation) {
@@ -36,8 +36,8 @@ record Room(long certain, long full, long crowded, long unknown) {
   }
 
   /**
-   * Returns whether a replica that can still tell decides if the value fits. If it were written
-   * before, one replica could hold a value that the others refuse.
+   * Returns whether it depends on an outstanding answer whether the value fits. If the value were
+   * written before that answer, one replica could hold a value that the others refuse.
    */
   boolean isOpenFor(Plan plan) {
     return (full | crowded) != 0 && unknown != 0 && !Quota.allMet(plan.write(), certain);

@@ -37,8 +37,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Changes that this node was asked for: checks them, begins them in the register, and tells what
- * has become of them. Belongs to the loop.
+ * Handles the placement changes that are requested on this node: validates each change, starts it
+ * in the register, and reports its outcome. Belongs to the loop.
  */
 final class Changes {
   private static final int MAX_OBSTACLES = 5;
@@ -179,7 +179,7 @@ final class Changes {
     return put(moving).thenComposeAsync(v -> follow(moving, listener), loop);
   }
 
-  /** Ends the change that is in progress, so that all stays where it was. */
+  /** Cancels the change in progress, so that all keys stay on their former replicas. */
   CompletableFuture<PlacementState> cancel() {
     return read()
         .thenCompose(
@@ -394,7 +394,7 @@ final class Changes {
     return call.result;
   }
 
-  /** The node goes by another state. */
+  /** Completes the calls whose changes have ended, after the node has adopted a new state. */
   void stateChanged() {
     PlacementState now = state.get();
     for (Call call : List.copyOf(calls.keySet())) {
@@ -406,7 +406,7 @@ final class Changes {
 
   private void finish(Call call, PlacementState now) {
     boolean next = now.epoch() == call.moving.epoch() + 1;
-    // The state behind that one tells by where it comes from.
+    // If the next move has begun, its source placement shows how this change ended.
     boolean known = next || now.epoch() == call.moving.epoch() + 2 && now.isMoving();
     if (known && now.current().equals(call.moving.next().orElseThrow())) {
       call.listeners.tell(new MoveProgress(now, new java.util.TreeMap<>()));

@@ -20,7 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
-/** Gives a store its first placement, from the list of its cluster. */
+/** Bootstraps the first placement of a store from the membership of its cluster. */
 final class Forming {
   private static final Repetition INSISTING = Repetition.pausing(50_000_000L, 1_000_000_000L);
 

@@ -15,9 +15,10 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Gathers what is said to each peer during one turn of the loop and sends it as one frame. What
- * cannot be sent now is dropped: the coordinator says it again in time. A message that no frame can
- * carry is left out, and the others go on. Belongs to the loop.
+ * Batches the messages to each peer during one turn of the loop, and sends them as one frame.
+ * Messages that cannot be sent now are dropped, and the coordinator resends its requests later. A
+ * message that is too large for any frame is left out, without affecting other messages. Belongs to
+ * the loop.
  */
 final class Frames implements AutoCloseable {
   static final String SERVICE = "quorum";
@@ -35,7 +36,7 @@ final class Frames implements AutoCloseable {
   private final Map<NodeId, Lane> lanes = new TreeMap<>();
   private boolean planned;
 
-  /** Two frames for one peer: what we ask, and what we answer. */
+  /** Two frames for one peer: one with requests, and one with replies. */
   private static final class Lane {
     final ByteWriter requests = new ByteWriter(1 << 12);
     final ByteWriter replies = new ByteWriter(1 << 12);
@@ -111,7 +112,7 @@ final class Frames implements AutoCloseable {
       written(to, lane.replies);
       return;
     }
-    // Of a value that cannot be carried the peer hears that it is not to be had here.
+    // A value that is too large for a message is reported to the peer as damaged.
     QuorumFrames.write(
         lane.replies,
         bytes <= maxPayloadBytes()

@@ -35,9 +35,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sees a change of the placement through, on every node: asks all how far they are, and does what
- * the {@link MoveCore} decides. The register lets one of them settle the change. Belongs to the
- * loop.
+ * Drives a change of the placement to completion: polls the nodes for their progress, and performs
+ * the steps that the {@link MoveCore} decides. Runs on every node; the register lets only one node
+ * settle the change. Belongs to the loop.
  */
 final class Mover implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger("io.quorate.replication.quorum.Mover");
@@ -98,12 +98,12 @@ final class Mover implements AutoCloseable {
     return (PlacementTopology) table.topology();
   }
 
-  /** The node goes by another state. */
+  /** Called after the node has adopted a new placement state. */
   void stateChanged() {
     core.stateChanged();
   }
 
-  /** Has {@code listener} told, on the loop, after every round of questions. */
+  /** Calls {@code listener} on the loop after every round of polling. */
   void listen(Consumer<MoveProgress> listener) {
     listeners.add(listener);
   }
@@ -144,7 +144,7 @@ final class Mover implements AutoCloseable {
     }
   }
 
-  /** Asks the nodes that matter how far they are, and acts by what they say. */
+  /** Polls the relevant nodes for their progress, and acts on the answers. */
   private void poll() {
     if (polling) {
       return;

@@ -32,7 +32,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.UnaryOperator;
 
-/** Changes the nodes of a store with the list of its cluster. Owned by the event loop. */
+/** Reconfigures a quorum store to follow the membership of its cluster. Owned by the event loop. */
 final class NodeChanges implements AutoCloseable {
   private static final int REPLICAS = 3;
 

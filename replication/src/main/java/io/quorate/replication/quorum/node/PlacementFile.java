@@ -15,8 +15,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The state of the placement that this node goes by, kept so that no start goes by an earlier one:
- * peers have been promised that requests of earlier epochs are refused here.
+ * Stores the placement state that this node has adopted, so that a restart never returns to an
+ * earlier state. Peers rely on this node to refuse requests of earlier epochs.
  *
  * <pre>
  * block     the state, see {@link PlacementState}
@@ -24,9 +24,9 @@ import org.slf4j.LoggerFactory;
  * 4 bytes   CRC32C of all before
  * </pre>
  *
- * <p>Replaced whole: a spare file is overwritten, forced and renamed. The next spare file takes the
- * space of the replaced one, so that the placement can change on a full disk. All methods block.
- * Belongs to one thread.
+ * <p>The file is replaced as a whole: a spare file is overwritten, forced and renamed. The next
+ * spare file takes the space of the replaced one, so that the placement can change on a full disk.
+ * All methods block. Belongs to one thread.
  */
 final class PlacementFile {
   private static final Logger log = LoggerFactory.getLogger(PlacementFile.class);

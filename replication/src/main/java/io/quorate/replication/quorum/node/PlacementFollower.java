@@ -11,24 +11,26 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Has a node go by the newest placement: learns of it, gets ready, keeps on disk that it goes by
- * it, and only then does. It never falls behind what it has once gone by. Belongs to the loop.
+ * Keeps a node on the newest placement: learns of the placement, prepares for it, records it on
+ * disk, and only then adopts it. The node never returns to an earlier placement. Belongs to the
+ * loop.
  */
 final class PlacementFollower implements AutoCloseable {
   private static final Logger log =
       LoggerFactory.getLogger("io.quorate.replication.quorum.PlacementFollower");
 
   /**
-   * Between two looks at the register. Its notifications and other nodes report changes earlier.
+   * The interval between reads of the register. Its notifications and other nodes report changes
+   * earlier.
    */
   private static final long LOOK_NANOS = 300_000_000_000L;
 
-  /** Between a look that has failed and the next one. */
+  /** The delay after a failed read of the register. */
   private static final long FAILURE_NANOS = 5_000_000_000L;
 
   private static final long RETRY_NANOS = 500_000_000L;
 
-  /** After one look at the register the next waits so long, however many ask for it. */
+  /** The minimum pause between reads of the register, however many reads are requested. */
   private static final long REST_NANOS = 20_000_000L;
 
   private final Scope scope;
@@ -45,13 +47,13 @@ final class PlacementFollower implements AutoCloseable {
 
   /** The steps by which the node switches to another placement state. */
   interface Steps {
-    /** The epoch it goes by. */
+    /** The epoch of the placement that the node uses. */
     long epoch();
 
-    /** Gets ready; nothing is seen of it. */
+    /** Prepares for the state, without any visible effect. */
     CompletableFuture<Void> prepare(PlacementState next);
 
-    /** Goes by it from now on. */
+    /** Switches the node to the state. */
     void adopt(PlacementState next);
   }
 
@@ -73,7 +75,7 @@ final class PlacementFollower implements AutoCloseable {
     scope.every(LOOK_NANOS, this::look);
   }
 
-  /** Looks at the register, unless that is being done. */
+  /** Reads the register, unless a read is in progress. */
   void look() {
     if (!looking && !scope.isClosed()) {
       looking = true;
@@ -130,7 +132,7 @@ final class PlacementFollower implements AutoCloseable {
     scope.later(REST_NANOS, () -> looking = false);
   }
 
-  /** There is this state. */
+  /** Reports a state that the node may not have adopted yet. */
   void offer(PlacementState state) {
     if (state.epoch() > steps.epoch() && (newest == null || state.epoch() > newest.epoch())) {
       newest = state;

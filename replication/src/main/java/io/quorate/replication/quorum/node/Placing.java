@@ -20,7 +20,9 @@ import java.util.concurrent.Executor;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Everything by which a node follows the placement, and has it changed. Belongs to the loop. */
+/**
+ * Connects the components with which a node follows and changes the placement. Belongs to the loop.
+ */
 final class Placing implements PlacementFollower.Steps, AutoCloseable {
   private static final Logger log =
       LoggerFactory.getLogger("io.quorate.replication.quorum.Placing");
@@ -35,13 +37,13 @@ final class Placing implements PlacementFollower.Steps, AutoCloseable {
   private final Changes changes;
   private final Metrics metrics;
 
-  /** Of this store's metrics. */
+  /** The labels of this store's metrics. */
   private final String[] labels;
 
   /**
-   * Begins to follow.
+   * Starts to follow the placement.
    *
-   * @param onChange told when the table has gone over to another placement
+   * @param onChange called when the table has switched to another placement
    */
   Placing(
       Environment environment,
@@ -116,7 +118,7 @@ final class Placing implements PlacementFollower.Steps, AutoCloseable {
     return changes;
   }
 
-  /** There is a newer state, which {@code peer} has. */
+  /** Fetches the newer state that {@code peer} has. */
   void look(NodeId peer) {
     follower.look(peer);
   }

@@ -56,15 +56,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Drives one node's coordinator and replica: takes operations from any thread, carries messages,
- * lets time pass. All state belongs to the event loop.
+ * Drives one node's coordinator and replica: accepts operations from any thread, delivers messages,
+ * and schedules ticks. All state belongs to the event loop.
  */
 final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node {
   private static final Logger log =
       LoggerFactory.getLogger("io.quorate.replication.quorum.QuorumNode");
   private static final long TICK_NANOS = 5_000_000;
 
-  /** An operation is refused if it would wait for more than one such part of its time. */
+  /** An operation is refused if its wait would exceed its time-out divided by this number. */
   private static final int PARTS_OF_TIMEOUT = 6;
 
   /**
@@ -95,7 +95,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   private final Submissions submissions;
   private final RequestQueues queues;
 
-  /** Of this store's metrics. */
+  /** The labels of this store's metrics. */
   private final String[] labels;
 
   private final Calls calls;
@@ -130,7 +130,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   /** The number of operations that wait for the index entries of their keys. */
   private int looking;
 
-  /** Complete once the disk has been let go of; null while the store is in use. */
+  /** Completes once the files are released; null while the store is in use. */
   private CompletableFuture<Void> shutdown;
 
   private boolean ended;
@@ -270,7 +270,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
     }
   }
 
-  /** The table has gone over to another placement. */
+  /** Called after the table has switched to another placement. */
   private void replan() {
     topology().state().nodes().forEach(environment.transport()::reserveConnection);
     hints.placementChanged();
@@ -427,7 +427,9 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
         topology().epoch());
   }
 
-  /** Has the coordinator hear what this node's own replica has said, then plans the next tick. */
+  /**
+   * Passes the answers of this node's own replica to the coordinator, then schedules the next tick.
+   */
   private void settle() {
     if (handlingOwn) {
       return;
@@ -510,7 +512,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
     }
     ownAnswers.add(reply);
     if (!handlingOwn && ownAnswers.size() == 1) {
-      // The disk may answer at any time; let whoever is at work now finish first.
+      // The disk may answer at any time, so let the running task finish first.
       scope.execute(this::settle);
     }
   }
@@ -594,7 +596,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
         : 0;
   }
 
-  /** A value here is damaged: the replicas that have it whole give it back. */
+  /** Repairs a damaged local value from the replicas that have an intact copy. */
   private void repairDamaged(Key key) {
     if (submissions.isClosed() || !repairing.add(key)) {
       return;
@@ -621,8 +623,8 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   }
 
   /**
-   * Stops accepting, lets operations under way end for a second at most, then lets go of the disk.
-   * From any thread.
+   * Refuses new operations, waits up to a second for running operations, then releases the files.
+   * Thread-safe.
    */
   @Override
   public CompletableFuture<Void> shutdown() {

@@ -52,16 +52,16 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * Pages of the keys of all nodes together. Every node is asked for its versions. Once the answers
- * include every read quorum, no acknowledged write can be missing. Values are read like any read at
- * {@code QUORUM}. A complete scan also finds weaker writes: it waits for all nodes that answer, and
- * gets the values that a quorum lacks from their holders. Owned by the event loop.
+ * Reads the keys of all nodes in merged pages. Every node is asked for its versions. Once the
+ * answers include every read quorum, no acknowledged write can be missing. Values are read like any
+ * read at {@code QUORUM}. A complete scan also finds weaker writes: it waits for all nodes that
+ * answer, and gets the values that a quorum lacks from their holders. Owned by the event loop.
  *
  * <pre>
  * 1 byte    version, 1
  * question: epoch (varint), first leaf (varint), the leaf behind the last one (varint); older
  *           nodes neither send nor read the latter
- * answer:   the leaf behind the last one told of (varint), count, then of each key (block) and its
+ * answer:   the leaf after the last one listed (varint), count, then of each key (block) and its
  *           cell, without the value
  *
  * 1 byte    2, which releases before 0.2.0 refuse
@@ -243,7 +243,7 @@ final class QuorumPages implements AutoCloseable {
 
   /** Divides the keys of all nodes into pages with few values. */
   private final class ScanPages implements Pages {
-    /** Keys of which the nodes have told, and whose values are not read yet. */
+    /** Keys that the nodes have listed, and whose values are not read yet. */
     private final Deque<Answers.Newest> listed = new ArrayDeque<>();
 
     /** Keys whose values this node cannot supply. */

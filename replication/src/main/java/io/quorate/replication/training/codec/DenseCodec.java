@@ -5,7 +5,7 @@ import io.quorate.core.codec.ByteWriter;
 import io.quorate.replication.training.GradientCodec;
 import java.util.Arrays;
 
-/** Every bit of every parameter. */
+/** Encodes every entry as a full float, without loss. */
 public record DenseCodec() implements GradientCodec {
   @Override
   public String description() {

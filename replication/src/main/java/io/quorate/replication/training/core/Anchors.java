@@ -5,10 +5,10 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * The residuals that the master has of a job with a stateful codec. An <i>anchor</i> is a state
- * with the residuals of all shards, to which the job returns if a worker is lost. Each checkpoint
- * is an anchor. Extra anchors serve requested checkpoints, and limit the loss while workers fail
- * often.
+ * Tracks the master's copies of the residuals in a job with a stateful codec. An <i>anchor</i> is a
+ * state with the residuals of all shards, to which the job returns if a worker is lost. Each
+ * checkpoint is an anchor. Extra anchors serve requested checkpoints, and limit the loss while
+ * workers fail often.
  */
 final class Anchors {
   private static final long NONE = -1;

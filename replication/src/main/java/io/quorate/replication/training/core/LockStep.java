@@ -11,13 +11,14 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * All shards take the same step, and the next one begins when it is over: full sync, backup workers
- * and local steps.
+ * Schedules training in lock step: full sync, backup workers and local steps. All shards take the
+ * same step, and the next step begins when that step has ended.
  *
  * <p>The gradients of a step are added in the order of their shards, in one of two places. On the
- * master, each result goes to the reducer as soon as those before it are there. Among the workers,
- * the results stay where they were computed, and the master gathers their sum once all are ready.
- * Whenever that does not go well, the master recalls the held results and adds them itself.
+ * master, each result goes to the reducer as soon as the results of all earlier shards have
+ * arrived. Among the workers, the results stay where they were computed, and the master gathers
+ * their sum once all are ready. If the reduction among the workers fails or is too slow, the master
+ * recalls the held results and adds them itself.
  */
 final class LockStep extends Progress {
   /** Results of this size in all may always wait, however few lanes there are. */
@@ -49,7 +50,7 @@ final class LockStep extends Progress {
   private Phase phase = Phase.NEW;
   private long savedStep;
 
-  /** Tells a reduction that is still wanted from one that has been made void. */
+  /** The number of the present reduction, which distinguishes it from cancelled reductions. */
   private long reduction;
 
   /** The results that the reducer has not returned yet. */
@@ -300,7 +301,7 @@ final class LockStep extends Progress {
     }
     show(state.step());
     if (anchor) {
-      // The master has all residuals now, so shards may move: also to workers that came since.
+      // The master has all residuals now, so shards may move, even to workers that joined later.
       board.disown();
       int every = options.limits().checkpointEvery();
       anchors.ifPresent(known -> known.reach(state, allowsExtraAnchors(), every));
@@ -353,7 +354,7 @@ final class LockStep extends Progress {
     }
     finishing = true;
     if (!isComplete()) {
-      // Residuals come with the results of an anchor, and work of this step may be given away.
+      // Residuals come with the results of an anchor, and this step may be assigned already.
       lastStep = Math.min(lastStep, state.step() + 2);
     } else if (stateful || phase != Phase.REDUCING) {
       if (state.step() != savedStep) {
@@ -548,7 +549,7 @@ final class LockStep extends Progress {
     }
     board.disown();
     board.nextStep();
-    // The same step must not begin its time anew each time: its wait would have no end.
+    // A repeated step keeps its start time, or it might never time out.
     beginStep(far ? nowNanos : tally.beganNanos());
     serveRequest();
   }

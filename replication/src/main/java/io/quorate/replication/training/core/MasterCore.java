@@ -15,25 +15,31 @@ import java.util.TreeSet;
 
 /**
  * The master of one job in one term, as a pure state machine. Its owner calls {@link #step} from
- * one event loop, with a {@link Tick} every few milliseconds. Knows the workers and what they ask;
- * how the job moves on is {@link Progress}.
+ * one event loop, with a {@link Tick} every few milliseconds. This class tracks the workers and
+ * handles their requests; {@link Progress} schedules the steps.
  *
  * <p>Invariants:
  *
  * <ul>
- *   <li>each (step, shard) enters the state once, whoever computed it and how often;
+ *   <li>each (step, shard) enters the state once, regardless of which workers computed it and how
+ *       often;
  *   <li>a message of another term changes nothing;
- *   <li>with a stateful codec a shard changes its worker only where the master has its residual: at
- *       an anchor (each checkpoint). If a worker is lost in between, training goes back to it and
- *       takes the same steps again, with the same bits. A worker that leaves hands them over;
- *   <li>every wait for a worker is bounded: a step ends, or the job fails and names who held it up;
- *       only while there is no worker at all it waits for one, and says so.
+ *   <li>with a stateful codec a shard changes its worker only when the master has the shard's
+ *       residual: at an anchor (each checkpoint). If a worker is lost in between, training returns
+ *       to the anchor and repeats the steps with bit-identical results. A worker that leaves hands
+ *       over its residuals;
+ *   <li>every wait for a worker is bounded: a step ends, or the job fails and names the workers
+ *       that delayed the step. Only a master without any worker waits indefinitely, and reports
+ *       that it is waiting.
  * </ul>
  */
 public final class MasterCore implements MasterInputs, MasterEffects {
   private record Parked(long id, long sinceNanos) {}
 
-  /** Answers in time for the asker not to give up, yet not more often than needed. */
+  /**
+   * The longest time for which a request is parked: short enough to answer before the worker times
+   * out, and long enough to avoid needless polls.
+   */
   private static final long PARK_NANOS = 250_000_000;
 
   /** The longest time between two notices that there is no worker. */
@@ -76,7 +82,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
    */
   private boolean keepsWorkers;
 
-  /** Since when there has been no worker, and until when that has been said. */
+  /** The time since which there has been no worker, and the time of the last notice about that. */
   private long aloneNanos;
 
   private long saidAloneNanos;
@@ -84,7 +90,10 @@ public final class MasterCore implements MasterInputs, MasterEffects {
   /** The time at which work was last handed out. */
   private long lastNanos;
 
-  /** A master that goes on from {@code state} and stops after {@code lastStep} steps in all. */
+  /**
+   * Creates a master that continues from {@code state} and stops after {@code lastStep} steps in
+   * all.
+   */
   MasterCore(
       long term, TrainingOptions options, TrainingState state, long lastStep, long nowNanos) {
     this(
@@ -100,7 +109,10 @@ public final class MasterCore implements MasterInputs, MasterEffects {
         nowNanos);
   }
 
-  /** A master that goes on from {@code state}. If it saves checkpoints, it expects a Settled. */
+  /**
+   * Creates a master that continues from {@code state}. A master that saves checkpoints expects a
+   * {@code Settled} input.
+   */
   public MasterCore(MasterSettings settings, TrainingState state, long nowNanos) {
     this.term = settings.term();
     this.options = settings.options();
@@ -181,7 +193,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
     return out;
   }
 
-  /** Returns whether nobody is needed any more. */
+  /** Returns whether the job has ended and the workers are no longer needed. */
   private boolean isOver() {
     return progress.isOver() && !keepsWorkers;
   }
@@ -290,7 +302,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
       }
       answer(asked, refusal.get());
     } else {
-      // A worker that joins again has forgotten what it was doing.
+      // A worker that joins again has dropped its earlier work.
       if (heardNanos.containsKey(asked.from())) {
         lose(asked.from(), asked.nowNanos());
       }
@@ -319,7 +331,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
     handOut(asked.nowNanos());
   }
 
-  /** Gives work to those who wait for it, and lets those go who have waited long enough. */
+  /** Assigns work to parked requests, and answers the requests that have waited long enough. */
   private void handOut(long nowNanos) {
     lastNanos = nowNanos;
     progress.failing.retain(heardNanos.keySet());
@@ -447,7 +459,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
             .filter(worker -> silence.isLost(heardNanos.get(worker), nowNanos))
             .toList();
     if (progress.isOver()) {
-      // They cannot be told.
+      // Unreachable workers cannot be notified.
       told.addAll(silent);
     } else {
       silent.forEach(worker -> lose(worker, nowNanos));
@@ -458,7 +470,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
     handOut(nowNanos);
   }
 
-  /** Says from time to time that there is nobody to work, which is no reason to give up. */
+  /** Reports periodically that the job has no workers. The job keeps waiting. */
   private void sayIfAlone(long nowNanos) {
     if (!heardNanos.isEmpty()) {
       aloneNanos = nowNanos;

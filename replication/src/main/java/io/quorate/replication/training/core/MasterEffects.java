@@ -29,7 +29,7 @@ public sealed interface MasterEffects permits MasterCore {
   record Accumulate(long number, ShardResult result, boolean exactResidual) implements Effect {}
 
   /**
-   * Compute the next state from the sum called {@code number}, then say {@link
+   * Compute the next state from the sum called {@code number}, then report {@link
    * MasterInputs.Reduced}.
    *
    * @param shown true if a listener may still read the parameters of {@code state}
@@ -38,13 +38,13 @@ public sealed interface MasterEffects permits MasterCore {
   record Reduce(long number, TrainingState state, double weight, boolean shown, boolean anchor)
       implements Effect {}
 
-  /** Change the state by each result in turn, then say {@link MasterInputs.Reduced}. */
+  /** Change the state by each result in turn, then report {@link MasterInputs.Reduced}. */
   record ApplyEach(long number, TrainingState state, List<ShardResult> results) implements Effect {}
 
   /** Save the state after {@code step} steps. */
   record Save(long step, TrainingState state) implements Effect {}
 
-  /** A checkpoint is durable: said by the driver to itself. */
+  /** A checkpoint is durable. The driver emits this effect itself. */
   record Saved(long step) implements Effect {}
 
   record SaveFailed(long step, String reason) implements Effect {}

@@ -34,7 +34,7 @@ public sealed interface MasterInputs permits MasterCore {
   /** A reduction found a bad result. */
   record Spoiled(long number, ShardResult result, String problem, long nowNanos) implements Input {}
 
-  /** A reduction cannot be done, and no worker is to blame. */
+  /** A reduction cannot be done, for a reason that no worker has caused. */
   record ReduceFailed(long number, String reason) implements Input {}
 
   /**

@@ -11,7 +11,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
-/** The workers that can reduce among themselves. */
+/** Tracks the workers that can take part in an all-reduce. */
 final class Peers {
   /** Smaller models and fewer workers gain less than the additional round trips cost. */
   private static final int MIN_PARAMETERS = 1 << 18;

@@ -12,8 +12,8 @@ import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
- * The progress of a job under its {@link SyncPolicy}: what there is to do now, and what results
- * make of the state. A part of {@link MasterCore}, which knows the workers; pure like it.
+ * Schedules the steps of a job under its {@link SyncPolicy}: assigns work, and decides how results
+ * change the state. A part of {@link MasterCore}, which tracks the workers. Pure.
  */
 abstract sealed class Progress permits LockStep, FreeRun {
   /** The time without a completed step after which the job reports the cause. */
@@ -23,7 +23,7 @@ abstract sealed class Progress permits LockStep, FreeRun {
   final long term;
   final TrainingOptions options;
 
-  /** The job ends after so many steps in all; fewer if it is to end early. */
+  /** The total number of steps after which the job ends; lowered to end the job early. */
   long lastStep;
 
   /** Effects that are to be carried out; the owner empties the list. */
@@ -33,7 +33,7 @@ abstract sealed class Progress permits LockStep, FreeRun {
 
   TrainingState state;
 
-  /** Of the step under way. */
+  /** The statistics of the present step. */
   StepTally tally;
 
   /** True if the listener may still read the parameters of {@link #state}. */
@@ -80,18 +80,18 @@ abstract sealed class Progress permits LockStep, FreeRun {
     this.tally = new StepTally(nowNanos);
   }
 
-  /** Returns whether the job has come to its end, good or bad. */
+  /** Returns whether the job has completed or failed. */
   final boolean isOver() {
     return over;
   }
 
-  /** The job has come to its good end after {@code steps} steps. */
+  /** Completes the job after {@code steps} steps. */
   final void complete(long steps) {
     over = true;
     effects.add(new MasterCore.Completed(steps, state));
   }
 
-  /** The job has come to its bad end, unless it has ended before. */
+  /** Fails the job, unless it has already ended. */
   final void abort(String reason) {
     if (!over) {
       over = true;
@@ -138,7 +138,7 @@ abstract sealed class Progress permits LockStep, FreeRun {
     return state.parameters().length;
   }
 
-  /** {@code bytes} of vectors went out. */
+  /** Records that {@code bytes} of vectors were sent. */
   final void sent(int bytes) {
     tally.sent(bytes);
   }
@@ -149,8 +149,8 @@ abstract sealed class Progress permits LockStep, FreeRun {
   }
 
   /**
-   * Ends the job early: at once with the state that there is, or as soon as that can be saved
-   * whole.
+   * Ends the job early: at once with the present state, or as soon as a complete state can be
+   * saved.
    */
   abstract void finish();
 
@@ -209,10 +209,10 @@ abstract sealed class Progress permits LockStep, FreeRun {
   /** The connection to {@code worker} has closed: others take its work, if that costs no step. */
   abstract void disconnect(NodeId worker, long nowNanos);
 
-  /** Work for {@code worker}, one of {@code workers}; becomes under way. */
+  /** Assigns work to {@code worker}, one of {@code workers}, and marks the work as in progress. */
   abstract Optional<Task> assign(NodeId worker, int lane, int workers, long nowNanos);
 
-  /** The worker asks for the lane's work again: it does none now. */
+  /** Drops the lane's work: a worker that polls for a lane is no longer computing on that lane. */
   abstract void forgetLane(NodeId worker, int lane);
 
   /** Returns whether {@code work} is under way at {@code worker} and its result would count. */
@@ -224,7 +224,7 @@ abstract sealed class Progress permits LockStep, FreeRun {
   /** A vector that work under way needs; see {@link TrainingState#vector}. */
   abstract Optional<float[]> vector(long version, int vector);
 
-  /** A whole result of {@code work}, which {@linkplain #isKnown is known}. */
+  /** Handles a complete result of {@code work}, which {@linkplain #isKnown is known}. */
   abstract void deliver(Work work, ShardResult result, long nowNanos);
 
   /** {@code worker} could not do {@code work}. */

@@ -3,9 +3,10 @@ package io.quorate.replication.training.core;
 import java.util.OptionalLong;
 
 /**
- * Decides whether workers hold their results. Holding saves transfers through the master, and risks
- * computations. It is chosen only while those transfers are a large part of a step, so a fault
- * costs little more than holding saves. Each step renews the measurements.
+ * Decides whether workers hold their results for an all-reduce. Holding saves transfers through the
+ * master, but a held result must be computed again if its worker is lost. Holding is chosen only
+ * while those transfers are a large part of a step, so a fault costs little more than holding
+ * saves. Each step renews the measurements.
  */
 final class ReductionChoice {
   /** Holding pays while computing takes at most this many times as long as the saved transfers. */

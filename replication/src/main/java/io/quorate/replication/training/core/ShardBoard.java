@@ -10,15 +10,15 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 
 /**
- * The assignment of workers to the shards of the current step: what is to do, under way and done.
- * Decides what an idle worker gets: its own shard if it has one, else any that nobody works on,
- * else a copy of one that takes suspiciously long.
+ * The assignment of workers to the shards of the current step: each shard is open, in progress or
+ * done. An idle worker gets its own shard if it has one, or else any unassigned shard, or else a
+ * speculative copy of a straggler's shard.
  */
 final class ShardBoard {
   /**
-   * Work that was given away.
+   * Work that was assigned.
    *
-   * @param slow whose work this is a copy of, if of anyone's
+   * @param slow the straggler whose work this is a copy of, if any
    */
   record Assigned(Work work, Optional<NodeId> slow) {}
 
@@ -33,7 +33,7 @@ final class ShardBoard {
     int crc;
     int begun;
 
-    /** Until it can go to the reducer. */
+    /** The result, while it waits for its turn at the reducer. */
     ShardResult early;
 
     /** True if {@link #owner} has the result, and delivers it when it is given this shard. */
@@ -208,7 +208,7 @@ final class ShardBoard {
     return results;
   }
 
-  /** Work for {@code worker}, which becomes under way. */
+  /** Assigns work to {@code worker}, and marks the work as in progress. */
   Optional<Assigned> assign(
       NodeId worker, int lane, long term, long step, int fairShare, long nowNanos) {
     Optional<Integer> chosen = choose(worker, fairShare, nowNanos);
@@ -318,7 +318,9 @@ final class ShardBoard {
     shard.owner = Optional.empty();
   }
 
-  /** {@code worker} is gone; whether it owned any shard. */
+  /**
+   * Releases the attempts and shards of a lost worker; returns whether the worker owned any shard.
+   */
   boolean abandon(NodeId worker) {
     boolean owned = false;
     for (Shard shard : shards) {

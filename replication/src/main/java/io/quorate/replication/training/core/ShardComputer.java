@@ -23,8 +23,8 @@ import java.util.function.BooleanSupplier;
 import java.util.zip.CRC32C;
 
 /**
- * Computes the results of shards, one at a time. Keeps nothing but room: what it returned last is
- * overwritten by the next.
+ * Computes the results of shards, one at a time. Keeps only reusable buffers, so each result is
+ * overwritten by the next computation.
  */
 public final class ShardComputer<B> {
   /**
@@ -32,7 +32,7 @@ public final class ShardComputer<B> {
    *
    * @param bytes four bytes of the gradient's length, the gradient, perhaps the residual
    * @param crc of these bytes
-   * @param residual what the codec has kept back; of a stateless codec, empty
+   * @param residual the codec's residual; empty for a stateless codec
    */
   public record Computed(Loss loss, Slice bytes, int crc, float[] residual) {
     private Computed(Loss loss, ByteWriter out, int crc, float[] residual) {
@@ -53,7 +53,7 @@ public final class ShardComputer<B> {
   private final BatchSource<B> batches;
   private final float[] sum;
 
-  /** For local steps. */
+  /** The local copy of the parameters, for local steps. */
   private final float[] own;
 
   private final float[] way;
@@ -83,7 +83,7 @@ public final class ShardComputer<B> {
    * Computes {@code work}.
    *
    * @param residual what the codec has kept back so far; empty for a stateless codec
-   * @param residualCodec writes the residual, if that is to be handed in too
+   * @param residualCodec writes the residual, if the residual must be submitted too
    * @throws TrainingException if the gradient is not finite, or an epoch has no steps
    * @throws Exception what the gradient function throws
    */
@@ -164,7 +164,10 @@ public final class ShardComputer<B> {
     }
   }
 
-  /** Writes {@code residual}, and goes on from what the master will read: so does a successor. */
+  /**
+   * Writes {@code residual}, and replaces it with the values that the master will decode, so that
+   * this worker continues from the same values as a successor would.
+   */
   private void handIn(float[] residual, GradientCodec codec) {
     int from = out.size();
     codec.encode(residual, out);
@@ -192,7 +195,9 @@ public final class ShardComputer<B> {
         function.compute(model, batch, sum, context), "the gradient function returned no loss");
   }
 
-  /** Takes local steps; the way gone, times the weight, stands for the gradient. */
+  /**
+   * Takes local steps. The decrease of the parameters, times the weight, serves as the gradient.
+   */
   private Loss walk(SyncPolicy.LocalSgd local, Work work, float[] model, BooleanSupplier cancelled)
       throws Exception {
     System.arraycopy(model, 0, own, 0, own.length);

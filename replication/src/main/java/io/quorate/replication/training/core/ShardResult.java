@@ -7,7 +7,7 @@ import io.quorate.replication.training.Loss;
  * The result of one shard in one step.
  *
  * @param gradient as encoded
- * @param residual what the codec has kept back, as encoded; empty if it was not handed in
+ * @param residual the codec's encoded residual; empty if the worker did not submit it
  */
 public record ShardResult(
     int shard, NodeId worker, Loss loss, int crc, Slice gradient, Slice residual) {
@@ -17,7 +17,7 @@ public record ShardResult(
     return new ShardResult(shard, worker, loss, crc, none, none);
   }
 
-  /** Bytes of what was handed in. */
+  /** The size of the submitted data in bytes. */
   int bytes() {
     return gradient.length() + residual.length();
   }

@@ -15,10 +15,11 @@ import java.util.List;
 import java.util.TreeMap;
 
 /**
- * Makes the next state of a job from the results of its shards. Belongs to the thread that reduces.
+ * Computes the next state of a job from the results of its shards. Belongs to the thread that
+ * reduces.
  *
- * <p>Sums are taken in the order in which results are handed in, which is that of their shards and
- * never that of their arrival: addition of floats is not associative. The room for the sum is kept
+ * <p>Results are added in the order of the calls. That must be the order of the shards, never the
+ * order of arrival, because addition of floats is not associative. The array for the sum is reused
  * from step to step.
  */
 public final class StepReducer {
@@ -54,10 +55,10 @@ public final class StepReducer {
   }
 
   /**
-   * Adds {@code result} to the sum called {@code number}; another number than the last begins anew.
+   * Adds {@code result} to the sum called {@code number}; a different number starts a new sum.
    *
-   * @throws BadResultException if it is not a finite gradient; what else comes under this number is
-   *     passed over
+   * @throws BadResultException if it is not a finite gradient; later results with this number are
+   *     ignored
    */
   public void add(long number, int parameters, ShardResult result, boolean exactResidual) {
     if (number != this.number) {

@@ -11,13 +11,13 @@ import java.util.HexFormat;
 import java.util.stream.IntStream;
 
 /**
- * Everything that decides how training goes on after a number of steps. Arrays are not copied. In
- * lock step, the next state takes them over unless they are still in use.
+ * The complete state from which training continues after a number of steps. Arrays are not copied.
+ * In lock step, the next state takes them over unless they are still in use.
  *
  * @param step steps done; without lock step, results that have counted
  * @param parameters the model
  * @param slots the optimizer's state vectors
- * @param residuals by shard, what the codec has kept back; empty for a stateless codec
+ * @param residuals the codec's residual for each shard; empty for a stateless codec
  * @param clocks by shard, the steps that count; empty in lock step
  * @param tuning the changes to the optimizer
  */
@@ -49,7 +49,7 @@ public record TrainingState(
         new float[residuals][parameters.length]);
   }
 
-  /** The state at the begin of a job. */
+  /** The state at the start of a job. */
   public static TrainingState initial(
       TrainingOptions options, Optimizer optimizer, float[] parameters) {
     return outline(options, optimizer, parameters).filled();

@@ -8,8 +8,8 @@ import java.util.TreeMap;
 import java.util.stream.LongStream;
 
 /**
- * Measures how one step divides into transfers and computation. Medians keep a single slow worker
- * from deciding.
+ * Measures how one step divides into transfers and computation. Uses medians, so that a single slow
+ * worker does not determine the result.
  */
 final class TransferTimes {
   /** The requests of one worker for parameters, and their bytes before the last request. */

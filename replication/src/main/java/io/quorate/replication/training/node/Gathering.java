@@ -13,9 +13,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 
 /**
- * Fetches the sum of one step from the owners of its segments. The first owner's segments stand for
- * their rounds in the window, which limits the open requests to each owner. The core stops a
- * gathering that is too slow. Owned by the master's event loop.
+ * Fetches the sum of one step from the owners of its segments. The window counts each segment of
+ * the first owner as a whole round, and so limits the open requests to every owner. The core stops
+ * a gathering that is too slow. Owned by the master's event loop.
  */
 final class Gathering {
   /** Receives the outcome. */

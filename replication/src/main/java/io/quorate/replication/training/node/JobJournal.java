@@ -6,7 +6,7 @@ import io.quorate.replication.training.core.RunProvenance;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
-/** The place in which a master records its checkpoints, so that its successors find them. */
+/** The journal in which a master records its checkpoints, so that its successors find them. */
 public interface JobJournal {
   /** For a master without a cluster: the store alone determines the newest checkpoint. */
   JobJournal NONE = new JobJournal() {};

@@ -31,11 +31,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A worker's way to its master: joins, asks, and remembers the parameters of the newest step.
- * Belongs to the worker's event loop.
+ * A worker's client for its master: joins the job, sends requests, and caches the parameters of the
+ * newest step. Belongs to the worker's event loop.
  */
 final class MasterLink {
-  /** This worker will never be let in. */
+  /** The master has permanently rejected this worker. */
   static final class RejectedWorkerException extends RuntimeException {
     RejectedWorkerException(String reason) {
       super(reason);
@@ -105,7 +105,7 @@ final class MasterLink {
   private final Residuals residuals = new Residuals();
 
   /**
-   * A way to the master.
+   * Creates a client for the master.
    *
    * @param data of this worker, for comparison with others
    */
@@ -195,7 +195,7 @@ final class MasterLink {
         .orElseGet(() -> ask(new TrainingMessage.Poll(term, lane)));
   }
 
-  /** Completes once this worker has joined whoever leads now. */
+  /** Completes once this worker has joined the present master. */
   CompletableFuture<Void> joined() {
     CompletableFuture<Optional<NodeId>> answer = leader.ask();
     if (joining.isPresent() && !joining.get().isDone()) {
@@ -293,7 +293,7 @@ final class MasterLink {
       offered = false;
       welcomed.complete(null);
       rosterNumber = 0;
-      // The master has forgotten the shards of this worker, and may have changed the history.
+      // The master has released this worker's shards, and may have changed the history.
       residuals.clear();
       model = SharedModel.none();
     } else {

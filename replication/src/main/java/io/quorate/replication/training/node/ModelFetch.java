@@ -113,7 +113,7 @@ final class ModelFetch {
       return channels.askPatiently(
           id, new PeerMessage.Relay(roster.term(), segment, roster.number()));
     }
-    // The own segment stands for its round: the others wait for their owners, not only for links.
+    // This worker's segment represents its round: others also wait for their owners.
     Window.Piece round = link.relayWindow().sent(segments.roundBytes());
     return link.ask(
             new TrainingMessage.Fetch(roster.term(), version, 0, segment.from(), segment.count()))

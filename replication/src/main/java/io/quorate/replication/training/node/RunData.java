@@ -11,7 +11,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Supplier;
 
-/** The batches of one node, and the way to open a worker on them. The calls may block. */
+/** The batches of one node, and a factory for a worker that reads them. The calls may block. */
 public record RunData<B>(BatchSource<B> batches, Workers<B> workers, Fitting fitting) {
   /** Access to the preprocessing of batches, whose class is private to the API package. */
   public interface Fitting {

@@ -6,9 +6,9 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * The parameters of one version of the state, as this worker has them. Counts the lanes that need
- * them: when there is none, their room may be used for the next. Belongs to the worker's event
- * loop.
+ * The parameters of one version of the state, as this worker has them. Counts the lanes that use
+ * the parameters. When no lane does, the array may be reused for the next version. Belongs to the
+ * worker's event loop.
  */
 final class SharedModel {
   private final long term;
@@ -87,7 +87,7 @@ final class SharedModel {
     users--;
   }
 
-  /** Returns whether nobody reads or writes {@link #values}. */
+  /** Returns whether no lane or transfer reads or writes {@link #values}. */
   boolean isFree() {
     return users == 0 && arrived.isDone();
   }

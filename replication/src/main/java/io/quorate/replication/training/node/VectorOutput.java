@@ -3,7 +3,10 @@ package io.quorate.replication.training.node;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
 
-/** Reads big-endian floats into a vector of known length, without a copy of all bytes. */
+/**
+ * Decodes the big-endian floats that are written to it into a vector of known length, without a
+ * copy of all bytes.
+ */
 final class VectorOutput extends OutputStream {
   private final float[] values;
   private final ByteBuffer pending = ByteBuffer.allocate(1 << 16);

@@ -309,7 +309,8 @@ final class WorkerLane<B> {
   }
 
   /**
-   * Holds a result beyond the budget for a master of release 4aa5a810, which takes it no other way.
+   * Holds a result beyond the budget for a master of release 4aa5a810, which accepts the result in
+   * no other way.
    */
   private CompletableFuture<Void> insist(Work work, ShardComputer.Computed result) {
     return link.ask(new TrainingMessage.Busy(work))

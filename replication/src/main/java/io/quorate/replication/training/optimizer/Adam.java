@@ -2,7 +2,10 @@ package io.quorate.replication.training.optimizer;
 
 import io.quorate.replication.training.Optimizer;
 
-/** Adam. Powers and roots by StrictMath, so that the bits are the same on every machine. */
+/**
+ * The Adam optimizer. Computes powers and roots with StrictMath, so that the bits are the same on
+ * every machine.
+ */
 public record Adam(double rate, double beta1, double beta2, double epsilon, long firstStep)
     implements Elementwise {
   public Adam {

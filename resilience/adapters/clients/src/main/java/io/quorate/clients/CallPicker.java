@@ -10,8 +10,9 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * The replicas as one call sees them. An error that blames the request, such as 404, is an answer
- * for the guard, but its speed must not attract further calls to its replica. Thread-safe.
+ * Picks the replicas for the attempts of one call. An error that the request has caused, such as
+ * 404, is an answer for the guard, but its speed must not attract further calls to its replica.
+ * Thread-safe.
  */
 final class CallPicker<T> implements Picker<T> {
   /** Stands for a pause that no replica has asked for. */
@@ -25,7 +26,7 @@ final class CallPicker<T> implements Picker<T> {
     this.replicas = replicas;
   }
 
-  /** Notes that {@code replica} has blamed the request. */
+  /** Notes that {@code replica} has rejected the request as invalid. */
   void rejectedBy(Object replica) {
     rejecting.add(replica);
   }

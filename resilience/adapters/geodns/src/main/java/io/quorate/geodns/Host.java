@@ -3,7 +3,7 @@ package io.quorate.geodns;
 import java.net.InetAddress;
 import java.util.List;
 
-/** The addresses of one name. */
+/** Provides the addresses of one host name. */
 @FunctionalInterface
 interface Host {
   /**

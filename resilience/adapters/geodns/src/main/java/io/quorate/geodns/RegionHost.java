@@ -23,7 +23,7 @@ final class RegionHost implements Host {
   /** An answer without a ranking is good for the one client that has none. */
   private static final Nearest.Ranking NO_RANKING = new Nearest.Ranking(List.of(), 128);
 
-  /** The networks that move together when a region returns: those that resolvers tell of. */
+  /** The networks that move together when a region returns: the networks that resolvers report. */
   private static final int IPV4_PREFIX = 24;
 
   private static final int IPV6_PREFIX = 56;

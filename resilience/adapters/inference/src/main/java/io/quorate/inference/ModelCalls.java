@@ -23,7 +23,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 
-/** Answers the operations of the protocol from a {@link ModelSource}. Thread-safe. */
+/** Serves the operations of the inference protocol from a {@link ModelSource}. Thread-safe. */
 final class ModelCalls<I, O> implements InferenceService {
   /** Names that no loader can mistake for a path. */
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9_][A-Za-z0-9_.-]{0,127}");
@@ -95,7 +95,7 @@ final class ModelCalls<I, O> implements InferenceService {
   @Override
   public CompletableFuture<Boolean> isReady(InferenceCall call, ModelName name) {
     check(name);
-    // The question loads the model; otherwise no balancer would ever send it a first request.
+    // A readiness query loads the model; otherwise no balancer would ever send it a first request.
     return promptly(() -> signature(call, name).thenApply(loaded -> true));
   }
 

@@ -16,11 +16,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Computes several requests together, provided that each gets the same answer as alone. The shapes
- * that a model declares do not show this: the first dimension of an output may be the number of
- * objects that were found in all images, and a model may compare its rows or quantise them with one
- * scale. So two different requests are first computed alone and together. Until there are two, one
- * request is computed with a copy. Thread-safe.
+ * Computes several requests in one batch, provided that each request gets the same answer as it
+ * would alone. The shapes that a model declares do not show this: the first dimension of an output
+ * may be the number of objects that were found in all images, and a model may compare its rows or
+ * quantise them with one scale. So two different requests are first computed alone and together.
+ * Until two different requests have arrived, one request is batched with a copy of itself.
+ * Thread-safe.
  */
 final class JointRequests {
   private static final Logger log = LoggerFactory.getLogger(JointRequests.class);
@@ -33,10 +34,10 @@ final class JointRequests {
   /** A factor that is not round, since quantisation may represent round multiples exactly. */
   static final float OUTLIER = (float) (10 * Math.PI);
 
-  /** False until it was tried. */
+  /** False until the first trial. */
   private volatile boolean agree;
 
-  /** True once it was tried with different requests. */
+  /** True once a trial has used different requests. */
   private volatile boolean proven;
 
   /** Requests may agree by accident, so the trial is repeated for batch 2, 4, 8 and so on. */
