@@ -105,7 +105,7 @@ control_data() { # control_data NAME
   controlled=$1
   each reads_no_newer_form \
     'consensus StoreCommand data-stopped store command of version 1, 2 expected' \
-    'replication CutFiles tables has version 1, expected 2' \
+    'replication CutFileStore tables has version 1, expected 2' \
     'core SortedRun components-killed has version 1 at offset 4' \
     'consensus ShardLock components-killed lock of a transaction of version 1' # needs a lock that the writer left
 }

@@ -40,7 +40,7 @@ check_chains() {
   local direct
   javac --release 17 -d "$work/classes" -cp "$(path_of "$newest")" "$here"/chains/io/quorate/compatibility/*.java
   mixed MixedChains 2 "$newest" "$work"
-  direct=$(changed consensus Chains 's/MIN_MEMBERS = 6;/MIN_MEMBERS = 60;/')
+  direct=$(changed consensus ChainRouter 's/MIN_MEMBERS = 6;/MIN_MEMBERS = 60;/')
   ! (mixed MixedChains 1 "$newest" "$direct") >"$work/direct.log" 2>&1 || fail "control: a group without chains has passed"
   complained 'no chains have formed' "$work/direct.log"
 }

@@ -1,6 +1,6 @@
 package io.quorate.core;
 
-import io.quorate.core.argument.Bounds;
+import io.quorate.core.argument.ArgumentBounds;
 import java.util.Comparator;
 import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -57,7 +57,7 @@ public final class MemoryBudget {
    * @throws IllegalStateException if the environment has a budget already
    */
   public static MemoryBudget limit(Environment environment, long limitBytes) {
-    Bounds.requireAtLeast("limitBytes", limitBytes, 1);
+    ArgumentBounds.requireAtLeast("limitBytes", limitBytes, 1);
     MemoryBudget budget = ofBytes(limitBytes);
     if (environment.shared(MemoryBudget.class, () -> budget) != budget) {
       throw new IllegalStateException(

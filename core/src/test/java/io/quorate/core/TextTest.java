@@ -3,7 +3,7 @@ package io.quorate.core;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.membership.MembershipOptions;
 import io.quorate.core.transport.Address;
 import java.util.Map;
@@ -28,7 +28,8 @@ class TextTest {
 
   @Test
   void the_text_of_an_exception_can_be_encoded_even_if_its_message_was_cut() {
-    assertThat(Failures.text(new IllegalStateException("no user " + HALF))).endsWith("user \uFFFD");
+    assertThat(FailureInspector.text(new IllegalStateException("no user " + HALF)))
+        .endsWith("user \uFFFD");
   }
 
   @Test

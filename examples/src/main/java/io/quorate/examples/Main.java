@@ -1,7 +1,7 @@
 package io.quorate.examples;
 
 import io.quorate.examples.breaker.BreakerProgram;
-import io.quorate.examples.cli.Release;
+import io.quorate.examples.cli.JarVersionProvider;
 import io.quorate.examples.embeddings.EmbeddingsProgram;
 import io.quorate.examples.gateway.GatewayProgram;
 import io.quorate.examples.jobs.JobsProgram;
@@ -25,7 +25,7 @@ import picocli.CommandLine.Command;
     name = "examples",
     description = "Example programs for Quorate.",
     mixinStandardHelpOptions = true,
-    versionProvider = Release.class,
+    versionProvider = JarVersionProvider.class,
     subcommands = {
       PlatformProgram.class,
       GatewayProgram.class,
@@ -57,7 +57,7 @@ public final class Main implements Runnable {
     // Higher rates and larger data pay for the optimizing compiler.
     if (whole[0].equals("platform")
         && Stream.of(whole).noneMatch(x -> x.startsWith("--rate") || x.startsWith("--data"))) {
-      QuickCompiler.run(whole).ifPresent(System::exit);
+      QuickJvmLauncher.run(whole).ifPresent(System::exit);
     }
     System.exit(commandLine().execute(whole));
   }

@@ -105,8 +105,8 @@ class AdapterImportsTest {
     String imports =
         """
         import io.quorate.core.NodeId;
-        import io.quorate.core.callback.Failures;
-        import io.quorate.replication.quorum.node.AgreedPlacement;
+        import io.quorate.core.callback.FailureInspector;
+        import io.quorate.replication.quorum.node.AgreedPlacementRegister;
         """;
 
     assertThat(hidden(imports, "io.quorate.spring"))

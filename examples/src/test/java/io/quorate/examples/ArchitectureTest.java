@@ -265,53 +265,53 @@ class ArchitectureTest {
           Map.entry("io.quorate.core.runtime.CallbackThreads", "runs user code"),
           Map.entry("io.quorate.core.runtime.ElasticThreads", "threads that may block"),
           Map.entry("io.quorate.core.runtime.LoopWatchdog", "notices stuck event loops"),
-          Map.entry("io.quorate.core.callback.Uninterrupted", "waits on whichever thread closes"),
-          Map.entry("io.quorate.core.admin.Pipe", "passes on an interrupt"),
+          Map.entry("io.quorate.core.callback.UninterruptibleWait", "waits on whichever thread closes"),
+          Map.entry("io.quorate.core.admin.ChunkPipe", "passes on an interrupt"),
           Map.entry("io.quorate.core.pubsub.bus.BusSubscription", "notices an interrupt"),
-          Map.entry("io.quorate.core.pubsub.bus.Closing", "passes on an interrupt"),
-          Map.entry("io.quorate.core.pubsub.bus.SubscriberCalls", "tells who calls from within"),
+          Map.entry("io.quorate.core.pubsub.bus.BusShutdownLatch", "passes on an interrupt"),
+          Map.entry("io.quorate.core.pubsub.bus.SubscriberInvoker", "tells who calls from within"),
           Map.entry("io.quorate.core.argument.OnnxWeightFiles", "reads the user's model"),
           Map.entry("io.quorate.core.storage.DirectoryStorage", "real files"),
           Map.entry("io.quorate.core.storage.DirectoryFile", "a real file"),
-          Map.entry("io.quorate.core.storage.Yielding", "yields the processor, without a result"),
-          Map.entry("io.quorate.core.storage.OpenNames", "checks the names of real files"),
-          Map.entry("io.quorate.core.storage.DirectoryFailure", "asks why a real file failed"),
-          Map.entry("io.quorate.core.storage.FullDevice", "asks a full device what it says"),
+          Map.entry("io.quorate.core.storage.WriterYieldPolicy", "yields the processor, without a result"),
+          Map.entry("io.quorate.core.storage.OpenFileMonitor", "checks the names of real files"),
+          Map.entry("io.quorate.core.storage.StorageFailureMapper", "asks why a real file failed"),
+          Map.entry("io.quorate.core.storage.DiskFullDetector", "asks a full device what it says"),
           Map.entry("io.quorate.core.storage.HeldLocks", "tells copies of its class apart"),
-          Map.entry("io.quorate.core.callback.ApplicationClasses", "finds the class loader"),
+          Map.entry("io.quorate.core.callback.ApplicationLoaderLookup", "finds the class loader"),
           Map.entry("io.quorate.core.transport.tcp.NettyLoops", "threads of event loops"),
           Map.entry("io.quorate.core.transport.tcp.NettyLoop", "ends an interrupt with its task"),
           Map.entry(
               "io.quorate.core.transport.rpc.ServiceEndpoint", "ends an interrupt with its call"),
-          Map.entry("io.quorate.core.transport.tcp.Background", "resolves names, reloads files"),
-          Map.entry("io.quorate.core.sim.OneThread", "notices threads that do not belong here"),
+          Map.entry("io.quorate.core.transport.tcp.TransportBackgroundExecutor", "resolves names, reloads files"),
+          Map.entry("io.quorate.core.sim.SimThreadGuard", "notices threads that do not belong here"),
           Map.entry(
-              "io.quorate.core.transport.tcp.LookUps", "resolves names, each on its own thread"),
-          Map.entry("io.quorate.core.transport.tcp.LocalHosts", "tells this machine's addresses"),
+              "io.quorate.core.transport.tcp.AsyncHostResolver", "resolves names, each on its own thread"),
+          Map.entry("io.quorate.core.transport.tcp.LocalAddressFinder", "tells this machine's addresses"),
           Map.entry("io.quorate.core.transport.tcp.Link", "compares the places of a peer"),
-          Map.entry("io.quorate.core.transport.tcp.Places", "names the places of a peer"),
+          Map.entry("io.quorate.core.transport.tcp.SocketAddressConverter", "names the places of a peer"),
           Map.entry("io.quorate.core.transport.tcp.WireChannel", "calls the user's wire"),
           Map.entry("io.quorate.core.transport.tcp.WireConnector", "threads of the user's wire"),
           Map.entry("io.quorate.core.transport.tcp.WireListener", "pauses the thread that accepts"),
           Map.entry("io.quorate.core.transport.tcp.TlsFiles", "reads keys and certificates"),
           Map.entry("io.quorate.core.runtime.RightsFile", "reads the file of rights"),
           Map.entry("io.quorate.core.identity.NodeLocation", "reads the host name"),
-          Map.entry("io.quorate.core.transport.tcp.Sockets", "TCP"),
+          Map.entry("io.quorate.core.transport.tcp.SocketConnector", "TCP"),
           Map.entry("io.quorate.core.transport.Security", "tells loopback from the rest"),
           Map.entry("io.quorate.core.transport.tcp.TlsContexts", "reads keys and certificates"),
           Map.entry("io.quorate.core.transport.tcp.UdpDatagrams", "UDP"),
           Map.entry("io.quorate.replication.data.PathFolder", "reads the user's training data"),
-          Map.entry("io.quorate.replication.training.WeightFiles", "reads the user's weights"),
-          Map.entry("io.quorate.replication.calls.Admission", "passes on an interrupt"),
+          Map.entry("io.quorate.replication.training.WeightFileReader", "reads the user's weights"),
+          Map.entry("io.quorate.replication.calls.StoreAdmissionLimiter", "passes on an interrupt"),
           Map.entry("io.quorate.resilience.RealTime", "the real clock and timer"),
           Map.entry("io.quorate.resilience.balance.Subset", "detects targets without own equality"),
-          Map.entry("io.quorate.resilience.balance.HostNames", "looks up host names"),
+          Map.entry("io.quorate.resilience.balance.HostNameResolver", "looks up host names"),
           Map.entry(
               "io.quorate.resilience.balance.InterruptibleCall", "interrupts user code that hangs"),
           Map.entry("io.quorate.resilience.Interrupter", "interrupts a caller that waits"),
-          Map.entry("io.quorate.resilience.judge.Discarded", "passes on an interrupt"),
+          Map.entry("io.quorate.resilience.judge.DiscardedResultCloser", "passes on an interrupt"),
           Map.entry(
-              "io.quorate.resilience.serving.SerialSteps", "notices executors that run in place"),
+              "io.quorate.resilience.serving.SerialStepRunner", "notices executors that run in place"),
           Map.entry("io.quorate.resilience.SyncCall", "passes on an interrupt"));
 
   /** Classes that make collections of hash order and iterate, and why no order gets out. */
@@ -322,22 +322,22 @@ class ArchitectureTest {
           Map.entry("io.quorate.partitioning.Membership", "iterates linked maps only"),
           Map.entry(
               "io.quorate.replication.checkpoint.CheckpointFiles", "iterates sorted sets only"),
-          Map.entry("io.quorate.resilience.LevelChanges", "tries each of them in time"),
+          Map.entry("io.quorate.resilience.SecondLevelWriter", "tries each of them in time"),
           Map.entry("io.quorate.resilience.cache.ValueStore", "removes all of them"),
-          Map.entry("io.quorate.resilience.cache.Loads", "makes all of them void"),
+          Map.entry("io.quorate.resilience.cache.CacheLoadTable", "makes all of them void"),
           Map.entry("io.quorate.resilience.balance.HealthChecker", "iterates linked maps only"),
           Map.entry(
               "io.quorate.replication.checkpoint.ReplicatedCheckpointStore",
               "copies into sorted maps before iterating"),
           Map.entry("io.quorate.replication.quorum.node.HintLog", "sorts nodes; keys are linked"),
           Map.entry("io.quorate.replication.local.Recovery", "looks for a missing file"),
-          Map.entry("io.quorate.replication.training.node.StateShards", "iterates sorted maps"),
+          Map.entry("io.quorate.replication.training.node.StateShardCodec", "iterates sorted maps"),
           Map.entry("io.quorate.replication.replica.CellTable", "sorts before it returns"));
 
   /** Classes that drop futures of which nothing can be learned, and why. */
   private static final Map<String, String> NOTHING_TO_SEE =
       Map.ofEntries(
-          Map.entry("io.quorate.core.admin.StoreIdentity", "members that miss the id ask for it"),
+          Map.entry("io.quorate.core.admin.ClusterIdNegotiator", "members that miss the id ask for it"),
           Map.entry("io.quorate.core.peers.PeerFinder", "a meeting does not fail"),
           Map.entry("io.quorate.core.pubsub.bus.BrokerBus", "unregisters itself at its end"),
           Map.entry("io.quorate.core.pubsub.host.BrokerService", "answers, or time ends"),
@@ -347,27 +347,27 @@ class ArchitectureTest {
           Map.entry(
               "io.quorate.consensus.store.access.RemoteAccess", "a turn lapses if this is lost"),
           Map.entry(
-              "io.quorate.consensus.store.access.StoreMember", "a turn lapses if this is lost"),
+              "io.quorate.consensus.store.access.StoreRequestHandler", "a turn lapses if this is lost"),
           Map.entry("io.quorate.consensus.topic.RaftBroker", "says goodbye; leases end as well"),
           Map.entry("io.quorate.consensus.topic.ReplicatedTopics", "cutting a log logs failures"),
           Map.entry(
               "io.quorate.replication.checkpoint.ReplicatedCheckpointStore", "ends in any case"),
-          Map.entry("io.quorate.replication.eventual.AgreedMembers", "notes failures itself"),
+          Map.entry("io.quorate.replication.eventual.MemberListExchange", "notes failures itself"),
           Map.entry("io.quorate.replication.local.SnapshotSchedule", "notes failures itself"),
-          Map.entry("io.quorate.replication.parameters.node.Leader", "follows on what was handled"),
-          Map.entry("io.quorate.replication.parameters.node.VersionReader", "no refresh fails"),
+          Map.entry("io.quorate.replication.parameters.node.SlotLeaderDriver", "follows on what was handled"),
+          Map.entry("io.quorate.replication.parameters.node.RowVersionReader", "no refresh fails"),
           Map.entry("io.quorate.replication.parameters.node.ParameterNode", "no refresh fails"),
           Map.entry("io.quorate.replication.parameters.node.RowClient", "no refresh fails"),
           Map.entry("io.quorate.replication.parameters.node.RowExport", "no refresh fails"),
           Map.entry("io.quorate.replication.parameters.node.RowImport", "no refresh fails"),
-          Map.entry("io.quorate.replication.quorum.node.ContainedRegister", "asks again in time"),
-          Map.entry("io.quorate.replication.quorum.node.Hints", "a damaged hint reads as none"),
+          Map.entry("io.quorate.replication.quorum.node.GuardedPlacementRegister", "asks again in time"),
+          Map.entry("io.quorate.replication.quorum.node.HintSender", "a damaged hint reads as none"),
           Map.entry("io.quorate.replication.quorum.node.QuorumNode", "its calls end in any case"),
           Map.entry("io.quorate.replication.replica.Transfer", "hears of a peer again in time"),
-          Map.entry("io.quorate.replication.training.node.Announcer", "only its own timer ends it"),
+          Map.entry("io.quorate.replication.training.node.TrainingProgressReporter", "only its own timer ends it"),
           Map.entry("io.quorate.replication.training.node.WorkerLane", "looks again in time"),
           Map.entry("io.quorate.resilience.AsyncCall", "an attempt tells the call"),
-          Map.entry("io.quorate.resilience.Loader", "goes on trying by itself"),
+          Map.entry("io.quorate.resilience.StaleCacheLoader", "goes on trying by itself"),
           Map.entry("io.quorate.resilience.StaleCache", "goes on trying by itself"),
           Map.entry("io.quorate.resilience.balance.LoadBalancer", "refreshes again in time"),
           Map.entry("io.quorate.resilience.serving.ModelTable", "closing a model logs failures"),
@@ -383,7 +383,7 @@ class ArchitectureTest {
           "io.quorate.core.membership.Listening calls"
               + " io.quorate.core.membership.MembershipListener",
           "io.quorate.core.pubsub.bus.BusSubscription calls io.quorate.core.pubsub.Subscriber",
-          "io.quorate.replication.training.node.Announcer calls"
+          "io.quorate.replication.training.node.TrainingProgressReporter calls"
               + " io.quorate.replication.training.TrainingListener",
           "io.quorate.core.wal.LoopNotifier calls io.quorate.core.wal.DurabilityListener",
           "io.quorate.core.pubsub.host.LocalBroker calls io.quorate.core.pubsub.Broker$Listener",
@@ -410,7 +410,7 @@ class ArchitectureTest {
   private static final String ACTING =
       "io\\.quorate\\.consensus\\.raft\\.(node|client|storage|apply)\\..*"
           + "|io\\.quorate\\.replication\\.([a-z]+\\.(node|rows)|calls|local|replica|scan)"
-          + "\\.(?!(Cell|Key|Page|Quorums|Topology)\\b).*"
+          + "\\.(?!(Cell|Key|KeyScanPage|SyncQuorumRule|Topology)\\b).*"
           + "|io\\.quorate\\.core\\.pubsub\\.(bus\\..*|host\\..*|Broker|BrokerHost|MessageBus)"
           + "|io\\.quorate\\.core\\.(transport|storage|wal|callback|sim)\\..*"
           + "|io\\.quorate\\.core\\.(Environment|EventLoop|Clock|Metrics)"
@@ -496,26 +496,26 @@ class ArchitectureTest {
 
   @Test
   void only_the_codec_reads_a_status_by_the_names_of_its_fields() {
-    assertThat(callers(".*", ".*status.Fields.\\w+")).containsOnly("StatusCodec", "Fields");
-    assertThat(callers(".*", ".*status.(Part|NodeStatus).fields")).containsOnly("StatusCodec");
+    assertThat(callers(".*", ".*status.ReportFields.\\w+")).containsOnly("StatusReportCodec", "ReportFields");
+    assertThat(callers(".*", ".*status.(ReportedComponent|NodeStatus).fields")).containsOnly("StatusReportCodec");
     // The handlers of actions read their arguments.
     assertThat(callers(".*", ".*admin.Report.(has|texts?|number|flag|reports?)"))
         .isNotEmpty()
         .allMatch(
             name ->
-                name.matches(".*(Operations|Actions|Backup|Recovery)|Admin|Transfers|StoppedNode"));
+                name.matches(".*(Operations|ActionHandler|Backup|Recovery)|Admin|BackupTransferTable|OfflineRaftFiles"));
   }
 
   @Test
   void the_judge_and_the_reconciler_are_pure() {
     assertThat(waysToAct("io.quorate.core.status.*")).isEmpty();
-    assertThat(waysToAct("io.quorate.consensus.catalog.(Reconciler|Entries).*")).isEmpty();
+    assertThat(waysToAct("io.quorate.consensus.catalog.(NodeListReconciler|CatalogTransitions).*")).isEmpty();
     assertThat(waysToAct("io.quorate.consensus.coordination.ReconcilerDriver")).isNotEmpty();
   }
 
   @Test
   void the_parts_of_the_control_plane_get_their_services_from_its_entry_points() {
-    String lookUp = ".*\\.(Admin|Identity|Rights|OwnedComponents).of";
+    String lookUp = ".*\\.(Admin|ClusterIdentityGate|PeerAuthorizer|OwnedComponents).of";
 
     assertThat(callers("(core.admin|consensus.(cluster|catalog))", lookUp))
         .containsOnly("Admin", "Cluster", "ClusterOptions");
@@ -539,7 +539,7 @@ class ArchitectureTest {
             .map(user -> topLevel(user).replaceAll(".*\\.", ""))
             .distinct();
 
-    assertThat(users).containsOnly("ClientRequests", "GroupRights", "LeaderZone", "NodeHost");
+    assertThat(users).containsOnly("ClientRequestDispatcher", "GroupRights", "LeaderZoneMonitor", "RaftGroupHost");
   }
 
   /**
@@ -558,28 +558,28 @@ class ArchitectureTest {
   /** Classes that send on a raw endpoint, and why. SWIM sends datagrams, and has no endpoint. */
   private static final Map<String, String> RAW_SENDERS =
       Map.of(
-          "io.quorate.core.identity.Handshakes", "the handshake of an application's transport",
+          "io.quorate.core.identity.IdentityHandshakeHandler", "the handshake of an application's transport",
           "io.quorate.core.identity.CheckedEndpoint", "holds messages until that handshake",
           "io.quorate.core.peers.PeerFinder", "gossips the addresses that the transport needs",
           "io.quorate.consensus.raft.node.Sender", "Raft's messages, within the leader's windows",
-          "io.quorate.consensus.raft.node.Chains", "relays Raft's messages within a zone",
-          "io.quorate.consensus.raft.node.Relay", "forwards Raft's commands to the leader",
-          "io.quorate.consensus.raft.node.Pulse", "Raft's heartbeats",
-          "io.quorate.consensus.raft.node.SlowLinks", "a notice beside Raft's heartbeats");
+          "io.quorate.consensus.raft.node.ChainRouter", "relays Raft's messages within a zone",
+          "io.quorate.consensus.raft.node.RequestForwarder", "forwards Raft's commands to the leader",
+          "io.quorate.consensus.raft.node.NodeHeartbeatMonitor", "Raft's heartbeats",
+          "io.quorate.consensus.raft.node.SlowLinkMonitor", "a notice beside Raft's heartbeats");
 
   /** Classes whose payloads have drawn on a budget before they are sent, and where. */
   private static final Map<String, String> ADMITTED_SENDERS =
       Map.of(
           "io.quorate.consensus.raft.client.MemberRouter", "the queues of its Raft client",
-          "io.quorate.consensus.raft.client.BundledReads", "the queue of reads of its client",
-          "io.quorate.replication.calls.Pipeline", "its window",
-          "io.quorate.replication.eventual.News", "a queue for each member",
-          "io.quorate.replication.quorum.node.Frames", "the coordinator's queues, and hints",
-          "io.quorate.replication.training.node.Channels", "range copies and segment windows",
+          "io.quorate.consensus.raft.client.ReadBundler", "the queue of reads of its client",
+          "io.quorate.replication.calls.BulkTransferPipeline", "its window",
+          "io.quorate.replication.eventual.WritePropagator", "a queue for each member",
+          "io.quorate.replication.quorum.node.QuorumFrameBatcher", "the coordinator's queues, and hints",
+          "io.quorate.replication.training.node.TrainingRequestSender", "range copies and segment windows",
           "io.quorate.consensus.raft.node.SnapshotDownload", "its range copy",
           "io.quorate.replication.checkpoint.CheckpointPeers", "its range copies",
-          "io.quorate.replication.parameters.node.CutHandOver", "its range copy",
-          "io.quorate.models.Wire", "the range copy of a download");
+          "io.quorate.replication.parameters.node.CutHandoff", "its range copy",
+          "io.quorate.models.RegistryMessenger", "the range copy of a download");
 
   /** The top-level classes above the network that make a call of {@code ban}. */
   private static Set<String> aboveNetwork(Iterable<JavaClass> classes, Ban ban) {
@@ -618,13 +618,13 @@ class ArchitectureTest {
   @Test
   void the_command_line_opens_no_service_and_holds_no_budget() throws IOException {
     assertThat(sourcesThatSend("../consensus/adapters/cli/src/main/java")).isEmpty();
-    assertThat(sourcesThatSend("../consensus/src/main/java")).contains("NodeResources.java");
+    assertThat(sourcesThatSend("../consensus/src/main/java")).contains("RaftNodeResources.java");
   }
 
   private static List<String> sourcesThatSend(String folder) throws IOException {
     Pattern sends =
         Pattern.compile(
-            "core\\.(transport\\.(Endpoint|Handler)|rights\\.ServesClients|flow|remote)\\b");
+            "core\\.(transport\\.(Endpoint|Handler)|rights\\.ClientFacingHandler|flow|remote)\\b");
     List<String> found = new ArrayList<>();
     try (Stream<Path> files = Files.walk(Path.of(folder))) {
       for (Path file : files.filter(each -> each.toString().endsWith(".java")).toList()) {
@@ -652,18 +652,18 @@ class ArchitectureTest {
   /** Classes that hand work to executors other than loops, and Suspects for released brokers. */
   private static final List<String> EXECUTOR_USERS =
       List.of(
-          "Applier",
+          "EntryApplier",
           "BusSubscription",
           "FileBatches",
-          "Group",
+          "LocalGroupConfig",
           "LocalWatch",
-          "RowHost",
+          "RowServerDriver",
           "RunFolder",
-          "ShardWatches",
-          "Suspects",
+          "ShardSubscription",
+          "PoisonMessageGate",
           "TopicMachine",
-          "TransactionFunctions",
-          "WallTimesFile");
+          "TransactionFunctionRunner",
+          "WallTimeOffsetFile");
 
   @Test
   void drivers_leave_the_end_of_their_loop_to_a_scope() {
@@ -787,12 +787,12 @@ class ArchitectureTest {
           "InMemoryDatagrams",
           "InMemoryLink",
           "InMemoryTransport",
-          "MessageCodec",
+          "BrokerMessageCodec",
           "PartitionerPlacement",
           "RowAdagrad",
           "RowAdam",
           "RowSgd",
-          "RowStages");
+          "RowGradientStages");
 
   @Test
   void only_static_factories_point_from_an_api_package_to_its_implementation() throws IOException {

@@ -17,7 +17,7 @@ import io.quorate.consensus.topic.ReplicatedTopics;
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.OpenReplies;
+import io.quorate.core.callback.OpenReplyRegistry;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.membership.Membership;
 import io.quorate.core.membership.MembershipOptions;
@@ -216,7 +216,7 @@ class LifecycleConventionTest {
     Lifecycle component = (Lifecycle) open(kind);
     CompletableFuture<Void> ended = component.ended();
 
-    OpenReplies.of(node(A)).endWith(new IllegalStateException("the heap is full"));
+    OpenReplyRegistry.of(node(A)).endWith(new IllegalStateException("the heap is full"));
     sim.node(A).stop();
     sim.run(WHILE);
 

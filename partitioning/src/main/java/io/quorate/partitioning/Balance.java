@@ -37,7 +37,7 @@ public record Balance(List<MemberLoad> members, long keys) {
     PlacementException.require(hashes.length > 0, "hashes", "none", "must hold one");
     List<Member<N>> members = placement.members();
     double weights = members.stream().mapToDouble(Member::weight).sum();
-    OwnerIndexes<N> indexes = new OwnerIndexes<>(placement);
+    OwnerIndexReader<N> indexes = new OwnerIndexReader<>(placement);
     long[] first = new long[members.size()];
     long[] copies = new long[members.size()];
     for (long hash : hashes) {
@@ -99,7 +99,7 @@ public record Balance(List<MemberLoad> members, long keys) {
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 %d %d\""
             + " font-family=\"sans-serif\"><title>epoch %d, fingerprint %016x</title>\n",
         PICTURE_SIZE, PICTURE_SIZE, placement.epoch(), placement.fingerprint()));
-    OwnerIndexes<?> indexes = new OwnerIndexes<>(placement);
+    OwnerIndexReader<?> indexes = new OwnerIndexReader<>(placement);
     int members = placement.members().size();
     for (int i = 0; i < PICTURE_SEGMENTS; i++) {
       long hash = (long) (i * (0x1p63 / PICTURE_SEGMENTS)) << 1;

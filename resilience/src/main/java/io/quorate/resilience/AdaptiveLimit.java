@@ -1,8 +1,8 @@
 package io.quorate.resilience;
 
 import io.quorate.resilience.limits.LeasedSlots;
-import io.quorate.resilience.limits.LimitCore;
-import io.quorate.resilience.limits.Ticks;
+import io.quorate.resilience.limits.AdaptiveLimitCore;
+import io.quorate.resilience.limits.TickArithmetic;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -18,12 +18,12 @@ import java.util.concurrent.atomic.LongAdder;
  * load, and the limit is in use, the limit grows by its square root in each window. When the
  * latency rises, the limit shrinks in proportion, at most to a half, and only for as long as the
  * latency falls with it: a callee that is slower for other reasons keeps its load. A limit that is
- * used up is halved for a moment every {@value LimitCore#WINDOWS_PER_BASELINE} windows, or less
+ * used up is halved for a moment every {@value AdaptiveLimitCore#WINDOWS_PER_BASELINE} windows, or less
  * often if answers are slow, to measure the baseline.
  *
  * <ul>
  *   <li>Random variation changes nothing, however large: the limit decides by as many calls as the
- *       measured variance asks for, at least {@value LimitCore#MIN_SAMPLES} in a window.
+ *       measured variance asks for, at least {@value AdaptiveLimitCore#MIN_SAMPLES} in a window.
  *   <li>Failures that are as quick as good answers say nothing about load. Slower ones count like
  *       slow answers; if most calls fail that way, the limit is halved.
  *   <li>A limit of which not even half is in use does not grow.
@@ -101,7 +101,7 @@ public final class AdaptiveLimit implements Limiter, Measured {
   private final AtomicBoolean updating = new AtomicBoolean();
 
   /** Used only by the thread that has the update. */
-  private final LimitCore core;
+  private final AdaptiveLimitCore core;
 
   /** Refusals before the present window; used only by the thread that has the update. */
   private long refusedBefore;
@@ -118,8 +118,8 @@ public final class AdaptiveLimit implements Limiter, Measured {
     this.slots = new LeasedSlots(options.max());
     this.limit = options.initial();
     this.core =
-        new LimitCore(
-            new LimitCore.Settings(
+        new AdaptiveLimitCore(
+            new AdaptiveLimitCore.Settings(
                 options.initial(), options.min(), options.max(), options.tolerance(), windowNanos),
             nowNanos);
     this.startNanos = new AtomicLong(nowNanos);
@@ -145,7 +145,7 @@ public final class AdaptiveLimit implements Limiter, Measured {
   }
 
   private long take(long nowNanos) {
-    long holding = slots.take(limit, Ticks.of(nowNanos), 0, null);
+    long holding = slots.take(limit, TickArithmetic.of(nowNanos), 0, null);
     if (holding == LeasedSlots.NONE) {
       return 0;
     }
@@ -163,7 +163,7 @@ public final class AdaptiveLimit implements Limiter, Measured {
       return;
     }
     if (outcome != Outcome.IGNORED) {
-      long ticks = Ticks.since(LeasedSlots.tick(token - 1), Ticks.of(nowNanos));
+      long ticks = TickArithmetic.since(LeasedSlots.tick(token - 1), TickArithmetic.of(nowNanos));
       gather(Math.max(0, ticks), outcome == Outcome.FAILURE);
     }
     long elapsedNanos = nowNanos - startNanos.get();
@@ -193,7 +193,7 @@ public final class AdaptiveLimit implements Limiter, Measured {
       behind = 0;
       return false;
     }
-    return ++behind >= LimitCore.MIN_SAMPLES;
+    return ++behind >= AdaptiveLimitCore.MIN_SAMPLES;
   }
 
   /** Does not count as a call: says nothing about the callee. */
@@ -226,13 +226,13 @@ public final class AdaptiveLimit implements Limiter, Measured {
   /** One thread ends the window; the others go on with their calls meanwhile. */
   private void update(long nowNanos, long elapsedNanos) {
     boolean isSetBack = elapsedNanos < 0;
-    if (samples.get() < LimitCore.MIN_SAMPLES && !isSetBack
+    if (samples.get() < AdaptiveLimitCore.MIN_SAMPLES && !isSetBack
         || !updating.compareAndSet(false, true)) {
       return;
     }
     try {
-      LimitCore.Window window =
-          new LimitCore.Window(
+      AdaptiveLimitCore.Window window =
+          new AdaptiveLimitCore.Window(
               startNanos.getAndSet(nowNanos),
               nowNanos,
               samples.getAndSet(0),

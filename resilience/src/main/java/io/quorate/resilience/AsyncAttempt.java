@@ -70,7 +70,7 @@ final class AsyncAttempt<T, R> implements Attempt {
     this.startNanos = startNanos;
     this.allowedNanos =
         p.timeoutNanos > 0 ? Math.min(p.timeoutNanos, untilDeadline) : untilDeadline;
-    this.giveUps = p.retry == null ? 0 : GiveUps.count();
+    this.giveUps = p.retry == null ? 0 : ExhaustedRetryTracker.count();
   }
 
   /**

@@ -1,6 +1,6 @@
 package io.quorate.resilience;
 
-import io.quorate.resilience.judge.Discarded;
+import io.quorate.resilience.judge.DiscardedResultCloser;
 import io.quorate.resilience.judge.JudgedCall;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
@@ -373,7 +373,7 @@ final class AsyncCall<T, R> extends CallResult<R> implements JudgedCall {
     if (!attempt.trySettle()) {
       // Timed out, or abandoned: it has been reported, and now its work has ended too.
       if (attempt.ownsResult() && result != winner) {
-        Discarded.close(result);
+        DiscardedResultCloser.close(result);
       }
       endWithWork(attempt, p.clock.getAsLong());
       return null;
@@ -397,7 +397,7 @@ final class AsyncCall<T, R> extends CallResult<R> implements JudgedCall {
         stopOthers(null);
       }
       if (!answer(result) && attempt.ownsResult() && result != before) {
-        Discarded.close(result);
+        DiscardedResultCloser.close(result);
       }
     } else if (outcome == Outcome.SUCCESS && !p.retriesAnyOutcome()) {
       fail(failure);
@@ -433,8 +433,8 @@ final class AsyncCall<T, R> extends CallResult<R> implements JudgedCall {
       return work.gaveUp();
     }
     return attempt == starting
-        ? GiveUps.areWithin(failure, attempt.giveUps)
-        : GiveUps.areTelling(failure, attempt.giveUps);
+        ? ExhaustedRetryTracker.areWithin(failure, attempt.giveUps)
+        : ExhaustedRetryTracker.areTelling(failure, attempt.giveUps);
   }
 
   /** The stage is complete; the work behind it may be a call whose own attempts go on. */
@@ -512,7 +512,7 @@ final class AsyncCall<T, R> extends CallResult<R> implements JudgedCall {
       BadResultException.discard(last);
     }
     if (gaveUp) {
-      GiveUps.tell(Failures.unwrapped(told), beginThreadId, beginCount, () -> fail(told));
+      ExhaustedRetryTracker.tell(Failures.unwrapped(told), beginThreadId, beginCount, () -> fail(told));
     } else {
       fail(told);
     }

@@ -1,6 +1,6 @@
 package io.quorate.resilience;
 
-import io.quorate.resilience.judge.Discarded;
+import io.quorate.resilience.judge.DiscardedResultCloser;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 
@@ -29,9 +29,9 @@ public final class BadResultException extends RuntimeException implements Boolea
   /** Closes the result behind {@code failure}, if there is one, since no caller will receive it. */
   static void discard(Throwable failure) {
     if (failure instanceof BadResultException bad
-        && Discarded.isResource(bad.result)
+        && DiscardedResultCloser.isResource(bad.result)
         && !bad.isClosed.getAndSet(true)) {
-      Discarded.close(bad.result);
+      DiscardedResultCloser.close(bad.result);
     }
   }
 

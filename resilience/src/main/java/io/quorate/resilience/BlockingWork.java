@@ -64,7 +64,7 @@ final class BlockingWork<T, R> extends CompletableFuture<R> implements Runnable 
     if (!worker.compareAndSet(Rest.WAITING, Interrupter.currentThread())) {
       return;
     }
-    long giveUps = GiveUps.count();
+    long giveUps = ExhaustedRetryTracker.count();
     R result = null;
     Throwable failure = null;
     try {
@@ -73,7 +73,9 @@ final class BlockingWork<T, R> extends CompletableFuture<R> implements Runnable 
       failure = thrown;
     }
     Interrupter.leave(worker, Rest.OVER);
-    gaveUp = GiveUps.count() != giveUps && GiveUps.areWithin(failure, result, giveUps);
+    gaveUp =
+        ExhaustedRetryTracker.count() != giveUps
+            && ExhaustedRetryTracker.areWithin(failure, result, giveUps);
     if (failure == null) {
       complete(result);
     } else {

@@ -27,7 +27,7 @@ public final class BreakerRegistry implements Measured {
   private static final String NAME = "breakers";
 
   private final String name;
-  private final PartsByName<CircuitBreaker> breakers;
+  private final BoundedNameRegistry<CircuitBreaker> breakers;
 
   /** Of breakers to come. Written with the lock of {@code breakers} held. */
   private volatile CircuitBreakerOptions options;
@@ -46,7 +46,7 @@ public final class BreakerRegistry implements Measured {
     Objects.requireNonNull(clock, "clock");
     Listener contained = ContainedListener.of(listener);
     this.breakers =
-        new PartsByName<>(
+        new BoundedNameRegistry<>(
             "circuit breaker",
             maxBreakers,
             key ->

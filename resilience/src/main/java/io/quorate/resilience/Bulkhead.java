@@ -1,7 +1,7 @@
 package io.quorate.resilience;
 
 import io.quorate.resilience.limits.LeasedSlots;
-import io.quorate.resilience.limits.Ticks;
+import io.quorate.resilience.limits.TickArithmetic;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.LongAdder;
@@ -71,7 +71,7 @@ public final class Bulkhead implements Limiter, Measured {
 
   private long take(long nowNanos) {
     // A holding is not negative, and a token must be above 0.
-    return slots.take(maxConcurrent, Ticks.of(nowNanos), leaseTicks, null) + 1;
+    return slots.take(maxConcurrent, TickArithmetic.of(nowNanos), leaseTicks, null) + 1;
   }
 
   /** Returns whether {@link #enter} can do: nobody asks who holds a permit that has no lease. */
@@ -134,7 +134,7 @@ public final class Bulkhead implements Limiter, Measured {
 
   public Stats stats(LongSupplier clock) {
     int overdue =
-        leaseTicks == 0 ? 0 : slots.heldLongerThan(leaseTicks, Ticks.of(clock.getAsLong()));
+        leaseTicks == 0 ? 0 : slots.heldLongerThan(leaseTicks, TickArithmetic.of(clock.getAsLong()));
     return new Stats(maxConcurrent, slots.inUse(), overdue);
   }
 

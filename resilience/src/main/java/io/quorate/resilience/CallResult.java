@@ -1,6 +1,6 @@
 package io.quorate.resilience;
 
-import io.quorate.resilience.judge.Discarded;
+import io.quorate.resilience.judge.DiscardedResultCloser;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
@@ -109,7 +109,7 @@ abstract class CallResult<R> extends CallStage<R> {
   /** Returns false if the caller has ended the call, or no stage would receive a resource. */
   final boolean answer(R result) {
     endedHere = true;
-    if (Discarded.isResource(result) && !isWanted()) {
+    if (DiscardedResultCloser.isResource(result) && !isWanted()) {
       cancel(false);
     }
     return complete(result);

@@ -1,8 +1,8 @@
 package io.quorate.resilience;
 
 import io.quorate.resilience.limits.LeasedSlots;
-import io.quorate.resilience.limits.Ticks;
-import io.quorate.resilience.window.Window;
+import io.quorate.resilience.limits.TickArithmetic;
+import io.quorate.resilience.window.CallOutcomeWindow;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.util.List;
@@ -151,7 +151,7 @@ public final class CircuitBreaker implements Measured {
   /** Like {@link #tryAcquire()}, by a reading of this breaker's clock that the caller has taken. */
   public long tryAcquire(long nowNanos) {
     return phase instanceof Phase.Closed closed
-        ? closed.token(0, closed.timed ? Ticks.of(nowNanos) : 0)
+        ? closed.token(0, closed.timed ? TickArithmetic.of(nowNanos) : 0)
         : tryAcquireUnlessClosed(nowNanos);
   }
 
@@ -169,7 +169,7 @@ public final class CircuitBreaker implements Measured {
     Phase now = phase;
     if (now instanceof Phase.Closed closed && closed.untimedToken == token) {
       long failures = closed.failures.record(false, 0);
-      if (failures != Window.UNCHANGED && isReached(closed, failures)) {
+      if (failures != CallOutcomeWindow.UNCHANGED && isReached(closed, failures)) {
         open(closed, clock.getAsLong());
       }
       return;
@@ -302,9 +302,9 @@ public final class CircuitBreaker implements Measured {
     if (now instanceof Phase.Closed closed) {
       long nowNanos = clock.getAsLong();
       long failures = closed.failures.reading(nowNanos);
-      int slows = closed.slows == null ? 0 : Window.bad(closed.slows.reading(nowNanos));
+      int slows = closed.slows == null ? 0 : CallOutcomeWindow.bad(closed.slows.reading(nowNanos));
       return new Stats(
-          state, Window.total(failures), Window.bad(failures), slows, now.openings, rejected.sum());
+          state, CallOutcomeWindow.total(failures), CallOutcomeWindow.bad(failures), slows, now.openings, rejected.sum());
     }
     return new Stats(state, 0, 0, 0, now.openings, rejected.sum());
   }
@@ -368,7 +368,7 @@ public final class CircuitBreaker implements Measured {
         long holding =
             halfOpen.probes.take(
                 options.probes(),
-                Ticks.of(nowNanos),
+                TickArithmetic.of(nowNanos),
                 options.probeLease().toNanos() >>> 10,
                 clock);
         return holding == LeasedSlots.NONE
@@ -377,7 +377,7 @@ public final class CircuitBreaker implements Measured {
       } else if (now instanceof Phase.Forced forced) {
         return forced.state() == State.FORCED_OPEN ? REFUSED : now.token(0, 0);
       } else {
-        return now.token(0, now.timed ? Ticks.of(nowNanos) : 0);
+        return now.token(0, now.timed ? TickArithmetic.of(nowNanos) : 0);
       }
     }
   }
@@ -388,14 +388,14 @@ public final class CircuitBreaker implements Measured {
     }
     if (now instanceof Phase.Closed closed) {
       long failures = closed.failures.record(failed, nowNanos);
-      if (failures == Window.UNCHANGED && closed.slows == null) {
+      if (failures == CallOutcomeWindow.UNCHANGED && closed.slows == null) {
         return;
       }
       boolean opens = isReached(closed, failures);
       if (closed.slows != null) {
         CircuitBreakerOptions options = closed.options;
         long slows = closed.slows.record(now.isSlow(token, nowNanos), nowNanos);
-        opens |= Window.isReached(slows, options.slow().percent(), options.minCalls());
+        opens |= CallOutcomeWindow.isReached(slows, options.slow().percent(), options.minCalls());
       }
       if (opens) {
         open(closed, clock.getAsLong());
@@ -411,7 +411,7 @@ public final class CircuitBreaker implements Measured {
 
   private static boolean isReached(Phase.Closed closed, long failures) {
     CircuitBreakerOptions options = closed.options;
-    return Window.isReached(failures, options.failurePercent(), options.minCalls());
+    return CallOutcomeWindow.isReached(failures, options.failurePercent(), options.minCalls());
   }
 
   private void settleProbe(Phase.HalfOpen halfOpen, boolean bad, double percent) {
@@ -449,13 +449,13 @@ public final class CircuitBreaker implements Measured {
 
   private void logOpened(Phase.Closed closed, long nowNanos) {
     long reading = closed.failures.reading(nowNanos);
-    int failures = Window.bad(reading);
+    int failures = CallOutcomeWindow.bad(reading);
     log.warn(
         "circuit breaker opened name={} failures={} slow={} calls={} latest={}{}",
         name,
         failures,
-        closed.slows == null ? 0 : Window.bad(closed.slows.reading(nowNanos)),
-        Window.total(reading),
+        closed.slows == null ? 0 : CallOutcomeWindow.bad(closed.slows.reading(nowNanos)),
+        CallOutcomeWindow.total(reading),
         failures == 0 ? "slow" : latestFailure,
         failures == 0
             ? ""

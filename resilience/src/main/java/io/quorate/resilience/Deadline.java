@@ -65,6 +65,6 @@ public final class Deadline {
 
   @Override
   public String toString() {
-    return this == NONE ? "no deadline" : "deadline in " + Durations.text(remainingNanos());
+    return this == NONE ? "no deadline" : "deadline in " + DurationFormatter.text(remainingNanos());
   }
 }

@@ -58,7 +58,7 @@ final class Failures {
     throw new IllegalArgumentException("future must have failed, was " + future);
   }
 
-  /** Tells people; {@link GiveUps} tells other guards. */
+  /** Tells people; {@link ExhaustedRetryTracker} tells other guards. */
   static void markGaveUp(Throwable failure, String guard, int attempts) {
     for (Throwable kept : failure.getSuppressed()) {
       if (kept instanceof GaveUp) {

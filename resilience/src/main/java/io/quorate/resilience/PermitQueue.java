@@ -1,6 +1,6 @@
 package io.quorate.resilience;
 
-import io.quorate.resilience.cache.Order;
+import io.quorate.resilience.cache.InsertionOrderList;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.ReentrantLock;
@@ -50,7 +50,7 @@ final class PermitQueue {
     private final Timer timer;
 
     /** Guarded by the queue's lock. */
-    private Order.Place<Waiter> place;
+    private InsertionOrderList.Place<Waiter> place;
 
     Waiter(int permits, LongSupplier clock, Timer timer) {
       this.permits = permits;
@@ -62,7 +62,7 @@ final class PermitQueue {
   private final Source source;
   private final ReentrantLock lock = new ReentrantLock();
   // Guarded by the lock.
-  private final Order<Waiter> waiters = new Order<>();
+  private final InsertionOrderList<Waiter> waiters = new InsertionOrderList<>();
   private Runnable cancelLook;
   private long permitsAwaited;
 

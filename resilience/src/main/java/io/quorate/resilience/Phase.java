@@ -1,9 +1,9 @@
 package io.quorate.resilience;
 
 import io.quorate.resilience.limits.LeasedSlots;
-import io.quorate.resilience.limits.Ticks;
+import io.quorate.resilience.limits.TickArithmetic;
 import io.quorate.resilience.window.TimeWindow;
-import io.quorate.resilience.window.Window;
+import io.quorate.resilience.window.CallOutcomeWindow;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -59,7 +59,7 @@ abstract class Phase {
   }
 
   final boolean isSlow(long token, long nowNanos) {
-    return Ticks.since(token >>> TICK_SHIFT, Ticks.of(nowNanos)) > slowTicks;
+    return TickArithmetic.since(token >>> TICK_SHIFT, TickArithmetic.of(nowNanos)) > slowTicks;
   }
 
   /**
@@ -67,7 +67,7 @@ abstract class Phase {
    * the token of a call of the same duration that ends at that time.
    */
   static long mirrored(long token, long nowNanos) {
-    long ticks = Ticks.of(nowNanos) - (token >>> TICK_SHIFT);
+    long ticks = TickArithmetic.of(nowNanos) - (token >>> TICK_SHIFT);
     return ticks << TICK_SHIFT | token & (1L << TICK_SHIFT) - 1;
   }
 
@@ -84,9 +84,9 @@ abstract class Phase {
     final long untimedToken;
 
     final long sinceNanos;
-    final Window failures;
+    final CallOutcomeWindow failures;
     /** Null if slowness does not count. */
-    final Window slows;
+    final CallOutcomeWindow slows;
 
     Closed(
         int epoch,
@@ -105,7 +105,7 @@ abstract class Phase {
         long openings,
         long sinceNanos,
         CircuitBreakerOptions options,
-        Window failures,
+        CallOutcomeWindow failures,
         LongSupplier clock) {
       super(epoch, streak, openings, options);
       this.untimedToken = timed ? TIMED : token(0, 0);
@@ -123,10 +123,10 @@ abstract class Phase {
           : new Closed(epoch + 1, streak, openings, nowNanos, changed, clock);
     }
 
-    private static Window window(
+    private static CallOutcomeWindow window(
         CircuitBreakerOptions options, long nowNanos, LongSupplier clock) {
       return options.window().calls() > 0
-          ? Window.ofCalls(options.window().calls())
+          ? CallOutcomeWindow.ofCalls(options.window().calls())
           : new TimeWindow(options.window().time().toNanos(), nowNanos, clock);
     }
 

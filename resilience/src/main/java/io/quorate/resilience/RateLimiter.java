@@ -368,7 +368,7 @@ public final class RateLimiter implements Limiter, Measured {
 
   @Override
   public String toString() {
-    return "rate limiter " + name + " of one call per " + Durations.text(rate.intervalNanos);
+    return "rate limiter " + name + " of one call per " + DurationFormatter.text(rate.intervalNanos);
   }
 
   private final class Turns implements PermitQueue.Source {

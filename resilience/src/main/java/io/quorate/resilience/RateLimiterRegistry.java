@@ -30,7 +30,7 @@ public final class RateLimiterRegistry implements Measured {
   public record Stats(int size, long evicted, long overflows) {}
 
   private final String name;
-  private final PartsByName<RateLimiter> limiters;
+  private final BoundedNameRegistry<RateLimiter> limiters;
 
   /** Holds the rate of new limiters; not used for calls. */
   private final RateLimiter model;
@@ -40,7 +40,7 @@ public final class RateLimiterRegistry implements Measured {
     Checks.range("maxKeys", maxKeys, 1, 10_000_000);
     this.model = model;
     this.limiters =
-        new PartsByName<>(
+        new BoundedNameRegistry<>(
             "rate limiter",
             maxKeys,
             model::another,

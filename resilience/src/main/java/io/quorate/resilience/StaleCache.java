@@ -1,7 +1,7 @@
 package io.quorate.resilience;
 
-import io.quorate.resilience.cache.Load;
-import io.quorate.resilience.cache.Loads;
+import io.quorate.resilience.cache.CacheLoad;
+import io.quorate.resilience.cache.CacheLoadTable;
 import io.quorate.resilience.cache.ValueStore;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -160,10 +160,10 @@ public final class StaleCache<K, V> {
   private final Options options;
   private final ValueStore<K, Entry<V>> store;
   /** Null if there is none. */
-  private final GuardedLevel<K, V> second;
+  private final GuardedSecondLevel<K, V> second;
   private final LongSupplier clock;
-  private final Loads<K, V> loads;
-  private final Loader<K, V> loader;
+  private final CacheLoadTable<K, V> loads;
+  private final StaleCacheLoader<K, V> loader;
   private final LongAdder hits = new LongAdder();
   private final LongAdder staleHits = new LongAdder();
 
@@ -174,18 +174,18 @@ public final class StaleCache<K, V> {
             ? ValueStore.bounded(options.maxEntries())
             : ValueStore.of(parts.store);
     clock = parts.clock;
-    loads = new Loads<>(options.maxEntries, options.firstPause, options.longestPause, clock);
+    loads = new CacheLoadTable<>(options.maxEntries, options.firstPause, options.longestPause, clock);
     second =
         parts.second == null
             ? null
-            : new GuardedLevel<>(
+            : new GuardedSecondLevel<>(
                 parts.second,
                 parts.longestWait,
                 options.stale(),
                 Math.max(MIN_CHANGES, options.maxEntries()),
                 clock,
                 parts.timer);
-    loader = new Loader<>(options, parts.loader, store, second, loads, clock, parts.timer);
+    loader = new StaleCacheLoader<>(options, parts.loader, store, second, loads, clock, parts.timer);
   }
 
   /** Begins a cache on the machine's clock with the built-in store. */
@@ -237,7 +237,7 @@ public final class StaleCache<K, V> {
       return CompletableFuture.completedFuture(held.value);
     }
     CompletableFuture<V> interrupted = new CompletableFuture<>();
-    Load<K, V> load = loads.load(key, begun -> loader.begin(begun, interrupted));
+    CacheLoad<K, V> load = loads.load(key, begun -> loader.begin(begun, interrupted));
     CompletableFuture<V> loaded = interrupted.isDone() ? interrupted : load.future();
     return held == null && second == null ? loaded : orStale(loaded, load, held);
   }
@@ -286,7 +286,7 @@ public final class StaleCache<K, V> {
   }
 
   private CompletableFuture<Void> makeVoid(K key, Entry<V> entry) {
-    LevelChanges<K, V>.Change change = loads.makeVoid(key, () -> loader.change(key, entry));
+    SecondLevelWriter<K, V>.Change change = loads.makeVoid(key, () -> loader.change(key, entry));
     return change == null ? CompletableFuture.completedFuture(null) : change.begin().copy();
   }
 
@@ -312,7 +312,7 @@ public final class StaleCache<K, V> {
   }
 
   private CompletableFuture<V> orStale(
-      CompletableFuture<V> loaded, Load<K, V> load, Entry<V> held) {
+      CompletableFuture<V> loaded, CacheLoad<K, V> load, Entry<V> held) {
     return loaded
         .handle(
             (value, failure) -> {

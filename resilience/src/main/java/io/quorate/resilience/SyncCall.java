@@ -1,6 +1,6 @@
 package io.quorate.resilience;
 
-import io.quorate.resilience.judge.Discarded;
+import io.quorate.resilience.judge.DiscardedResultCloser;
 import java.util.List;
 import java.util.concurrent.CancellationException;
 
@@ -72,7 +72,7 @@ final class SyncCall {
     List<Throwable> earlier = List.of();
     long uncounted = CircuitBreaker.REFUSED;
     for (int number = 1; ; number++) {
-      long giveUps = p.retry == null ? 0 : GiveUps.count();
+      long giveUps = p.retry == null ? 0 : ExhaustedRetryTracker.count();
       T target = null;
       Throwable thrown;
       try {
@@ -128,7 +128,7 @@ final class SyncCall {
       BadResultException.discard(thrown);
     }
     if (attempts > 1) {
-      GiveUps.add(Failures.unwrapped(told));
+      ExhaustedRetryTracker.add(Failures.unwrapped(told));
     }
     return told;
   }
@@ -147,7 +147,7 @@ final class SyncCall {
     boolean mayRetry =
         p.retry != null
             && !Thread.currentThread().isInterrupted()
-            && !GiveUps.areWithin(failure, giveUps);
+            && !ExhaustedRetryTracker.areWithin(failure, giveUps);
     if (mayRetry) {
       long nowNanos = p.clock.getAsLong();
       long remainingNanos = bounded ? endNanos - nowNanos : Long.MAX_VALUE;
@@ -341,7 +341,7 @@ final class SyncCall {
     if (interrupter.stop()) {
       p.timeouts.increment();
       if (p.interrupts) {
-        Discarded.close(result);
+        DiscardedResultCloser.close(result);
       }
       TimedOutException timedOut = new TimedOutException(p.name, byDeadline, nanos);
       if (failure != null) {

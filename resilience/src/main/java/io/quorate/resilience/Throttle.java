@@ -1,7 +1,7 @@
 package io.quorate.resilience;
 
 import io.quorate.resilience.window.TimeWindow;
-import io.quorate.resilience.window.Window;
+import io.quorate.resilience.window.CallOutcomeWindow;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -139,17 +139,17 @@ public final class Throttle implements Limiter, Measured {
 
   public Stats stats(long nowNanos) {
     long reading = window.reading(nowNanos);
-    int requests = Window.total(reading);
+    int requests = CallOutcomeWindow.total(reading);
     return new Stats(
-        requests, requests - Window.bad(reading), rejectShare(reading), refused.sum());
+        requests, requests - CallOutcomeWindow.bad(reading), rejectShare(reading), refused.sum());
   }
 
   private double rejectShare(long reading) {
-    int requests = Window.total(reading);
+    int requests = CallOutcomeWindow.total(reading);
     if (requests < MIN_REQUESTS) {
       return 0;
     }
-    int successes = requests - Window.bad(reading);
+    int successes = requests - CallOutcomeWindow.bad(reading);
     return Math.max(0, (requests - k * successes) / (requests + 1.0));
   }
 

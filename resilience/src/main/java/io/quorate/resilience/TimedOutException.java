@@ -14,7 +14,7 @@ public final class TimedOutException extends RuntimeException implements Boolean
         (deadline ? "deadline passed during a call of " : "attempt timed out in a call of ")
             + name
             + " after "
-            + Durations.text(nanos),
+            + DurationFormatter.text(nanos),
         null,
         true,
         false);

@@ -6,7 +6,7 @@ import io.quorate.resilience.limits.LeasedSlots;
 import io.quorate.resilience.window.RegisterWindow;
 import io.quorate.resilience.window.RingWindow;
 import io.quorate.resilience.window.TimeWindow;
-import io.quorate.resilience.window.Window;
+import io.quorate.resilience.window.CallOutcomeWindow;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jetbrains.lincheck.datastructures.ModelCheckingOptions;
@@ -169,7 +169,7 @@ class InterleavingTest {
 
     @Validate
     public void nothingIsLost() {
-      require(window.reading(0) == Window.reading(bad.get(), all.get()));
+      require(window.reading(0) == CallOutcomeWindow.reading(bad.get(), all.get()));
     }
   }
 
@@ -195,7 +195,7 @@ class InterleavingTest {
 
     @Validate
     public void nothingIsLost() {
-      require(window.reading(clock.get()) == Window.reading(bad.get(), all.get()));
+      require(window.reading(clock.get()) == CallOutcomeWindow.reading(bad.get(), all.get()));
     }
   }
 

@@ -2,21 +2,21 @@ package io.quorate.consensus.catalog;
 
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
-import io.quorate.consensus.replica.Ends;
+import io.quorate.consensus.replica.FinalFailureClassifier;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Futures;
-import io.quorate.core.callback.Repetition;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.Catalog.Entry;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Phase;
 import io.quorate.core.catalog.Spec;
-import io.quorate.core.status.Kinds;
+import io.quorate.core.status.ComponentKinds;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
@@ -50,14 +50,15 @@ public final class CatalogAgent {
   private static final long PAUSE_NANOS = 50_000_000L;
 
   private static final long RETRY_NANOS = 2_000_000_000L;
-  private static final Repetition INSISTING =
-      Repetition.pausing(20_000_000L, 1_000_000_000L).after(failure -> !Ends.isFinal(failure));
+  private static final StepRetryRule INSISTING =
+      StepRetryRule.pausing(20_000_000L, 1_000_000_000L)
+          .after(failure -> !FinalFailureClassifier.isFinal(failure));
 
   private final NodeId self;
   private final Scope scope;
   private final RaftNode<?, ?, ?> group;
   private final CatalogStore store;
-  private final LocalFiles files;
+  private final ComponentFiles files;
   private final CatalogImport imports;
   private final CompletableFuture<Void> begun = new CompletableFuture<>();
 
@@ -82,7 +83,7 @@ public final class CatalogAgent {
     this.scope = scope;
     this.group = all.node();
     this.store = new CatalogStore(all);
-    this.files = new LocalFiles(raft, scope);
+    this.files = new ComponentFiles(raft, scope);
     this.imports = new CatalogImport(store, observer, files, this::members);
   }
 
@@ -154,8 +155,10 @@ public final class CatalogAgent {
     CatalogStore.Update update =
         (stored, ready) ->
             Optional.of(
-                Entries.declared(
-                    ready ? Optional.of(Entries.imported(stored, id, members())) : stored,
+                CatalogTransitions.declared(
+                    ready
+                        ? Optional.of(CatalogTransitions.imported(stored, id, members()))
+                        : stored,
                     spec,
                     self));
     return scope
@@ -164,7 +167,7 @@ public final class CatalogAgent {
         .thenApply(Optional::orElseThrow)
         .thenApply(
             entry -> {
-              Optional<String> refusal = Entries.refusal(id, spec, entry);
+              Optional<String> refusal = CatalogTransitions.refusal(id, spec, entry);
               if (refusal.isEmpty()) {
                 accepted.accept(entry.generation());
               }
@@ -177,13 +180,14 @@ public final class CatalogAgent {
     Predicate<Entry> exists =
         entry -> entry.generation() == generation && !entry.phase().isDropped();
     return store
-        .change(id, entry -> exists.test(entry) ? Entries.held(entry, List.of(self)) : entry)
+        .change(
+            id, entry -> exists.test(entry) ? CatalogTransitions.held(entry, List.of(self)) : entry)
         .thenApply(stored -> stored.filter(exists).isPresent());
   }
 
   /** Records that {@code id} has been ready. */
   public CompletableFuture<Void> activate(ComponentId id) {
-    return insist(() -> store.change(id, Entries::activated));
+    return insist(() -> store.change(id, CatalogTransitions::activated));
   }
 
   /** The nodes that may have opened {@code id}. Nodes of earlier releases do not declare that. */
@@ -197,7 +201,7 @@ public final class CatalogAgent {
                     .thenApply(
                         found ->
                             found
-                                .map(entry -> Entries.held(entry, older).holders())
+                                .map(entry -> CatalogTransitions.held(entry, older).holders())
                                 .orElseGet(this::members)));
   }
 
@@ -209,7 +213,7 @@ public final class CatalogAgent {
     return store
         .unenrolled(nodes)
         .thenCombine(
-            imports.observer().survey(nodes, Kinds.CLUSTER.kind()),
+            imports.observer().survey(nodes, ComponentKinds.CLUSTER.kind()),
             (older, survey) -> older.isEmpty() && survey.withoutCatalog().isEmpty());
   }
 
@@ -225,8 +229,8 @@ public final class CatalogAgent {
         (done, failure) -> {
           if (failure != null
               && !(failure instanceof OperationException)
-              && !Failures.reason(failure).equals(lastFailure)) {
-            lastFailure = Failures.reason(failure);
+              && !FailureInspector.reason(failure).equals(lastFailure)) {
+            lastFailure = FailureInspector.reason(failure);
             log.warn("catalog not applied, will retry reason={}", lastFailure);
           }
           stale |= failure != null;
@@ -243,7 +247,7 @@ public final class CatalogAgent {
 
   private CompletableFuture<Void> follow(Catalog catalog) {
     latest = catalog;
-    return Futures.each(catalog.entries().keySet(), id -> follow(id, catalog.entries()));
+    return FutureCombinators.each(catalog.entries().keySet(), id -> follow(id, catalog.entries()));
   }
 
   private CompletableFuture<?> follow(ComponentId id, SortedMap<ComponentId, Entry> entries) {
@@ -257,11 +261,14 @@ public final class CatalogAgent {
                 log.info("files of a dropped component deleted component={}", id);
                 return store.change(
                     id,
-                    now -> now.phase().isDropped() ? Entries.released(now, List.of(self)) : now);
+                    now ->
+                        now.phase().isDropped()
+                            ? CatalogTransitions.released(now, List.of(self))
+                            : now);
               });
     } else if (entry.phase() == Phase.DROPPING) {
-      return store.finishDrop(id, LocalFiles.exclusive(id, entries), members());
-    } else if (Kinds.WEAK.contains(id.kind())
+      return store.finishDrop(id, ComponentFiles.exclusive(id, entries), members());
+    } else if (ComponentKinds.WEAK.contains(id.kind())
         && entry.spec().directories().isEmpty()
         && !searched.contains(id)) {
       return imports.findDirectories(id).thenRunAsync(() -> searched.add(id), scope);

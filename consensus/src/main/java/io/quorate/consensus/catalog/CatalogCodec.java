@@ -53,7 +53,7 @@ final class CatalogCodec {
           (out, job) -> out.int8(PHASES.indexOf(job.phase())).block(job.detail()),
           in -> new JobRecord(readConstant(in, PHASES), in.block()));
 
-  static final Codec<Receipt> RECEIPT =
+  static final Codec<RemovalReceipt> RECEIPT =
       versioned("receipt", CatalogCodec::writeReceipt, CatalogCodec::readReceipt);
 
   private CatalogCodec() {}
@@ -94,16 +94,16 @@ final class CatalogCodec {
     return new Catalog.Entry(generation, spec, phase, new TreeSet<>(readNodes(in)));
   }
 
-  private static void writeReceipt(ByteWriter out, Receipt receipt) {
+  private static void writeReceipt(ByteWriter out, RemovalReceipt receipt) {
     out.text(receipt.node().value()).text(receipt.component().toString());
     out.bool(receipt.loss().isPresent()).text(receipt.loss().orElse(""));
   }
 
-  private static Receipt readReceipt(ByteReader in) {
+  private static RemovalReceipt readReceipt(ByteReader in) {
     NodeId node = NodeId.of(in.text());
     ComponentId component = ComponentId.parse(in.text());
     boolean lost = in.bool();
-    return new Receipt(node, component, Optional.of(in.text()).filter(reason -> lost));
+    return new RemovalReceipt(node, component, Optional.of(in.text()).filter(reason -> lost));
   }
 
   private static <E> E readConstant(ByteReader in, List<E> constants) {

@@ -1,11 +1,11 @@
 package io.quorate.consensus.catalog;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Phase;
-import io.quorate.core.status.Survey;
+import io.quorate.core.status.ClusterSurvey;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
@@ -20,7 +20,7 @@ import java.util.function.Supplier;
 record CatalogImport(
     CatalogStore store,
     NodeObserver observer,
-    LocalFiles files,
+    ComponentFiles files,
     Supplier<SortedSet<NodeId>> members) {
   /**
    * Imports the records below {@code begun/}, and the reports of members that are not upgraded.
@@ -43,14 +43,15 @@ record CatalogImport(
         .thenCombine(store.entries(), CatalogImport::unknown)
         .thenCompose(
             ids ->
-                Futures.each(
+                FutureCombinators.each(
                     ids,
                     id ->
                         store.update(
                             id,
                             (stored, begun) ->
                                 begun
-                                    ? Optional.of(Entries.imported(stored, id, members.get()))
+                                    ? Optional.of(
+                                        CatalogTransitions.imported(stored, id, members.get()))
                                     : stored)));
   }
 
@@ -62,7 +63,7 @@ record CatalogImport(
   }
 
   /** A component belongs to the cluster if it has an entry, or follows the list. */
-  private CompletableFuture<Void> fromReports(Survey survey) {
+  private CompletableFuture<Void> fromReports(ClusterSurvey survey) {
     return store
         .list()
         .thenCombine(
@@ -74,7 +75,7 @@ record CatalogImport(
                             || list.followed().components().contains(part.title())))
         .thenCompose(
             components ->
-                Futures.each(
+                FutureCombinators.each(
                     components,
                     parts -> {
                       ComponentId id = parts.get(0).id();
@@ -84,9 +85,11 @@ record CatalogImport(
                           id,
                           (stored, begun) ->
                               Optional.of(
-                                      Entries.held(
+                                      CatalogTransitions.held(
                                           stored.orElseGet(
-                                              () -> Entries.imported(stored, id, members.get())),
+                                              () ->
+                                                  CatalogTransitions.imported(
+                                                      stored, id, members.get())),
                                           openers))
                                   .filter(entry -> !entry.phase().isDropped()));
                     }));
@@ -119,7 +122,7 @@ record CatalogImport(
             (found, entries) -> found.stream().filter(id -> isOrphan(id, entries)).toList())
         .thenCompose(
             ids ->
-                Futures.each(
+                FutureCombinators.each(
                     ids,
                     id ->
                         store.update(
@@ -128,7 +131,8 @@ record CatalogImport(
                                 stored.or(
                                     () ->
                                         Optional.of(
-                                            Entries.imported(stored, id, members.get()))))));
+                                            CatalogTransitions.imported(
+                                                stored, id, members.get()))))));
   }
 
   private static boolean isOrphan(ComponentId id, SortedMap<ComponentId, Catalog.Entry> entries) {

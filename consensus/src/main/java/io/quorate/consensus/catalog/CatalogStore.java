@@ -11,7 +11,7 @@ import io.quorate.consensus.store.access.StoreService;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.Catalog.Entry;
@@ -21,7 +21,7 @@ import io.quorate.core.catalog.Phase;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.checksum.SplitMix;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.status.Kinds;
+import io.quorate.core.status.ComponentKinds;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -67,10 +67,10 @@ public final class CatalogStore {
   private final ConsistentStore<String, byte[]> keys;
   private final ConsistentStore<String, Entry> entries;
   private final ConsistentStore<String, JobRecord> jobs;
-  private final ConsistentStore<String, Receipt> receipts;
-  private final ConsistentStore<String, Listing> accepted;
+  private final ConsistentStore<String, RemovalReceipt> receipts;
+  private final ConsistentStore<String, NodeListVersion> accepted;
   private final ConsistentStore<String, Long> levels;
-  private final ConsistentStore<String, Listing> list;
+  private final ConsistentStore<String, NodeListVersion> list;
 
   /** Uses {@code all}, the whole store of the coordination group. */
   public CatalogStore(ConsistentStore<byte[], byte[]> all) {
@@ -83,9 +83,9 @@ public final class CatalogStore {
     this.entries = view(all, ENTRIES, CatalogCodec.ENTRY);
     this.jobs = view(all, JOBS, CatalogCodec.JOB);
     this.receipts = view(all, RECEIPTS, CatalogCodec.RECEIPT);
-    this.accepted = view(all, ACCEPTED, Listing.CODEC);
+    this.accepted = view(all, ACCEPTED, NodeListVersion.CODEC);
     this.levels = view(all, LEVELS, Codec.LONG);
-    this.list = view(all, ListState.PREFIX, Listing.CODEC);
+    this.list = view(all, NodeListState.PREFIX, NodeListVersion.CODEC);
   }
 
   private static <V> ConsistentStore<String, V> view(
@@ -118,8 +118,8 @@ public final class CatalogStore {
     return all;
   }
 
-  CompletableFuture<ListState> list() {
-    return ListState.read(list, Read.LINEARIZABLE);
+  CompletableFuture<NodeListState> list() {
+    return NodeListState.read(list, Read.LINEARIZABLE);
   }
 
   /** Reads the list first, so that a node that is seen as removed has all its receipts. */
@@ -128,8 +128,8 @@ public final class CatalogStore {
   }
 
   private static SortedMap<NodeId, Catalog.Member> members(
-      ListState list, Scan<String, Receipt> receipts) {
-    SortedMap<NodeId, List<Receipt>> byNode = new TreeMap<>();
+      NodeListState list, Scan<String, RemovalReceipt> receipts) {
+    SortedMap<NodeId, List<RemovalReceipt>> byNode = new TreeMap<>();
     receipts
         .items()
         .forEach(
@@ -144,10 +144,10 @@ public final class CatalogStore {
     return members;
   }
 
-  private static Catalog.Member member(Catalog.Member.State state, List<Receipt> receipts) {
+  private static Catalog.Member member(Catalog.Member.State state, List<RemovalReceipt> receipts) {
     SortedSet<ComponentId> handedOff = new TreeSet<>();
     SortedMap<ComponentId, String> lost = new TreeMap<>();
-    for (Receipt receipt : receipts) {
+    for (RemovalReceipt receipt : receipts) {
       receipt
           .loss()
           .ifPresentOrElse(
@@ -171,8 +171,8 @@ public final class CatalogStore {
         List.of(
             entries.watch(WatchOptions.all(), event -> listener.run()),
             receipts.watch(WatchOptions.all(), event -> listener.run()),
-            list.watch(WatchOptions.key(Listing.LIST), event -> listener.run()),
-            list.watch(WatchOptions.key(Listing.FOLLOWED), event -> listener.run()));
+            list.watch(WatchOptions.key(NodeListVersion.LIST), event -> listener.run()),
+            list.watch(WatchOptions.key(NodeListVersion.FOLLOWED), event -> listener.run()));
     return () -> watches.forEach(StoreWatch::close);
   }
 
@@ -249,7 +249,7 @@ public final class CatalogStore {
   }
 
   private static String begunKey(ComponentId id) {
-    return BEGUN + ReleasedLayout.nameOf(id);
+    return BEGUN + LegacyComponentLayout.nameOf(id);
   }
 
   /** As {@link #update}, for an entry that exists. */
@@ -284,9 +284,9 @@ public final class CatalogStore {
                   || !Collections.disjoint(entry.holders(), members)) {
                 return CompletableFuture.allOf();
               }
-              String name = ReleasedLayout.nameOf(id);
+              String name = LegacyComponentLayout.nameOf(id);
               Transaction<String, byte[]> write =
-                  write(id, found, Entries.in(Phase.DROPPED, entry));
+                  write(id, found, CatalogTransitions.in(Phase.DROPPED, entry));
               own.values().forEach(value -> write.delete("item/" + value));
               // The Spring starter keeps placements under the directory of their store.
               own.directories().forEach(directory -> write.delete("placement/" + directory));
@@ -306,8 +306,8 @@ public final class CatalogStore {
         .thenApply(
             scan ->
                 scan.items().stream()
-                    .map(item -> ReleasedLayout.idOf(item.key().substring(BEGUN.length())))
-                    .filter(id -> !id.equals(Kinds.COORDINATION_GROUP))
+                    .map(item -> LegacyComponentLayout.idOf(item.key().substring(BEGUN.length())))
+                    .filter(id -> !id.equals(ComponentKinds.COORDINATION_GROUP))
                     .toList());
   }
 
@@ -332,22 +332,22 @@ public final class CatalogStore {
     return scan(levels)
         .thenApply(
             scan ->
-                ListState.without(
+                NodeListState.without(
                     nodes, scan.items().stream().map(item -> NodeId.of(item.key())).toList()));
   }
 
   /** Stores a receipt that a component has given. */
-  CompletableFuture<?> record(Receipt receipt) {
+  CompletableFuture<?> record(RemovalReceipt receipt) {
     return receipts.transaction().evenIfFull().put(keyOf(receipt), receipt).commit();
   }
 
   /** Stores a receipt that was inferred from reports, unless the component has given one. */
-  public CompletableFuture<?> recordIfAbsent(Receipt receipt) {
+  public CompletableFuture<?> recordIfAbsent(RemovalReceipt receipt) {
     return receipts
         .get(keyOf(receipt))
         .thenCompose(
             found -> {
-              Transaction<String, Receipt> write = receipts.transaction().evenIfFull();
+              Transaction<String, RemovalReceipt> write = receipts.transaction().evenIfFull();
               // A component that runs on only some nodes cannot tell that it is closed on the
               // others.
               found
@@ -360,29 +360,34 @@ public final class CatalogStore {
   }
 
   /** Reads the facts that protect closed components. */
-  public CompletableFuture<ClosedMajority> closedMajority() {
+  public CompletableFuture<ClosedMajorityCheck> closedMajority() {
     return read()
-        .thenCombine(scan(accepted), (catalog, found) -> new ClosedMajority(catalog, byId(found)));
+        .thenCombine(
+            scan(accepted), (catalog, found) -> new ClosedMajorityCheck(catalog, byId(found)));
   }
 
   /** Lets {@code nodes} leave even if {@code id} loses its majority with them. */
   CompletableFuture<?> acceptLoss(ComponentId id, Collection<NodeId> nodes) {
-    return accepted.transaction().evenIfFull().put(id.toString(), Listing.of(0, nodes)).commit();
+    return accepted
+        .transaction()
+        .evenIfFull()
+        .put(id.toString(), NodeListVersion.of(0, nodes))
+        .commit();
   }
 
   /** The receipts of nodes whose replicas have not been rebuilt. */
-  public CompletableFuture<List<Receipt>> unrepaired() {
+  public CompletableFuture<List<RemovalReceipt>> unrepaired() {
     return scan(receipts)
         .thenApply(
             found ->
                 found.items().stream()
                     .map(Scan.Item::value)
-                    .filter(Receipt::isUnrepaired)
+                    .filter(RemovalReceipt::isUnrepaired)
                     .toList());
   }
 
   /** Records that the replica of an {@link #unrepaired} receipt has been rebuilt. */
-  public CompletableFuture<?> markRepaired(Receipt receipt) {
+  public CompletableFuture<?> markRepaired(RemovalReceipt receipt) {
     return keys.transaction()
         .evenIfFull()
         .ifPresent(RECEIPTS + keyOf(receipt))
@@ -391,7 +396,7 @@ public final class CatalogStore {
         .commit();
   }
 
-  private static String keyOf(Receipt receipt) {
+  private static String keyOf(RemovalReceipt receipt) {
     return receipt.node() + "/" + receipt.component();
   }
 
@@ -408,7 +413,8 @@ public final class CatalogStore {
                     : list().thenCompose(state -> prune(found.items(), state)));
   }
 
-  private CompletableFuture<Void> prune(List<Scan.Item<String, Receipt>> found, ListState state) {
+  private CompletableFuture<Void> prune(
+      List<Scan.Item<String, RemovalReceipt>> found, NodeListState state) {
     List<NodeId> newestFirst =
         found.stream()
             .sorted(Comparator.comparingLong(item -> -item.version()))
@@ -416,26 +422,28 @@ public final class CatalogStore {
             .distinct()
             .toList();
     List<NodeId> expired =
-        ListState.without(newestFirst, state.all()).stream().skip(MAX_REMOVED).toList();
-    List<Scan.Item<String, Receipt>> obsolete =
+        NodeListState.without(newestFirst, state.all()).stream().skip(MAX_REMOVED).toList();
+    List<Scan.Item<String, RemovalReceipt>> obsolete =
         found.stream()
             .filter(
                 item ->
                     expired.contains(item.value().node())
                         || state.wanted().nodes().contains(item.value().node()))
             .toList();
-    return Futures.each(expired, this::expire)
+    return FutureCombinators.each(expired, this::expire)
         .thenCompose(
-            done -> Futures.each(obsolete, item -> receipts.delete(item.key(), item.version())));
+            done ->
+                FutureCombinators.each(
+                    obsolete, item -> receipts.delete(item.key(), item.version())));
   }
 
   private CompletableFuture<?> expire(NodeId node) {
     return entries()
         .thenCompose(
             all ->
-                Futures.each(
+                FutureCombinators.each(
                     all.keySet(),
-                    id -> change(id, entry -> Entries.released(entry, List.of(node)))))
+                    id -> change(id, entry -> CatalogTransitions.released(entry, List.of(node)))))
         .thenCompose(done -> levels.delete(node.value()));
   }
 }

@@ -1,19 +1,19 @@
 package io.quorate.consensus.catalog;
 
 import io.quorate.consensus.raft.client.ClientService;
-import io.quorate.consensus.raft.client.NodeQueries;
+import io.quorate.consensus.raft.client.NodeQueryClient;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.remote.RequestTimeouts;
 import io.quorate.core.remote.Result;
+import io.quorate.core.status.ClusterSurvey;
 import io.quorate.core.status.NodeStatus;
-import io.quorate.core.status.StatusCodec;
-import io.quorate.core.status.Survey;
+import io.quorate.core.status.StatusReportCodec;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -31,7 +31,7 @@ public final class NodeObserver {
   private final Environment environment;
   private final Admin admin;
   private final RequestTimeouts timeouts;
-  private final NodeQueries queries;
+  private final NodeQueryClient queries;
 
   /** The time of the first of a node's consecutive unanswered requests. */
   private final SortedMap<NodeId, Long> unreachableSinceNanos = new ConcurrentSkipListMap<>();
@@ -39,23 +39,23 @@ public final class NodeObserver {
   public NodeObserver(Environment environment, Admin admin) {
     this.environment = environment;
     this.admin = admin;
-    this.queries = new NodeQueries(environment);
+    this.queries = new NodeQueryClient(environment);
     this.timeouts = new RequestTimeouts(environment.clock(), Duration.ofSeconds(3));
   }
 
   /** The status of {@code nodes} and all their components. Never fails. */
-  public CompletableFuture<Survey> survey(Collection<NodeId> nodes) {
+  public CompletableFuture<ClusterSurvey> survey(Collection<NodeId> nodes) {
     return survey(nodes, Report.EMPTY);
   }
 
   /** As {@link #survey(Collection)}, with only the components of one kind. */
-  public CompletableFuture<Survey> survey(Collection<NodeId> nodes, String kind) {
+  public CompletableFuture<ClusterSurvey> survey(Collection<NodeId> nodes, String kind) {
     return survey(nodes, Report.of("kind", kind));
   }
 
-  private CompletableFuture<Survey> survey(Collection<NodeId> nodes, Report request) {
-    return Futures.values(nodes.stream().map(node -> ask(node, request)).toList())
-        .thenApply(all -> new Survey(all, environment.self().value()));
+  private CompletableFuture<ClusterSurvey> survey(Collection<NodeId> nodes, Report request) {
+    return FutureCombinators.values(nodes.stream().map(node -> ask(node, request)).toList())
+        .thenApply(all -> new ClusterSurvey(all, environment.self().value()));
   }
 
   private CompletableFuture<NodeStatus> ask(NodeId node, Report request) {
@@ -71,11 +71,11 @@ public final class NodeObserver {
                 unreachableSinceNanos.putIfAbsent(node, environment.clock().monotonicNanos());
               }
               return failure == null
-                  ? StatusCodec.node(report.toMap())
-                  : StatusCodec.missing(
+                  ? StatusReportCodec.node(report.toMap())
+                  : StatusReportCodec.missing(
                       node.value(),
                       answered ? NodeStatus.State.OLDER : NodeStatus.State.SILENT,
-                      Failures.reason(failure));
+                      FailureInspector.reason(failure));
             });
   }
 
@@ -98,7 +98,7 @@ public final class NodeObserver {
    * Cheaper than a survey, and every release answers it.
    */
   public CompletableFuture<?> probe(NodeId node, List<String> groups) {
-    return Futures.each(groups, group -> probe(node, group));
+    return FutureCombinators.each(groups, group -> probe(node, group));
   }
 
   private CompletableFuture<Void> probe(NodeId node, String group) {

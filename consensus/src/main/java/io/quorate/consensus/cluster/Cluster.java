@@ -8,12 +8,12 @@ import io.quorate.consensus.election.LeaderElection;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.RaftStatus;
-import io.quorate.consensus.replica.Ends;
+import io.quorate.consensus.replica.FinalFailureClassifier;
 import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.consensus.sharded.ShardedStore;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.StoreOptions;
-import io.quorate.consensus.time.Spans;
+import io.quorate.consensus.time.DurationClamp;
 import io.quorate.consensus.topic.ReplicatedTopics;
 import io.quorate.consensus.topic.TopicsOptions;
 import io.quorate.core.AgreedValue;
@@ -23,13 +23,13 @@ import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Admin;
+import io.quorate.core.callback.BlockingWaitGuard;
 import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.JointEnd;
+import io.quorate.core.callback.CompositeTermination;
 import io.quorate.core.callback.LateRegistration;
 import io.quorate.core.callback.OwnedComponents;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.callback.Waits;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.JobRecord;
@@ -37,8 +37,8 @@ import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.identity.CheckedEnvironment;
-import io.quorate.core.identity.Identity;
-import io.quorate.core.status.Kinds;
+import io.quorate.core.identity.ClusterIdentityGate;
+import io.quorate.core.status.ComponentKinds;
 import io.quorate.core.transport.Address;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -83,12 +83,12 @@ public final class Cluster implements ClusterNode, Lifecycle {
   private final Coordination coordination;
   private final StoreOptions stores;
   private final Scope scope;
-  private final Founding founding;
-  private final NodeEntries entries;
+  private final GroupBootstrap founding;
+  private final NodeAddressRegistry entries;
   private final ClusterContext context;
   private final OpenComponents components;
   private final ClusterOperations operations;
-  private final JointEnd end;
+  private final CompositeTermination end;
 
   /** Completes when this node has entries of the cluster's log. */
   private final CompletableFuture<Void> begun;
@@ -107,19 +107,19 @@ public final class Cluster implements ClusterNode, Lifecycle {
 
   private Cluster(Raft raft, Coordination coordination, ClusterOptions options) {
     Environment environment = raft.environment();
-    Identity identity = Identity.of(environment);
+    ClusterIdentityGate identity = ClusterIdentityGate.of(environment);
     if (raft.options().durable()) {
       identity.load(environment.storage());
     }
-    Founding.Start start = Founding.Start.of(options, environment);
+    GroupBootstrap.Start start = GroupBootstrap.Start.of(options, environment);
     this.raft = raft;
     this.coordination = coordination;
     this.stores = options.stores();
     this.scope = new Scope(environment.eventLoop(LOOP), environment.clock(), "the cluster");
     Admin admin = Admin.of(environment);
     NodeObserver observer = new NodeObserver(environment, admin);
-    this.founding = new Founding(coordination, scope, identity, admin);
-    this.entries = new NodeEntries(coordination, scope, founding, observer);
+    this.founding = new GroupBootstrap(coordination, scope, identity, admin);
+    this.entries = new NodeAddressRegistry(coordination, scope, founding, observer);
     CatalogAgent catalog = new CatalogAgent(raft, coordination.all(), observer, scope);
     this.context =
         new ClusterContext(
@@ -127,12 +127,12 @@ public final class Cluster implements ClusterNode, Lifecycle {
     this.components = new OpenComponents(context);
     StoreMaintainer maintainer = new StoreMaintainer(context, components, this);
     this.operations = new ClusterOperations(context, components, maintainer, start.founders());
-    this.end = new JointEnd(environment);
+    this.end = new CompositeTermination(environment);
     end.onFailure(operations::failed);
     end.failWith(coordination.ended());
     identity.join(new IdentityMember());
-    AgreedIdentity agreedId =
-        new AgreedIdentity(context, start.checksum(), raft.options().durable());
+    ClusterIdAgreement agreedId =
+        new ClusterIdAgreement(context, start.checksum(), raft.options().durable());
     this.begun = raft.ready().thenCompose(opened -> founding.begin(start));
     this.joined =
         begun
@@ -143,9 +143,11 @@ public final class Cluster implements ClusterNode, Lifecycle {
                         entries.begin(agreedId.hasOriginalFounders()),
                         components.begin(maintainer)));
     components.await(
-        Kinds.COORDINATION_GROUP, () -> joined.thenCompose(member -> coordination.ready()));
-    Registration calls = FounderCalls.start(context, start);
-    Registration report = admin.register(Kinds.CLUSTER.kind(), Kinds.CLUSTER.name(), operations);
+        ComponentKinds.COORDINATION_GROUP,
+        () -> joined.thenCompose(member -> coordination.ready()));
+    Registration calls = InitialMemberProber.start(context, start);
+    Registration report =
+        admin.register(ComponentKinds.CLUSTER.kind(), ComponentKinds.CLUSTER.name(), operations);
     closeInOrder(
         () -> {
           scope.close();
@@ -186,7 +188,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
     };
   }
 
-  private final class IdentityMember implements Identity.Member {
+  private final class IdentityMember implements ClusterIdentityGate.Member {
     @Override
     public boolean hasLeader() {
       return coordination.node().status().leader().isPresent();
@@ -254,7 +256,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
 
   private static Cluster openOn(Environment environment, ClusterOptions options) {
     if (options.raft().durable()) {
-      Identity.of(environment).load(environment.storage());
+      ClusterIdentityGate.of(environment).load(environment.storage());
     }
     Raft raft = Raft.open(environment, options.raft());
     Coordination coordination = Coordination.open(raft, List.of(), options.stores());
@@ -326,7 +328,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
   public CompletableFuture<Void> ready() {
     CompletableFuture<Void> ready = asMember(components.readiness());
     end.failing(ready);
-    return Reply.of(environment(), ready);
+    return ReplyFuture.of(environment(), ready);
   }
 
   /** Runs {@code next} once this node has joined. Fails if the node was removed. */
@@ -338,7 +340,8 @@ public final class Cluster implements ClusterNode, Lifecycle {
   }
 
   private <T> CompletableFuture<T> repeat(Supplier<CompletableFuture<T>> step) {
-    return scope.repeat(step, Startup.RULE.after(failure -> !Ends.isHopeless(failure)));
+    return scope.repeat(
+        step, ComponentStartup.RULE.after(failure -> !FinalFailureClassifier.isHopeless(failure)));
   }
 
   /** The strongly consistent store called {@code name}; see {@link Coordination#store}. */
@@ -356,7 +359,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
       String name, Codec<K> keys, Codec<V> values, ShardOptions options) {
     Objects.requireNonNull(options, "options");
     ShardedStore<K, V> store = ShardedStore.open(raft, name, agreed(name), keys, values, stores);
-    ClusterShards shards = new ClusterShards(store, name, options, context);
+    ShardedStoreComponent shards = new ShardedStoreComponent(store, name, options, context);
     if (!adopt(new ComponentId("sharded", name), shards).isMaintained()) {
       end.await(store.ended());
     }
@@ -405,7 +408,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
    * once its state machine has answered a linearizable read.
    */
   public void follow(RaftNode<?, ?, ?> group) {
-    follow(Objects.requireNonNull(group, "group"), () -> Founding.firstRead(group));
+    follow(Objects.requireNonNull(group, "group"), () -> GroupBootstrap.firstRead(group));
   }
 
   private void follow(RaftNode<?, ?, ?> group, Supplier<CompletableFuture<Void>> answers) {
@@ -428,7 +431,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
 
   @Override
   public CompletableFuture<List<ListedNode>> listedNodes() {
-    return Reply.of(
+    return ReplyFuture.of(
         environment(),
         asMember(components::declarations)
             .thenCompose(stored -> repeat(() -> nodes().current().thenCompose(entries::describe))));
@@ -450,7 +453,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
    * @since 0.2.0
    */
   public CompletableFuture<Catalog> catalog() {
-    return Reply.ofSteps(environment(), () -> operations.requests().list());
+    return ReplyFuture.ofSteps(environment(), () -> operations.requests().list());
   }
 
   /**
@@ -466,8 +469,8 @@ public final class Cluster implements ClusterNode, Lifecycle {
    */
   public CompletableFuture<Void> drop(ComponentId id, Duration timeout) {
     Objects.requireNonNull(id, "id");
-    Spans.requirePositive("timeout", timeout);
-    return Reply.ofSteps(environment(), () -> operations.requests().drop(id, false, timeout));
+    DurationClamp.requirePositive("timeout", timeout);
+    return ReplyFuture.ofSteps(environment(), () -> operations.requests().drop(id, false, timeout));
   }
 
   @Override
@@ -477,7 +480,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
 
   @Override
   public CompletableFuture<SortedSet<NodeId>> holders(ComponentId id) {
-    return Reply.ofSteps(
+    return ReplyFuture.ofSteps(
         environment(), () -> context.catalog().holders(Objects.requireNonNull(id, "id")));
   }
 
@@ -493,7 +496,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
       throw new IllegalArgumentException(
           "value must have at most " + MAX_LABEL_LENGTH + " characters, had " + value.length());
     }
-    return Reply.of(environment(), entries.label(name, value));
+    return ReplyFuture.of(environment(), entries.label(name, value));
   }
 
   /**
@@ -557,7 +560,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
    * Blocks for up to 30 seconds.
    */
   public void drain() {
-    long nanos = Waits.areAllowed(environment()) ? OwnedComponents.WORK_NANOS : 0;
+    long nanos = BlockingWaitGuard.areAllowed(environment()) ? OwnedComponents.WORK_NANOS : 0;
     OwnedComponents.of(environment()).endUpTo(ClosingStage.JOBS, nanos, environment());
   }
 

@@ -6,17 +6,17 @@ import io.quorate.consensus.coordination.Coordination;
 import io.quorate.core.Environment;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.identity.Identity;
+import io.quorate.core.identity.ClusterIdentityGate;
 
 /** The services that the parts of one {@link Cluster} share. */
 record ClusterContext(
     Coordination coordination,
     Scope scope,
-    Identity identity,
+    ClusterIdentityGate identity,
     Admin admin,
     NodeObserver observer,
-    Founding founding,
-    NodeEntries nodes,
+    GroupBootstrap founding,
+    NodeAddressRegistry nodes,
     CatalogAgent catalog) {
   Environment environment() {
     return coordination.all().environment();

@@ -1,6 +1,6 @@
 package io.quorate.consensus.cluster;
 
-import io.quorate.consensus.catalog.CatalogRequests;
+import io.quorate.consensus.catalog.CatalogRequestHandler;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
@@ -11,11 +11,11 @@ import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Phase;
 import io.quorate.core.cluster.ListedNode;
-import io.quorate.core.status.Aspect;
-import io.quorate.core.status.Condition;
-import io.quorate.core.status.Detail;
-import io.quorate.core.status.Status;
-import io.quorate.core.status.StatusCodec;
+import io.quorate.core.status.ComponentDetail;
+import io.quorate.core.status.ComponentStatus;
+import io.quorate.core.status.HealthAspect;
+import io.quorate.core.status.HealthCondition;
+import io.quorate.core.status.StatusReportCodec;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -44,7 +44,7 @@ final class ClusterOperations implements Operable, ReadCheck {
 
   private final ClusterContext context;
   private final OpenComponents components;
-  private final CatalogRequests requests;
+  private final CatalogRequestHandler requests;
   private final StoreMaintainer maintainer;
   private final ReadMonitor reads;
   private final SortedSet<NodeId> founders;
@@ -69,7 +69,7 @@ final class ClusterOperations implements Operable, ReadCheck {
     this.founders = founders;
 
     this.requests =
-        new CatalogRequests(
+        new CatalogRequestHandler(
             context.catalog(), context.coordination().all(), context.observer(), context.scope());
     this.ledNanos = context.scope().nowNanos();
     context
@@ -82,7 +82,7 @@ final class ClusterOperations implements Operable, ReadCheck {
             });
   }
 
-  CatalogRequests requests() {
+  CatalogRequestHandler requests() {
     return requests;
   }
 
@@ -107,8 +107,8 @@ final class ClusterOperations implements Operable, ReadCheck {
   }
 
   private boolean isMember() {
-    Detail.Standing now = standing();
-    return now == Detail.Standing.MEMBER || now == Detail.Standing.CUT_OFF;
+    ComponentDetail.Standing now = standing();
+    return now == ComponentDetail.Standing.MEMBER || now == ComponentDetail.Standing.CUT_OFF;
   }
 
   private void noteLeader() {
@@ -117,22 +117,22 @@ final class ClusterOperations implements Operable, ReadCheck {
     }
   }
 
-  private Detail.Standing standing() {
+  private ComponentDetail.Standing standing() {
     noteLeader();
     NodeId self = context.environment().self();
     List<ListedNode> listed = context.nodes().latest();
     if (closing) {
-      return Detail.Standing.CLOSING;
+      return ComponentDetail.Standing.CLOSING;
     } else if (listed.isEmpty()) {
-      return Detail.Standing.JOINING;
+      return ComponentDetail.Standing.JOINING;
     } else if (!context.founding().members().contains(self)) {
-      return Detail.Standing.REMOVED;
+      return ComponentDetail.Standing.REMOVED;
     } else if (listed.stream().noneMatch(node -> node.id().equals(self))) {
-      return Detail.Standing.LEAVING;
+      return ComponentDetail.Standing.LEAVING;
     }
     return context.scope().nowNanos() - ledNanos > limitNanos()
-        ? Detail.Standing.CUT_OFF
-        : Detail.Standing.MEMBER;
+        ? ComponentDetail.Standing.CUT_OFF
+        : ComponentDetail.Standing.MEMBER;
   }
 
   /** The time for which this node may be without a leader, or without a successful read. */
@@ -151,11 +151,11 @@ final class ClusterOperations implements Operable, ReadCheck {
     return maintainer.describe().thenApply(this::report);
   }
 
-  private Report report(Detail.Closed closed) {
-    List<Startup> startups = components.startups();
+  private Report report(ComponentDetail.Closed closed) {
+    List<ComponentStartup> startups = components.startups();
     Map<ComponentId, String> awaited = new LinkedHashMap<>(components.refusals());
     startups.stream()
-        .filter(Startup::isAwaited)
+        .filter(ComponentStartup::isAwaited)
         .forEach(each -> awaited.put(each.id(), each.reason()));
     String reason =
         closing
@@ -164,22 +164,25 @@ final class ClusterOperations implements Operable, ReadCheck {
                 .findFirst()
                 .map(first -> first.getKey() + ": " + first.getValue())
                 .orElse("");
-    Detail detail =
-        new Detail.Cluster(
+    ComponentDetail detail =
+        new ComponentDetail.Cluster(
             standing(),
-            Status.names(founders),
-            Stream.concat(startups.stream().map(Startup::id), closed.maintained().stream())
+            ComponentStatus.names(founders),
+            Stream.concat(startups.stream().map(ComponentStartup::id), closed.maintained().stream())
                 .toList(),
             List.copyOf(awaited.keySet()),
-            startups.stream().filter(Startup::isPending).map(Startup::id).toList(),
+            startups.stream()
+                .filter(ComponentStartup::isPending)
+                .map(ComponentStartup::id)
+                .toList(),
             summary(context.catalog().latest()),
             reads.state(),
             closed);
     return Report.from(
-        StatusCodec.encode(
-            Status.of(knownNodes(), detail)
+        StatusReportCodec.encode(
+            ComponentStatus.of(knownNodes(), detail)
                 .withFailure(failure)
-                .with(Aspect.SERVING, Condition.of(reason.isEmpty(), reason))));
+                .with(HealthAspect.SERVING, HealthCondition.of(reason.isEmpty(), reason))));
   }
 
   /**
@@ -204,7 +207,7 @@ final class ClusterOperations implements Operable, ReadCheck {
   public CompletableFuture<Report> act(String action, Report arguments) {
     return switch (action) {
       case "catalog" ->
-          requests.list().thenApply(StatusCodec::encodeCatalog).thenApply(Report::from);
+          requests.list().thenApply(StatusReportCodec::encodeCatalog).thenApply(Report::from);
       case "accept-loss" ->
           requests
               .acceptLoss(

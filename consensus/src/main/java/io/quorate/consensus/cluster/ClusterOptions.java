@@ -3,12 +3,12 @@ package io.quorate.consensus.cluster;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.store.StoreOptions;
-import io.quorate.consensus.time.Spans;
+import io.quorate.consensus.time.DurationClamp;
 import io.quorate.consensus.topic.TopicsOptions;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.Text;
-import io.quorate.core.identity.Identity;
+import io.quorate.core.identity.ClusterIdentityGate;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.TlsOptions;
 import io.quorate.core.transport.TransportOptions;
@@ -59,7 +59,7 @@ public record ClusterOptions(
     }
     Objects.requireNonNull(raft, "raft");
     Objects.requireNonNull(topics, "topics");
-    removalAfter.ifPresent(time -> Spans.requirePositive("removalAfter", time));
+    removalAfter.ifPresent(time -> DurationClamp.requirePositive("removalAfter", time));
     Objects.requireNonNull(stores, "stores");
     addresses = List.copyOf(addresses);
     List<Address> peers = environment.transport().peers().orElse(List.of());
@@ -88,7 +88,7 @@ public record ClusterOptions(
    * @since 0.2.0
    */
   public static ClusterOptions of(Raft raft, Collection<NodeId> founders) {
-    Identity.Settings node = Identity.of(raft.environment()).settings();
+    ClusterIdentityGate.Settings node = ClusterIdentityGate.of(raft.environment()).settings();
     EnvironmentOptions environment =
         EnvironmentOptions.of(raft.self(), node.name().isEmpty() ? "quorate" : node.name())
             .withPeers(node.peers());

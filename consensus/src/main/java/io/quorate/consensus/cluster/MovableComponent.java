@@ -1,6 +1,6 @@
 package io.quorate.consensus.cluster;
 
-import io.quorate.consensus.catalog.ReleasedLayout;
+import io.quorate.consensus.catalog.LegacyComponentLayout;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Spec;
@@ -19,7 +19,7 @@ record MovableComponent(ComponentId id, Operable.Movable store) implements Clust
 
   @Override
   public Spec spec() {
-    return Spec.of(ReleasedLayout.specOf(id).data());
+    return Spec.of(LegacyComponentLayout.specOf(id).data());
   }
 
   @Override

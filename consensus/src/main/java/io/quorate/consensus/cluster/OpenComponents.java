@@ -1,14 +1,14 @@
 package io.quorate.consensus.cluster;
 
-import io.quorate.consensus.catalog.Convergence;
+import io.quorate.consensus.catalog.ComponentMover;
 import io.quorate.consensus.coordination.NodeList;
 import io.quorate.consensus.raft.RaftNode;
-import io.quorate.consensus.replica.Ends;
+import io.quorate.consensus.replica.FinalFailureClassifier;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.Registration;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.callback.CallbackRoutes;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
@@ -38,7 +38,7 @@ final class OpenComponents {
 
   private final ClusterContext context;
   private final SortedMap<ComponentId, Open> open = new ConcurrentSkipListMap<>();
-  private final List<Startup> startups = new CopyOnWriteArrayList<>();
+  private final List<ComponentStartup> startups = new CopyOnWriteArrayList<>();
 
   /** The last refusal of each component that the catalog has refused since it was opened. */
   private final SortedMap<ComponentId, String> refusals = new ConcurrentSkipListMap<>();
@@ -148,7 +148,7 @@ final class OpenComponents {
                 Optional.ofNullable(open.get(id))
                     .map(its -> its.component.ready())
                     .orElse(CompletableFuture.allOf()),
-            Startup.RULE.after(failure -> !Ends.isFinal(failure)));
+            ComponentStartup.RULE.after(failure -> !FinalFailureClassifier.isFinal(failure)));
   }
 
   /**
@@ -170,7 +170,7 @@ final class OpenComponents {
       return added;
     }
     refusals.remove(id);
-    Futures.pipe(
+    FutureCombinators.pipe(
         context
             .catalog()
             .declare(id, spec, added::accepted)
@@ -211,8 +211,9 @@ final class OpenComponents {
             spec.withValues(
                 Stream.concat(spec.values().stream(), record.stream()).toArray(String[]::new)),
             component);
-    Convergence convergence =
-        new Convergence(context.catalog(), id, component, record.map(context.coordination()::item));
+    ComponentMover convergence =
+        new ComponentMover(
+            context.catalog(), id, component, record.map(context.coordination()::item));
     NodeList list = context.coordination().nodes();
     list.follow(id.toString(), ids -> context.nodes().describe(ids).thenCompose(convergence::to));
     added.own(() -> list.unfollow(id.toString()));
@@ -266,12 +267,13 @@ final class OpenComponents {
 
   /** Completes once the components that are open now are declared or refused. */
   CompletableFuture<Void> declarations() {
-    return Futures.each(open.values(), each -> each.declared.exceptionally(ended -> null));
+    return FutureCombinators.each(
+        open.values(), each -> each.declared.exceptionally(ended -> null));
   }
 
   /** Makes the node's readiness wait for {@code answers}. */
   Registration await(ComponentId id, Supplier<CompletableFuture<?>> answers) {
-    Startup startup = new Startup(context, id, answers);
+    ComponentStartup startup = new ComponentStartup(context, id, answers);
     startups.add(startup);
     context.scope().then(joined, (member, never) -> startup.begin());
     return () -> {
@@ -280,7 +282,7 @@ final class OpenComponents {
     };
   }
 
-  List<Startup> startups() {
+  List<ComponentStartup> startups() {
     return List.copyOf(startups);
   }
 
@@ -291,13 +293,13 @@ final class OpenComponents {
 
   /** A wait for the components that are open now. It fails if the catalog has refused one. */
   Supplier<CompletableFuture<Void>> readiness() {
-    List<Startup> present = startups();
+    List<ComponentStartup> present = startups();
     return () ->
         declarations()
             .thenCompose(
                 declared ->
                     refusals.isEmpty()
-                        ? Futures.each(present, Startup::await)
+                        ? FutureCombinators.each(present, ComponentStartup::await)
                         : CompletableFuture.failedFuture(
                             new IllegalStateException(String.join(". ", refusals.values()))));
   }

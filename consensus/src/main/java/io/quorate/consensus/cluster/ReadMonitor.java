@@ -3,12 +3,12 @@ package io.quorate.consensus.cluster;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.status.Detail;
-import io.quorate.core.status.Kinds;
-import io.quorate.core.status.StatusCodec;
+import io.quorate.core.status.ComponentDetail;
+import io.quorate.core.status.ComponentKinds;
+import io.quorate.core.status.StatusReportCodec;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -65,9 +65,11 @@ final class ReadMonitor {
   }
 
   /** Any thread. */
-  Detail.Reads state() {
+  ComponentDetail.Reads state() {
     Attempts open = attempts;
-    return open == null ? Detail.Reads.ANSWERED : new Detail.Reads(true, open.failure);
+    return open == null
+        ? ComponentDetail.Reads.ANSWERED
+        : new ComponentDetail.Reads(true, open.failure);
   }
 
   /**
@@ -97,7 +99,7 @@ final class ReadMonitor {
 
   private void read(Attempts open) {
     scope.then(
-        Futures.begun(() -> context.coordination().all().get(KEY)),
+        FutureCombinators.begun(() -> context.coordination().all().get(KEY)),
         (found, failure) -> {
           if (failure == null) {
             succeededNanos = scope.nowNanos();
@@ -140,9 +142,9 @@ final class ReadMonitor {
     others.remove(context.environment().self());
     Collections.rotate(others, turn++ * WITNESSES);
     CompletableFuture<Optional<NodeId>> first = new CompletableFuture<>();
-    Report request = Report.of("kind", Kinds.CLUSTER.kind()).with("read", true);
+    Report request = Report.of("kind", ComponentKinds.CLUSTER.kind()).with("read", true);
     scope.then(
-        Futures.each(
+        FutureCombinators.each(
             others.stream().limit(WITNESSES).toList(),
             peer ->
                 context
@@ -160,9 +162,10 @@ final class ReadMonitor {
   }
 
   private static boolean serves(Report node) {
-    return StatusCodec.node(node.toMap())
+    return StatusReportCodec.node(node.toMap())
         .membership()
-        .filter(its -> its.standing() == Detail.Standing.MEMBER && !its.reads().unanswered())
+        .filter(
+            its -> its.standing() == ComponentDetail.Standing.MEMBER && !its.reads().unanswered())
         .isPresent();
   }
 }

@@ -2,7 +2,7 @@ package io.quorate.consensus.cluster;
 
 import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.core.Lifecycle;
-import io.quorate.core.admin.keys.KeyActions;
+import io.quorate.core.admin.keys.KeyActionHandler;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
@@ -27,7 +27,7 @@ record ShardedStoreProvider(Cluster owner) implements StoreProvider {
       // The application keeps the layout elsewhere.
       return CompletableFuture.completedFuture(Optional.empty());
     }
-    Codec<byte[]> bytes = KeyActions.UNKNOWN_CODEC;
+    Codec<byte[]> bytes = KeyActionHandler.UNKNOWN_CODEC;
     // The options apply only to a store without a layout.
     ShardOptions unused = ShardOptions.forNodes(1);
     return cluster

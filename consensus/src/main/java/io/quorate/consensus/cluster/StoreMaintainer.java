@@ -3,7 +3,7 @@ package io.quorate.consensus.cluster;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.ComponentId;
@@ -12,10 +12,10 @@ import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.maintenance.StoreClaims;
 import io.quorate.core.maintenance.StoreProvider;
-import io.quorate.core.status.Detail;
-import io.quorate.core.status.Kinds;
+import io.quorate.core.status.ClusterSurvey;
+import io.quorate.core.status.ComponentDetail;
+import io.quorate.core.status.ComponentKinds;
 import io.quorate.core.status.NodeStatus;
-import io.quorate.core.status.Survey;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
@@ -135,11 +135,11 @@ final class StoreMaintainer {
             .filter(each -> entries.get(each.id).holdsData())
             .toList();
     if (!due.isEmpty()) {
-      CompletableFuture<Survey> members =
-          context.observer().survey(context.founding().members(), Kinds.CLUSTER.kind());
+      CompletableFuture<ClusterSurvey> members =
+          context.observer().survey(context.founding().members(), ComponentKinds.CLUSTER.kind());
       CompletableFuture<Void> paused = new CompletableFuture<>();
       scope.finishAfter(GRACE_NANOS, () -> paused.complete(null));
-      CompletableFuture<Survey> later = paused.thenCompose(done -> members);
+      CompletableFuture<ClusterSurvey> later = paused.thenCompose(done -> members);
       due.forEach(
           each ->
               each.attempt =
@@ -170,10 +170,10 @@ final class StoreMaintainer {
   private Void ended(Closed entry, Throwable failure) {
     entry.nextAttemptNanos = scope.nowNanos() + (failure == null ? RETRY_NANOS : 0);
     // Without a majority, the next attempt decides.
-    if (entry.store.isEmpty() && !(Failures.cause(failure) instanceof OperationException)) {
+    if (entry.store.isEmpty() && !(FailureInspector.cause(failure) instanceof OperationException)) {
       entry.settled = true;
-      if (failure != null && !Failures.reason(failure).equals(entry.lastFailure)) {
-        entry.lastFailure = Failures.reason(failure);
+      if (failure != null && !FailureInspector.reason(failure).equals(entry.lastFailure)) {
+        entry.lastFailure = FailureInspector.reason(failure);
         log.warn(
             "closed store not opened, will retry component={} reason={}",
             entry.id,
@@ -183,7 +183,7 @@ final class StoreMaintainer {
     return null;
   }
 
-  private CompletableFuture<Void> attempt(Closed entry, Survey members) {
+  private CompletableFuture<Void> attempt(Closed entry, ClusterSurvey members) {
     if (!entry.isCurrent()) {
       return CompletableFuture.allOf();
     }
@@ -255,23 +255,23 @@ final class StoreMaintainer {
   }
 
   /** Any thread. */
-  CompletableFuture<Detail.Closed> describe() {
+  CompletableFuture<ComponentDetail.Closed> describe() {
     return scope
         .call(() -> CompletableFuture.completedFuture(describeNow()))
-        .exceptionally(ended -> Detail.Closed.NONE);
+        .exceptionally(ended -> ComponentDetail.Closed.NONE);
   }
 
-  private Detail.Closed describeNow() {
+  private ComponentDetail.Closed describeNow() {
     Catalog catalog = context.catalog().latest();
     track(catalog.entries());
     NodeId self = context.environment().self();
     boolean isMember = context.founding().members().contains(self);
     List<ComponentId> awaited =
         select(each -> isMember && !each.settled && !each.isOlderThan(AWAITED_NANOS));
-    return new Detail.Closed(
+    return new ComponentDetail.Closed(
         List.copyOf(providers.keySet()),
         components.maintained(),
-        isMember && catalog.revision() == 0 ? List.of(Kinds.CLUSTER) : awaited,
+        isMember && catalog.revision() == 0 ? List.of(ComponentKinds.CLUSTER) : awaited,
         select(
             each ->
                 each.store.isEmpty()

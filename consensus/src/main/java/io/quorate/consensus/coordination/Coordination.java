@@ -1,7 +1,7 @@
 package io.quorate.consensus.coordination;
 
 import io.quorate.consensus.catalog.CatalogStore;
-import io.quorate.consensus.catalog.Listing;
+import io.quorate.consensus.catalog.NodeListVersion;
 import io.quorate.consensus.election.DistributedLock;
 import io.quorate.consensus.election.LeaderElection;
 import io.quorate.consensus.raft.Raft;
@@ -10,16 +10,16 @@ import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.SharedCounter;
 import io.quorate.consensus.store.SharedSemaphore;
 import io.quorate.consensus.store.StoreOptions;
-import io.quorate.consensus.store.lease.Handover;
+import io.quorate.consensus.store.lease.LeaseHandoffWait;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
+import io.quorate.core.callback.BlockingWaitGuard;
 import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.Reply;
-import io.quorate.core.callback.Waits;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.codec.Codec;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -78,7 +78,8 @@ public final class Coordination implements Lifecycle {
   private Coordination(ConsistentStore<byte[], byte[]> all, Optional<RaftNode<?, ?, ?>> node) {
     this.all = all;
     this.owners = view("owner/", Codec.STRING, Codec.STRING);
-    ConsistentStore<String, Listing> listings = view(NodeList.PREFIX, Codec.STRING, Listing.CODEC);
+    ConsistentStore<String, NodeListVersion> listings =
+        view(NodeList.PREFIX, Codec.STRING, NodeListVersion.CODEC);
     this.nodes =
         new NodeList(
             listings, GROUP, node, NodeList::votersAmong, Optional.of(new CatalogStore(all)));
@@ -268,7 +269,7 @@ public final class Coordination implements Lifecycle {
    * ended, apart from that of the caller, or after 30 seconds.
    */
   public CompletableFuture<Void> drain() {
-    return Reply.of(all.environment(), jobs.drain());
+    return ReplyFuture.of(all.environment(), jobs.drain());
   }
 
   /**
@@ -303,9 +304,9 @@ public final class Coordination implements Lifecycle {
     OpenCoordination.of(all.environment()).closed(this);
     nodes.close();
     // Running jobs may still need their limits.
-    if (Waits.areAllowed(all.environment()) && jobs.mayWait()) {
-      Waits.await(jobs.stop(), DailyJob.CLOSE_PATIENCE.toNanos());
-      Handover.await(all.environment(), limits.end());
+    if (BlockingWaitGuard.areAllowed(all.environment()) && jobs.mayWait()) {
+      BlockingWaitGuard.await(jobs.stop(), DailyJob.CLOSE_PATIENCE.toNanos());
+      LeaseHandoffWait.await(all.environment(), limits.end());
       closeStore();
     } else {
       jobs.stop().thenCompose(done -> limits.end()).whenComplete((done, failure) -> closeStore());

@@ -1,10 +1,10 @@
 package io.quorate.consensus.coordination;
 
-import io.quorate.consensus.catalog.Listing;
+import io.quorate.consensus.catalog.NodeListVersion;
 import io.quorate.consensus.raft.RaftNode;
-import io.quorate.consensus.replica.OwnKeys;
+import io.quorate.consensus.replica.InternalKeyCodec;
 import io.quorate.core.NodeId;
-import io.quorate.core.rights.Need;
+import io.quorate.core.rights.RequiredRight;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
@@ -14,7 +14,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** The keys of a {@link Coordination}, and the targets to which they belong. Thread-safe. */
-final class CoordinationKeys implements OwnKeys {
+final class CoordinationKeys implements InternalKeyCodec {
   /** All keys with such a prefix belong to one target. */
   private static final Pattern PREFIX = Pattern.compile("(store|semaphore|limit)/[^/]+(?=/)");
 
@@ -56,13 +56,13 @@ final class CoordinationKeys implements OwnKeys {
   }
 
   @Override
-  public List<Need> toRead(String group, byte[] key, boolean whole) {
+  public List<RequiredRight> toRead(String group, byte[] key, boolean whole) {
     String text = textOf(key);
     if (text.startsWith(NodeList.PREFIX) || isBound(key) || whole && text.matches("item/[^/]+")) {
       // Clients need the list and the layouts to find the data, and reports show both.
       return List.of();
     }
-    return List.of(Need.toRead(targetOf(text, whole)));
+    return List.of(RequiredRight.toRead(targetOf(text, whole)));
   }
 
   @Override
@@ -73,20 +73,21 @@ final class CoordinationKeys implements OwnKeys {
   }
 
   @Override
-  public List<Need> toWrite(String group, NodeId peer, byte[] key, Optional<byte[]> value) {
+  public List<RequiredRight> toWrite(
+      String group, NodeId peer, byte[] key, Optional<byte[]> value) {
     String text = textOf(key);
-    if (text.equals(NodeList.PREFIX + Listing.REQUEST)
+    if (text.equals(NodeList.PREFIX + NodeListVersion.REQUEST)
         && value.filter(this::isRequest).isPresent()) {
       return List.of();
-    } else if (text.equals(NodeList.PREFIX + Listing.LIST)
+    } else if (text.equals(NodeList.PREFIX + NodeListVersion.LIST)
         && value.filter(list -> addsOnly(peer, list)).isPresent()) {
-      return List.of(Need.toWrite(Need.ALL));
+      return List.of(RequiredRight.toWrite(RequiredRight.ALL));
     }
-    return List.of(Need.toWrite(targetOf(text, true)));
+    return List.of(RequiredRight.toWrite(targetOf(text, true)));
   }
 
   private boolean isRequest(byte[] value) {
-    return Arrays.equals(value, Listing.CODEC.encode(Listing.of(0, List.of())));
+    return Arrays.equals(value, NodeListVersion.CODEC.encode(NodeListVersion.of(0, List.of())));
   }
 
   /** A new node may add itself. Once rules name the members, it must be one of them. */
@@ -97,7 +98,7 @@ final class CoordinationKeys implements OwnKeys {
     }
     SortedSet<NodeId> nodes = open.status().configuration().members();
     nodes.add(peer);
-    return Listing.CODEC.decode(list).nodes().equals(nodes);
+    return NodeListVersion.CODEC.decode(list).nodes().equals(nodes);
   }
 
   private static String targetOf(String key, boolean whole) {
@@ -107,10 +108,10 @@ final class CoordinationKeys implements OwnKeys {
     if (prefix.lookingAt()) {
       return prefix.group();
     } else if (OF_NODES.matcher(key).lookingAt()) {
-      return Need.NODES;
+      return RequiredRight.NODES;
     } else if (whole && job.matches()) {
       return "job/" + job.group(1);
     }
-    return whole && single.matches() ? single.group(1) : Need.ALL;
+    return whole && single.matches() ? single.group(1) : RequiredRight.ALL;
   }
 }

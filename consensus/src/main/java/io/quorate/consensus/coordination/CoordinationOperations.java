@@ -5,9 +5,9 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.Versioned;
-import io.quorate.consensus.store.access.Backup;
 import io.quorate.consensus.store.access.LocalAccess;
 import io.quorate.consensus.store.access.LocalStores;
+import io.quorate.consensus.store.access.StoreBackupStream;
 import io.quorate.consensus.store.access.StoreOperations;
 import io.quorate.consensus.store.access.StoreRecovery;
 import io.quorate.consensus.store.access.ViewAccess;
@@ -215,7 +215,7 @@ final class CoordinationOperations implements Operable {
 
   @Override
   public CompletableFuture<Long> backup(OutputStream out, Report arguments) {
-    return new Backup(access).write(key -> isOfUser(key) ? key : null, out);
+    return new StoreBackupStream(access).write(key -> isOfUser(key) ? key : null, out);
   }
 
   private static boolean isOfUser(byte[] key) {
@@ -226,7 +226,7 @@ final class CoordinationOperations implements Operable {
 
   @Override
   public CompletableFuture<Long> restore(InputStream in, Report arguments) {
-    return new Backup(access).read(in, chosenBy(arguments));
+    return new StoreBackupStream(access).read(in, chosenBy(arguments));
   }
 
   @Override

@@ -1,18 +1,18 @@
 package io.quorate.consensus.coordination;
 
-import io.quorate.consensus.replica.Ends;
+import io.quorate.consensus.replica.FinalFailureClassifier;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Kept;
-import io.quorate.consensus.store.lease.Handover;
+import io.quorate.consensus.store.lease.LeaseHandoffWait;
 import io.quorate.core.Environment;
 import io.quorate.core.Metrics;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Report;
+import io.quorate.core.callback.BlockingWaitGuard;
 import io.quorate.core.callback.CallbackObserver;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.callback.Waits;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.LocalDate;
@@ -122,13 +122,13 @@ final class DailyJob implements Registration {
   public void close() {
     CompletableFuture<Void> ended = stop();
     if (mayWait()) {
-      Waits.await(ended, CLOSE_PATIENCE.toNanos());
+      BlockingWaitGuard.await(ended, CLOSE_PATIENCE.toNanos());
     }
   }
 
   /** Any thread: returns whether the caller may block until a run has ended. */
   boolean mayWait() {
-    return !isCalledByRun() && Waits.areAllowed(environment);
+    return !isCalledByRun() && BlockingWaitGuard.areAllowed(environment);
   }
 
   boolean isCalledByRun() {
@@ -341,7 +341,7 @@ final class DailyJob implements Registration {
   private void hold(Kept held) {
     running = held;
     // A deleted lock would let another process repeat the run before this one is back in line.
-    Handover.leaveToExpire(held);
+    LeaseHandoffWait.leaveToExpire(held);
     scope.then(held.lost(), (lost, error) -> retake(held));
   }
 
@@ -356,7 +356,7 @@ final class DailyJob implements Registration {
         lock.apply(RETAKE),
         (held, error) -> {
           if (error != null || held.isEmpty()) {
-            if (error == null || !Ends.isFinal(error)) {
+            if (error == null || !FinalFailureClassifier.isFinal(error)) {
               later(RETAKE_PAUSE, () -> retake(lost));
             }
           } else if (running == lost) {
@@ -373,7 +373,7 @@ final class DailyJob implements Registration {
     scope.then(
         history.record(due),
         (version, error) -> {
-          if (error != null && !Ends.isFinal(error)) {
+          if (error != null && !FinalFailureClassifier.isFinal(error)) {
             later(RETRY, () -> end(due));
           } else {
             release();
@@ -388,7 +388,7 @@ final class DailyJob implements Registration {
     running = null;
     held.close();
     if (scope.isClosed()) {
-      Handover.limit(environment, Handover.of(held))
+      LeaseHandoffWait.limit(environment, LeaseHandoffWait.of(held))
           .whenComplete((done, error) -> stopped.complete(null));
     }
   }
@@ -402,12 +402,12 @@ final class DailyJob implements Registration {
   }
 
   private void failed(Throwable error) {
-    if (!Ends.isFinal(error)) {
+    if (!FinalFailureClassifier.isFinal(error)) {
       if (!failing) {
         log.warn(
             "daily job waits until the group answers job={} reason={}",
             name,
-            Failures.cause(error).getMessage());
+            FailureInspector.cause(error).getMessage());
       }
       failing = true;
       lookIn(RETRY);

@@ -1,8 +1,8 @@
 package io.quorate.consensus.coordination;
 
-import io.quorate.consensus.coordination.LimitCore.Need;
-import io.quorate.consensus.coordination.LimitCore.Update;
-import io.quorate.consensus.coordination.LimitUse.Name;
+import io.quorate.consensus.coordination.LimitUsage.Name;
+import io.quorate.consensus.coordination.SharedLimitCore.Need;
+import io.quorate.consensus.coordination.SharedLimitCore.Update;
 import io.quorate.consensus.store.Transaction;
 import java.time.Duration;
 import java.util.Optional;
@@ -62,14 +62,14 @@ final class LimitKeys {
   }
 
   /** Adds {@code update} to {@code next}, on condition that no process has reserved meanwhile. */
-  Transaction<String, Long> reserve(Transaction<String, Long> next, LimitUse use, Update update) {
+  Transaction<String, Long> reserve(Transaction<String, Long> next, LimitUsage use, Update update) {
     requireMark(next, use);
     write(next, use, update);
     return next;
   }
 
   /** Returns whether a {@link #claim} changes no key that another process may have changed. */
-  static boolean allowsClaim(LimitUse use) {
+  static boolean allowsClaim(LimitUsage use) {
     return !use.ownNames().isEmpty() && use.slotCount() < SLOTS && !use.hasFormerKeys();
   }
 
@@ -77,12 +77,12 @@ final class LimitKeys {
    * Adds {@code update} to {@code next}, whatever other processes have reserved meanwhile. Every
    * write of this process changes its name, so a delayed claim cannot replace a later write.
    */
-  Transaction<String, Long> claim(Transaction<String, Long> next, LimitUse use, Update update) {
+  Transaction<String, Long> claim(Transaction<String, Long> next, LimitUsage use, Update update) {
     write(next.ifVersion(keyOf(use.ownNames().get(0)), use.nameVersion()), use, update);
     return next;
   }
 
-  private void write(Transaction<String, Long> next, LimitUse use, Update update) {
+  private void write(Transaction<String, Long> next, LimitUsage use, Update update) {
     mark(next, update.limit());
     addUsed(next, use, update.used());
     if (update.held() > 0) {
@@ -117,14 +117,14 @@ final class LimitKeys {
   }
 
   /** Moves a released reservation into a slot, so that closed limits leave no key behind. */
-  Transaction<String, Long> merge(Transaction<String, Long> next, LimitUse use) {
+  Transaction<String, Long> merge(Transaction<String, Long> next, LimitUsage use) {
     requireMark(next, use);
     mark(next, use.markedLimit());
     addUsed(next, use, use.held());
     return next.delete(HELD + process);
   }
 
-  private static void requireMark(Transaction<String, Long> next, LimitUse use) {
+  private static void requireMark(Transaction<String, Long> next, LimitUsage use) {
     if (use.markVersion() > 0) {
       next.ifVersion(MARK, use.markVersion());
     } else {
@@ -134,10 +134,10 @@ final class LimitKeys {
 
   private void mark(Transaction<String, Long> next, long limit) {
     // The mark outlives every reservation, so its absence proves that no permit is taken.
-    next.put(MARK, limit, reservationTtl(Math.max(periodNanos, LimitCore.IDLE_VALID_NANOS)));
+    next.put(MARK, limit, reservationTtl(Math.max(periodNanos, SharedLimitCore.IDLE_VALID_NANOS)));
   }
 
-  private void addUsed(Transaction<String, Long> next, LimitUse use, long permits) {
+  private void addUsed(Transaction<String, Long> next, LimitUsage use, long permits) {
     if (permits == 0) {
       return;
     }

@@ -1,22 +1,22 @@
 package io.quorate.consensus.coordination;
 
-import static io.quorate.consensus.catalog.Listing.FOLLOWED;
-import static io.quorate.consensus.catalog.Listing.LIST;
-import static io.quorate.consensus.catalog.Listing.PROBLEM;
-import static io.quorate.consensus.catalog.Listing.REQUEST;
+import static io.quorate.consensus.catalog.NodeListVersion.FOLLOWED;
+import static io.quorate.consensus.catalog.NodeListVersion.LIST;
+import static io.quorate.consensus.catalog.NodeListVersion.PROBLEM;
+import static io.quorate.consensus.catalog.NodeListVersion.REQUEST;
 
 import io.quorate.consensus.catalog.CatalogStore;
-import io.quorate.consensus.catalog.ListState;
-import io.quorate.consensus.catalog.Listing;
+import io.quorate.consensus.catalog.NodeListState;
+import io.quorate.consensus.catalog.NodeListVersion;
 import io.quorate.consensus.catalog.NodeObserver;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.raft.admin.GroupOwners;
-import io.quorate.consensus.replica.Ends;
+import io.quorate.consensus.raft.admin.ManagedGroupRegistry;
+import io.quorate.consensus.replica.FinalFailureClassifier;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Transaction;
 import io.quorate.consensus.store.Versioned;
-import io.quorate.consensus.time.Spans;
+import io.quorate.consensus.time.DurationClamp;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
@@ -24,18 +24,18 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.LateRegistration;
-import io.quorate.core.callback.Repetition;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.status.Detail;
-import io.quorate.core.status.Judge;
-import io.quorate.core.status.Kinds;
-import io.quorate.core.status.Status;
-import io.quorate.core.status.StatusCodec;
+import io.quorate.core.status.ComponentDetail;
+import io.quorate.core.status.ComponentKinds;
+import io.quorate.core.status.ComponentStatus;
+import io.quorate.core.status.HealthEvaluator;
+import io.quorate.core.status.StatusReportCodec;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -77,7 +77,7 @@ public final class NodeList implements AutoCloseable {
   /** The number of voters for a group in which every node votes. */
   public static final int ALL = Integer.MAX_VALUE;
 
-  static final String PREFIX = ListState.PREFIX;
+  static final String PREFIX = NodeListState.PREFIX;
   static final String LOOP = "node-list";
 
   private static final Logger log = LoggerFactory.getLogger(NodeList.class);
@@ -100,7 +100,7 @@ public final class NodeList implements AutoCloseable {
     CompletableFuture<?> use(SortedSet<NodeId> nodes);
   }
 
-  private final ConsistentStore<String, Listing> store;
+  private final ConsistentStore<String, NodeListVersion> store;
   private final String groupName;
   private final Scope scope;
   private final NodeObserver observer;
@@ -116,7 +116,7 @@ public final class NodeList implements AutoCloseable {
   private final List<Registration> owned = new CopyOnWriteArrayList<>();
 
   NodeList(
-      ConsistentStore<String, Listing> store,
+      ConsistentStore<String, NodeListVersion> store,
       String groupName,
       Optional<RaftNode<?, ?, ?>> group,
       IntUnaryOperator minVoters,
@@ -131,11 +131,14 @@ public final class NodeList implements AutoCloseable {
     this.observer = new NodeObserver(store.environment(), Admin.of(store.environment()));
     this.driver = group.map(own -> new ReconcilerDriver(store, catalog, scope, minVoters));
     if (group.isPresent()) {
-      owned.add(GroupOwners.of(store.environment()).own(group.get(), this::changeOwnGroup));
+      owned.add(
+          ManagedGroupRegistry.of(store.environment()).own(group.get(), this::changeOwnGroup));
       owned.add(
           Admin.of(store.environment())
               .register(
-                  "list", groupName, new ListOperations(this, store.environment().transport())));
+                  "list",
+                  groupName,
+                  new NodeListOperations(this, store.environment().transport())));
     }
   }
 
@@ -155,8 +158,8 @@ public final class NodeList implements AutoCloseable {
         viewOf(store), member.group(), Optional.of(member), listed -> voters, Optional.empty());
   }
 
-  private static ConsistentStore<String, Listing> viewOf(ConsistentStore<String, ?> store) {
-    return store.view(PREFIX, Codec.STRING, Listing.CODEC);
+  private static ConsistentStore<String, NodeListVersion> viewOf(ConsistentStore<String, ?> store) {
+    return store.view(PREFIX, Codec.STRING, NodeListVersion.CODEC);
   }
 
   /** Four voters survive no more failures than three, and more than five slow down each write. */
@@ -196,7 +199,7 @@ public final class NodeList implements AutoCloseable {
    * Completes once the request is stored.
    */
   public CompletableFuture<Void> reapply() {
-    return Reply.of(
+    return ReplyFuture.of(
         store.environment(),
         listing(scope.nowNanos() + FIRST_LIST.toNanos())
             .thenCompose(found -> replace(found, found.value().nodes()))
@@ -204,12 +207,13 @@ public final class NodeList implements AutoCloseable {
   }
 
   /** Writes the next list. Changes of the nodes relieve full disks, so they may use the reserve. */
-  private CompletableFuture<Boolean> replace(Versioned<Listing> found, SortedSet<NodeId> nodes) {
+  private CompletableFuture<Boolean> replace(
+      Versioned<NodeListVersion> found, SortedSet<NodeId> nodes) {
     return store
         .transaction()
         .evenIfFull()
         .ifVersion(LIST, found.version())
-        .put(LIST, Listing.of(found.value().number() + 1, nodes))
+        .put(LIST, NodeListVersion.of(found.value().number() + 1, nodes))
         .commit()
         .thenApply(Transaction.Outcome::held);
   }
@@ -240,10 +244,10 @@ public final class NodeList implements AutoCloseable {
 
   private void follow(String name, RaftNode<?, ?, ?> member, IntUnaryOperator voters) {
     Objects.requireNonNull(member, "member");
-    follow(name, new GroupMembers(member, voters, observer, groupName));
+    follow(name, new RaftGroupComponent(member, voters, observer, groupName));
     if (group.isPresent()) {
       owned.add(
-          GroupOwners.of(store.environment())
+          ManagedGroupRegistry.of(store.environment())
               .own(member, (in, out, patience, direct) -> changeFor(in, out, patience)));
     }
   }
@@ -254,7 +258,7 @@ public final class NodeList implements AutoCloseable {
       SortedSet<NodeId> leaving,
       Duration patience,
       Supplier<CompletableFuture<Void>> direct) {
-    Spans.requirePositive("patience", patience);
+    DurationClamp.requirePositive("patience", patience);
     return store
         .get(LIST, Read.LOCAL)
         .thenCompose(
@@ -269,17 +273,17 @@ public final class NodeList implements AutoCloseable {
 
   /** The list as this node knows it, with the reason why a component does not follow yet. */
   CompletableFuture<Report> report() {
-    return ListState.read(store, Read.LOCAL)
+    return NodeListState.read(store, Read.LOCAL)
         .thenApply(
             list -> {
-              Detail detail =
-                  new Detail.Membership(
+              ComponentDetail detail =
+                  new ComponentDetail.Membership(
                       list.isChanging(),
                       list.get(PROBLEM).problem(),
                       List.copyOf(list.followed().components()));
               return Report.from(
-                  StatusCodec.encode(
-                      Status.of(list.wanted().nodes(), detail).withGroup(groupName)));
+                  StatusReportCodec.encode(
+                      ComponentStatus.of(list.wanted().nodes(), detail).withGroup(groupName)));
             });
   }
 
@@ -291,14 +295,14 @@ public final class NodeList implements AutoCloseable {
    * @since 0.2.0
    */
   public void removeUnreachable(Duration limit, Supplier<List<ListedNode>> nodes) {
-    Spans.requirePositive("limit", limit);
+    DurationClamp.requirePositive("limit", limit);
     Objects.requireNonNull(nodes, "nodes");
     driver.ifPresent(own -> own.evict(new ReconcilerDriver.Eviction(limit, nodes)));
   }
 
   /** The listed nodes. */
   public CompletableFuture<SortedSet<NodeId>> current() {
-    return Reply.of(
+    return ReplyFuture.of(
         store.environment(),
         listing(scope.nowNanos() + FIRST_LIST.toNanos()).thenApply(found -> found.value().nodes()));
   }
@@ -311,7 +315,7 @@ public final class NodeList implements AutoCloseable {
   public Registration listen(Consumer<? super SortedSet<NodeId>> listener) {
     Objects.requireNonNull(listener, "listener");
     AtomicReference<SortedSet<NodeId>> last = new AtomicReference<>();
-    Consumer<Listing> distinct =
+    Consumer<NodeListVersion> distinct =
         listing -> {
           if (!listing.nodes().equals(last.getAndSet(listing.nodes()))) {
             listener.accept(listing.nodes());
@@ -321,7 +325,8 @@ public final class NodeList implements AutoCloseable {
     return LateRegistration.after(
         scope.repeat(
             this::current,
-            Repetition.pausing(POLL_NANOS, POLL_NANOS).after(failure -> !Ends.isFinal(failure))),
+            StepRetryRule.pausing(POLL_NANOS, POLL_NANOS)
+                .after(failure -> !FinalFailureClassifier.isFinal(failure))),
         present -> store.item(LIST).watch(distinct),
         closed -> log.debug("list of nodes not watched", closed));
   }
@@ -397,7 +402,7 @@ public final class NodeList implements AutoCloseable {
   }
 
   private CompletableFuture<Void> change(Edit edit, Duration patience) {
-    Spans.requirePositive("patience", patience);
+    DurationClamp.requirePositive("patience", patience);
     NodeId self = store.environment().self();
     if (group.isEmpty() || edit.applyTo(List.of(self)).contains(self)) {
       return new Call(edit, patience).run();
@@ -433,19 +438,19 @@ public final class NodeList implements AutoCloseable {
     private final Duration patience;
     private final long deadlineNanos;
 
-    private final Reply<Void> reply = new Reply<>(store.environment());
+    private final ReplyFuture<Void> reply = new ReplyFuture<>(store.environment());
 
     /** True once the list may contain the change. */
     private volatile boolean written;
 
     /** Empty unless nodes leave a list that has a catalog. */
-    private volatile Optional<Departure> departure = Optional.empty();
+    private volatile Optional<NodeRemovalCheck> departure = Optional.empty();
 
     Call(Edit edit, Duration patience) {
       this.edit = edit;
       this.joining = edit.joining;
       this.patience = patience;
-      this.deadlineNanos = scope.nowNanos() + Spans.countable(patience).toNanos();
+      this.deadlineNanos = scope.nowNanos() + DurationClamp.countable(patience).toNanos();
     }
 
     CompletableFuture<Void> run() {
@@ -465,7 +470,7 @@ public final class NodeList implements AutoCloseable {
           .thenCompose(followed -> repeat(this::requireRunning))
           .thenCompose(runs -> repeat(this::requireJoined))
           .thenCompose(joined -> requireReceipts())
-          .exceptionally(failure -> failed(Failures.cause(failure)))
+          .exceptionally(failure -> failed(FailureInspector.cause(failure)))
           .whenComplete(reply::settle);
       return reply;
     }
@@ -478,9 +483,9 @@ public final class NodeList implements AutoCloseable {
               reply.isDone()
                   ? CompletableFuture.failedFuture(new CancellationException())
                   : step.get(),
-          Repetition.pausing(POLL_NANOS, POLL_NANOS)
+          StepRetryRule.pausing(POLL_NANOS, POLL_NANOS)
               .within(deadlineNanos - scope.nowNanos())
-              .after(failure -> !reply.isDone() && !Ends.isHopeless(failure)));
+              .after(failure -> !reply.isDone() && !FinalFailureClassifier.isHopeless(failure)));
     }
 
     /** Waits until a new node runs, so that a wrong name changes nothing. */
@@ -502,7 +507,7 @@ public final class NodeList implements AutoCloseable {
                         + " has not opened its coordination within "
                         + patience
                         + ", so the nodes have not changed: "
-                        + Failures.cause(failure).getMessage()
+                        + FailureInspector.cause(failure).getMessage()
                         + ". If it runs, name a member among its peers, or give its address",
                     failure);
               });
@@ -512,15 +517,15 @@ public final class NodeList implements AutoCloseable {
     private CompletableFuture<Void> checkDeparture(SortedSet<NodeId> listed) {
       SortedSet<NodeId> next = edit.applyTo(listed);
       List<NodeId> leaving =
-          edit.exactly.isPresent() ? ListState.without(listed, next) : edit.leaving;
+          edit.exactly.isPresent() ? NodeListState.without(listed, next) : edit.leaving;
       if (catalog.isEmpty() || leaving.isEmpty() || next.isEmpty()) {
         return CompletableFuture.allOf();
       }
-      Departure own = new Departure(catalog.get(), observer, leaving, next);
+      NodeRemovalCheck own = new NodeRemovalCheck(catalog.get(), observer, leaving, next);
       departure = Optional.of(own);
       return scope.repeat(
           () -> own.requirePossible(listed),
-          Repetition.pausing(POLL_NANOS, 5 * POLL_NANOS)
+          StepRetryRule.pausing(POLL_NANOS, 5 * POLL_NANOS)
               .within(Math.min(OPENING_NANOS, deadlineNanos - scope.nowNanos())));
     }
 
@@ -541,7 +546,7 @@ public final class NodeList implements AutoCloseable {
       return listing(deadlineNanos)
           .thenCompose(
               found -> {
-                Listing now = found.value();
+                NodeListVersion now = found.value();
                 SortedSet<NodeId> next = edit.applyTo(now.nodes());
                 if (next.isEmpty()) {
                   return CompletableFuture.completedFuture(Optional.empty());
@@ -556,7 +561,7 @@ public final class NodeList implements AutoCloseable {
     }
 
     private CompletableFuture<Optional<Long>> write(
-        Versioned<Listing> found, SortedSet<NodeId> next) {
+        Versioned<NodeListVersion> found, SortedSet<NodeId> next) {
       return replace(found, next)
           .whenComplete(
               (held, failure) ->
@@ -569,7 +574,7 @@ public final class NodeList implements AutoCloseable {
     }
 
     /** Only a new list makes the leader look for components that it has not registered. */
-    private CompletableFuture<Boolean> needsNewList(Listing now, SortedSet<NodeId> next) {
+    private CompletableFuture<Boolean> needsNewList(NodeListVersion now, SortedSet<NodeId> next) {
       if (!next.equals(now.nodes())) {
         return CompletableFuture.completedFuture(true);
       }
@@ -595,7 +600,8 @@ public final class NodeList implements AutoCloseable {
           .get(FOLLOWED)
           .thenCompose(
               found -> {
-                Listing followed = found.map(Versioned::value).orElse(Listing.of(0, List.of()));
+                NodeListVersion followed =
+                    found.map(Versioned::value).orElse(NodeListVersion.of(0, List.of()));
                 if (followed.covers(number, names)) {
                   return CompletableFuture.completedFuture(null);
                 }
@@ -635,10 +641,10 @@ public final class NodeList implements AutoCloseable {
      */
     private CompletableFuture<Void> requireJoined() {
       return observer
-          .survey(catalog.isPresent() ? joining : List.of(), Kinds.CLUSTER.kind())
+          .survey(catalog.isPresent() ? joining : List.of(), ComponentKinds.CLUSTER.kind())
           .thenAccept(
               survey -> {
-                if (!survey.nodes().stream().allMatch(Judge::hasJoined)) {
+                if (!survey.nodes().stream().allMatch(HealthEvaluator::hasJoined)) {
                   throw new RefusedException(joining + " has not stored the id of the cluster yet");
                 }
               });
@@ -658,7 +664,7 @@ public final class NodeList implements AutoCloseable {
     }
   }
 
-  private static String delayOf(Listing followed, long number, Set<String> names) {
+  private static String delayOf(NodeListVersion followed, long number, Set<String> names) {
     SortedSet<String> missing = new TreeSet<>(names);
     missing.removeAll(followed.components());
     return followed.number() < number
@@ -667,7 +673,7 @@ public final class NodeList implements AutoCloseable {
   }
 
   /** Completes with the list. The leader writes the first one, since it knows the members. */
-  private CompletableFuture<Versioned<Listing>> listing(long deadlineNanos) {
+  private CompletableFuture<Versioned<NodeListVersion>> listing(long deadlineNanos) {
     return store
         .get(LIST)
         .thenCompose(
@@ -682,7 +688,7 @@ public final class NodeList implements AutoCloseable {
                   .transaction()
                   .evenIfFull()
                   .ifAbsent(REQUEST)
-                  .put(REQUEST, Listing.of(0, List.of()))
+                  .put(REQUEST, NodeListVersion.of(0, List.of()))
                   .commit()
                   .thenCompose(done -> pause())
                   .thenCompose(done -> listing(deadlineNanos));

@@ -1,9 +1,9 @@
 package io.quorate.consensus.coordination;
 
-import io.quorate.consensus.store.lease.Handover;
+import io.quorate.consensus.store.lease.LeaseHandoffWait;
 import io.quorate.core.Environment;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FutureCombinators;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -43,7 +43,7 @@ final class OpenJobs {
 
   /** Stops all jobs; see {@link DailyJob#stop}. */
   CompletableFuture<Void> stop() {
-    return Futures.each(present(), DailyJob::stop);
+    return FutureCombinators.each(present(), DailyJob::stop);
   }
 
   /** As {@link #stop}, without waiting for a run that makes this call. */
@@ -55,7 +55,7 @@ final class OpenJobs {
         others.add(stopped);
       }
     }
-    return Futures.all(others);
+    return FutureCombinators.all(others);
   }
 
   /** As {@link #stop}, within the short time that a closing environment can spare. */
@@ -63,7 +63,8 @@ final class OpenJobs {
     CompletableFuture<Void> stopped = stop();
     return stopped.isDone()
         ? stopped
-        : Handover.limit(environment, stopped).thenRun(() -> present().forEach(DailyJob::abandon));
+        : LeaseHandoffWait.limit(environment, stopped)
+            .thenRun(() -> present().forEach(DailyJob::abandon));
   }
 
   /** The name of each job, and its last run on this node. */

@@ -3,8 +3,8 @@ package io.quorate.consensus.coordination;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.Environment;
 import io.quorate.core.Text;
-import io.quorate.core.argument.Bounds;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.argument.ArgumentBounds;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.codec.Codec;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -28,7 +28,7 @@ final class OpenLimits {
 
   /** A driver with its users. */
   private static final class Entry {
-    private final LimitDriver driver;
+    private final SharedLimitDriver driver;
 
     /** The open objects by their number; the latest call is last. */
     private final Map<Long, SharedLimit> limits = new LinkedHashMap<>();
@@ -38,7 +38,7 @@ final class OpenLimits {
 
     private long named;
 
-    Entry(LimitDriver driver, long named) {
+    Entry(SharedLimitDriver driver, long named) {
       this.driver = driver;
       this.named = named;
     }
@@ -58,7 +58,7 @@ final class OpenLimits {
   private final Map<String, Entry> entries = new TreeMap<>();
 
   /** Includes closed drivers that are still returning their permits. */
-  private final Set<LimitDriver> drivers = new LinkedHashSet<>();
+  private final Set<SharedLimitDriver> drivers = new LinkedHashSet<>();
 
   OpenLimits(ConsistentStore<byte[], byte[]> all) {
     this.all = all;
@@ -67,7 +67,7 @@ final class OpenLimits {
 
   SharedLimit open(String name, long permits, Duration period) {
     Text.requireName("limit", name);
-    Bounds.requireAtLeast("permits", permits, 1);
+    ArgumentBounds.requireAtLeast("permits", permits, 1);
     if (period.compareTo(MIN_PERIOD) < 0 || period.compareTo(MAX_PERIOD) > 0) {
       throw new IllegalArgumentException(
           "period must be " + MIN_PERIOD + " to " + MAX_PERIOD + ", was " + period);
@@ -83,12 +83,12 @@ final class OpenLimits {
     }
   }
 
-  private LimitDriver newDriver(String prefix, long permits, Duration period) {
+  private SharedLimitDriver newDriver(String prefix, long permits, Duration period) {
     Environment environment = all.environment();
     // A simulation repeats the random numbers for a Coordination that is opened again.
     long unique = random.nextLong() + environment.clock().monotonicNanos();
-    LimitDriver driver =
-        new LimitDriver(
+    SharedLimitDriver driver =
+        new SharedLimitDriver(
             all.view(prefix.getBytes(StandardCharsets.UTF_8), Codec.STRING, Codec.LONG),
             environment.self() + "-" + Long.toHexString(unique),
             permits,
@@ -124,16 +124,16 @@ final class OpenLimits {
     }
   }
 
-  private synchronized void remove(LimitDriver driver) {
+  private synchronized void remove(SharedLimitDriver driver) {
     drivers.remove(driver);
   }
 
   /** Closes all limits; completes when their unused permits are free, or after a short wait. */
   CompletableFuture<Void> end() {
-    List<LimitDriver> last;
+    List<SharedLimitDriver> last;
     synchronized (this) {
       last = List.copyOf(drivers);
     }
-    return Futures.each(last, LimitDriver::end);
+    return FutureCombinators.each(last, SharedLimitDriver::end);
   }
 }

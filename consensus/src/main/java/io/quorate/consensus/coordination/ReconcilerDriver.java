@@ -1,20 +1,20 @@
 package io.quorate.consensus.coordination;
 
 import io.quorate.consensus.catalog.CatalogStore;
-import io.quorate.consensus.catalog.ClosedMajority;
-import io.quorate.consensus.catalog.ListState;
-import io.quorate.consensus.catalog.Listing;
+import io.quorate.consensus.catalog.ClosedMajorityCheck;
+import io.quorate.consensus.catalog.LegacyComponentLayout;
+import io.quorate.consensus.catalog.NodeListReconciler;
+import io.quorate.consensus.catalog.NodeListState;
+import io.quorate.consensus.catalog.NodeListVersion;
 import io.quorate.consensus.catalog.NodeObserver;
-import io.quorate.consensus.catalog.Receipt;
-import io.quorate.consensus.catalog.Reconciler;
-import io.quorate.consensus.catalog.ReleasedLayout;
+import io.quorate.consensus.catalog.RemovalReceipt;
 import io.quorate.consensus.coordination.NodeList.Component;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.raft.client.ClientService;
-import io.quorate.consensus.replica.Ends;
+import io.quorate.consensus.replica.FinalFailureClassifier;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Transaction;
 import io.quorate.core.Environment;
@@ -24,15 +24,15 @@ import io.quorate.core.Registration;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.cluster.ListedNode;
-import io.quorate.core.status.Judge;
-import io.quorate.core.status.Kinds;
-import io.quorate.core.status.Survey;
-import io.quorate.core.status.Words;
+import io.quorate.core.status.ClusterSurvey;
+import io.quorate.core.status.ComponentKinds;
+import io.quorate.core.status.HealthEvaluator;
+import io.quorate.core.status.PhraseFormatter;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -54,8 +54,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Collects the observations for the {@link Reconciler} and performs its plans, while this node
- * leads the group of the list.
+ * Collects the observations for the {@link NodeListReconciler} and performs its plans, while this
+ * node leads the group of the list.
  *
  * <p>Once a second, the driver compares its own copies of the list and of the progress, so that the
  * group may rest. Before it changes a component, it confirms both by a linearizable read: a former
@@ -82,7 +82,7 @@ final class ReconcilerDriver {
   /** The settings for removing unreachable nodes. */
   record Eviction(Duration limit, Supplier<List<ListedNode>> nodes) {}
 
-  private final ConsistentStore<String, Listing> store;
+  private final ConsistentStore<String, NodeListVersion> store;
 
   /** Empty for a list in an application's own store. */
   private final Optional<CatalogStore> catalog;
@@ -90,10 +90,10 @@ final class ReconcilerDriver {
   private final RaftNode<?, ?, ?> group;
   private final Environment environment;
   private final Scope scope;
-  private final Followers followers;
+  private final NodeListComponents followers;
 
   private final NodeObserver observer;
-  private final RemoteComponents remote;
+  private final RemoteComponentService remote;
   private final ClientService clients;
   private final Optional<Registration> resignation;
 
@@ -117,7 +117,7 @@ final class ReconcilerDriver {
   private volatile long strandedRounds;
 
   ReconcilerDriver(
-      ConsistentStore<String, Listing> store,
+      ConsistentStore<String, NodeListVersion> store,
       Optional<CatalogStore> catalog,
       Scope scope,
       IntUnaryOperator minVoters) {
@@ -126,14 +126,15 @@ final class ReconcilerDriver {
     this.group = store.node();
     this.environment = store.environment();
     this.scope = scope;
-    this.followers = new Followers(store);
+    this.followers = new NodeListComponents(store);
 
     this.observer = new NodeObserver(environment, Admin.of(environment));
-    this.remote = new RemoteComponents(environment, group.group(), scope, followers);
+    this.remote = new RemoteComponentService(environment, group.group(), scope, followers);
     this.clients = ClientService.of(environment);
     this.minVoters = minVoters;
     followers.add(
-        Reconciler.OWN, new GroupMembers(group, listed -> voters, observer, group.group()));
+        NodeListReconciler.OWN,
+        new RaftGroupComponent(group, listed -> voters, observer, group.group()));
     scope.every(ROUND_NANOS, this::round);
     this.resignation = catalog.map(any -> ClosingStage.DELIVERIES.add(environment, this::resign));
   }
@@ -144,11 +145,11 @@ final class ReconcilerDriver {
     CompletableFuture<Void> done = new CompletableFuture<>();
     NodeId self = environment.self();
     CompletableFuture<Void> changed =
-        ListState.read(store, Read.LOCAL)
-            .thenApply(list -> list.get(Listing.FOUNDERS).nodes())
+        NodeListState.read(store, Read.LOCAL)
+            .thenApply(list -> list.get(NodeListVersion.FOUNDERS).nodes())
             .thenCompose(
                 founders ->
-                    Futures.each(
+                    FutureCombinators.each(
                         groups(followers.all()).filter(any -> !founders.contains(self)).toList(),
                         some -> some.resign(self, founders)));
     inBackground(changed.whenComplete((resigned, failure) -> done.complete(null)));
@@ -157,7 +158,7 @@ final class ReconcilerDriver {
   }
 
   /** Any thread. */
-  Followers followers() {
+  NodeListComponents followers() {
     return followers;
   }
 
@@ -189,30 +190,30 @@ final class ReconcilerDriver {
     if (!reading && (leads() || clients.isLeaving())) {
       reading = true;
       scope.then(
-          ListState.read(store, Read.LOCAL),
+          NodeListState.read(store, Read.LOCAL),
           (list, failure) -> {
             reading = false;
             if (failure == null && list.wanted().nodes().contains(environment.self())) {
               clients.leaving(false);
             }
-            if (failure == null && list.has(Listing.REQUEST) && leads()) {
+            if (failure == null && list.has(NodeListVersion.REQUEST) && leads()) {
               reconcile(list);
             }
           });
     }
   }
 
-  private List<NodeId> outside(ListState list) {
-    return ListState.without(list.leaving(), group.status().configuration().members());
+  private List<NodeId> outside(NodeListState list) {
+    return NodeListState.without(list.leaving(), group.status().configuration().members());
   }
 
-  private List<NodeId> stranded(ListState list) {
+  private List<NodeId> stranded(NodeListState list) {
     return strandedRounds * ROUND_NANOS < STRANDED_NANOS ? List.of() : outside(list);
   }
 
-  private void reconcile(ListState list) {
+  private void reconcile(NodeListState list) {
     strandedRounds = outside(list).isEmpty() ? 0 : strandedRounds + 1;
-    SortedSet<NodeId> preferred = new TreeSet<>(list.get(Listing.FOUNDERS).nodes());
+    SortedSet<NodeId> preferred = new TreeSet<>(list.get(NodeListVersion.FOUNDERS).nodes());
     preferred.retainAll(list.wanted().nodes());
     groups(followers.all()).forEach(some -> some.prefer(preferred));
     // Even during an attempt, so that the next attempt replaces the voters that are down.
@@ -226,14 +227,14 @@ final class ReconcilerDriver {
     }
     attempt = null;
     RaftStatus status = group.status();
-    Optional<Reconciler.Write> correction =
-        Reconciler.correction(list, status.configuration(), status.configurationIndex());
+    Optional<NodeListReconciler.Write> correction =
+        NodeListReconciler.correction(list, status.configuration(), status.configurationIndex());
     if (correction.isPresent()) {
       inBackground(write(list, correction.get()));
       return;
     }
-    Listing wanted = list.wanted();
-    int founders = list.get(Listing.FOUNDERS).nodes().size();
+    NodeListVersion wanted = list.wanted();
+    int founders = list.get(NodeListVersion.FOUNDERS).nodes().size();
     voters = Math.max(minVoters.applyAsInt(wanted.nodes().size()), founders - 1 + founders % 2);
     Map<String, Component> due = followers.all();
     if (list.followed().covers(wanted.number(), due.keySet())) {
@@ -241,7 +242,7 @@ final class ReconcilerDriver {
           .removeIf(
               each ->
                   !(probed
-                      && each instanceof GroupMembers some
+                      && each instanceof RaftGroupComponent some
                       && some.lacksVoters(wanted.nodes())));
     }
     if (!due.isEmpty()) {
@@ -249,7 +250,7 @@ final class ReconcilerDriver {
     }
   }
 
-  private void probe(ListState list) {
+  private void probe(NodeListState list) {
     groups(followers.all()).forEach(some -> some.probeVoters(list.wanted().nodes()));
     observer.retain(eviction.isPresent() ? list.all() : list.leaving());
     eviction.ifPresent(
@@ -260,24 +261,25 @@ final class ReconcilerDriver {
                     .thenCompose(seen -> evictOne(list, settings))));
   }
 
-  private CompletableFuture<Void> evictOne(ListState list, Eviction settings) {
+  private CompletableFuture<Void> evictOne(NodeListState list, Eviction settings) {
     Optional<NodeId> node =
-        Reconciler.eviction(list, settings.nodes.get(), observer.unreachable(), settings.limit);
+        NodeListReconciler.eviction(
+            list, settings.nodes.get(), observer.unreachable(), settings.limit);
     if (node.isEmpty() || !leads()) {
       return CompletableFuture.allOf();
     }
     log.warn("removing a silent node node={} silence={}", node.get(), settings.limit);
-    List<NodeId> rest = ListState.without(list.wanted().nodes(), List.of(node.get()));
+    List<NodeId> rest = NodeListState.without(list.wanted().nodes(), List.of(node.get()));
     return ifUnchanged(list)
-        .put(Listing.LIST, Listing.of(list.wanted().number() + 1, rest))
+        .put(NodeListVersion.LIST, NodeListVersion.of(list.wanted().number() + 1, rest))
         .commit()
         .thenRun(() -> {});
   }
 
-  private static Stream<GroupMembers> groups(Map<String, Component> components) {
+  private static Stream<RaftGroupComponent> groups(Map<String, Component> components) {
     return components.values().stream()
-        .filter(GroupMembers.class::isInstance)
-        .map(GroupMembers.class::cast);
+        .filter(RaftGroupComponent.class::isInstance)
+        .map(RaftGroupComponent.class::cast);
   }
 
   private void begin(Attempt next) {
@@ -305,9 +307,9 @@ final class ReconcilerDriver {
   }
 
   /** A transaction that fails if the list or the progress is no longer as in {@code list}. */
-  private Transaction<String, Listing> ifUnchanged(ListState list) {
-    Transaction<String, Listing> transaction = store.transaction().evenIfFull();
-    for (String key : List.of(Listing.LIST, Listing.FOLLOWED)) {
+  private Transaction<String, NodeListVersion> ifUnchanged(NodeListState list) {
+    Transaction<String, NodeListVersion> transaction = store.transaction().evenIfFull();
+    for (String key : List.of(NodeListVersion.LIST, NodeListVersion.FOLLOWED)) {
       if (list.has(key)) {
         transaction.ifVersion(key, list.version(key));
       } else {
@@ -317,59 +319,61 @@ final class ReconcilerDriver {
     return transaction;
   }
 
-  private CompletableFuture<Void> write(ListState list, Reconciler.Write write) {
-    Transaction<String, Listing> transaction = ifUnchanged(list);
+  private CompletableFuture<Void> write(NodeListState list, NodeListReconciler.Write write) {
+    Transaction<String, NodeListVersion> transaction = ifUnchanged(list);
     write.puts().forEach(transaction::put);
     write.deletes().forEach(transaction::delete);
     return transaction.commit().thenRun(() -> {});
   }
 
-  private Listing problem(ListState list, String component, String reason) {
-    String name = component.equals(Reconciler.OWN) ? group.group() : component;
-    return Listing.ofProblem(
+  private NodeListVersion problem(NodeListState list, String component, String reason) {
+    String name = component.equals(NodeListReconciler.OWN) ? group.group() : component;
+    return NodeListVersion.ofProblem(
         list.wanted().number(),
         component,
-        component.equals(Reconciler.CATALOG) ? reason : "component " + name + ": " + reason);
+        component.equals(NodeListReconciler.CATALOG)
+            ? reason
+            : "component " + name + ": " + reason);
   }
 
   /** The observations, the plan and the steps for one state of the list. */
   private final class Attempt {
-    private final ListState list;
+    private final NodeListState list;
     private final Map<String, Component> components;
 
     /** The step in progress; null unless a component is changing. */
-    private volatile Reconciler.Converge current;
+    private volatile NodeListReconciler.Converge current;
 
     /** The value of {@link #current} in the previous round. */
-    private Reconciler.Converge previous;
+    private NodeListReconciler.Converge previous;
 
     private final AtomicInteger step = new AtomicInteger();
 
     /** The components that this attempt has changed. */
     private final Set<String> converged = new ConcurrentSkipListSet<>();
 
-    Attempt(ListState list, Map<String, Component> components) {
+    Attempt(NodeListState list, Map<String, Component> components) {
       this.list = list;
       this.components = components;
     }
 
     /** A group always finishes its change, which takes a bounded time. */
-    boolean isObsolete(ListState now) {
-      Reconciler.Converge action = current;
+    boolean isObsolete(NodeListState now) {
+      NodeListReconciler.Converge action = current;
       return action != null
-          && !(components.get(action.component()) instanceof GroupMembers)
-          && Reconciler.isUndone(list, now, action.nodes());
+          && !(components.get(action.component()) instanceof RaftGroupComponent)
+          && NodeListReconciler.isUndone(list, now, action.nodes());
     }
 
     /**
      * Publishes the progress of a component that takes long, unless the reason of its last failure
      * is stored.
      */
-    void reportDelay(ListState now, boolean probed) {
-      Reconciler.Converge action = current;
+    void reportDelay(NodeListState now, boolean probed) {
+      NodeListReconciler.Converge action = current;
       if (action != null && action.equals(previous)) {
         String name = action.component();
-        Listing last = now.get(Listing.PROBLEM);
+        NodeListVersion last = now.get(NodeListVersion.PROBLEM);
         if (!last.covers(now.wanted().number(), List.of(name))) {
           inBackground(publish(now, problem(now, name, UNFINISHED)));
         } else if (probed && last.problem().startsWith(problem(now, name, UNFINISHED).problem())) {
@@ -383,24 +387,26 @@ final class ReconcilerDriver {
     }
 
     /** The nodes that are behind in the component of {@code action}, as the end of a sentence. */
-    private CompletableFuture<String> progress(Reconciler.Converge action) {
+    private CompletableFuture<String> progress(NodeListReconciler.Converge action) {
       return observer
           .survey(action.nodes())
           .thenApply(
               survey ->
                   survey
                       .components(
-                          part -> ReleasedLayout.nameOf(part.id()).equals(action.component()))
+                          part ->
+                              LegacyComponentLayout.nameOf(part.id()).equals(action.component()))
                       .stream()
-                      .flatMap(parts -> Judge.progress(survey, parts.get(0).id()).stream())
+                      .flatMap(
+                          parts -> HealthEvaluator.progress(survey, parts.get(0).id()).stream())
                       .toList())
-          .thenApply(behind -> behind.isEmpty() ? "" : " (" + Words.names(behind) + ")");
+          .thenApply(behind -> behind.isEmpty() ? "" : " (" + PhraseFormatter.names(behind) + ")");
     }
 
-    private CompletableFuture<Void> publish(ListState now, Listing problem) {
-      return problem.equals(now.get(Listing.PROBLEM))
+    private CompletableFuture<Void> publish(NodeListState now, NodeListVersion problem) {
+      return problem.equals(now.get(NodeListVersion.PROBLEM))
           ? CompletableFuture.allOf()
-          : ifUnchanged(now).put(Listing.PROBLEM, problem).commit().thenRun(() -> {});
+          : ifUnchanged(now).put(NodeListVersion.PROBLEM, problem).commit().thenRun(() -> {});
     }
 
     CompletableFuture<Void> run() {
@@ -408,7 +414,8 @@ final class ReconcilerDriver {
           .filter(any -> !list.leaving().isEmpty())
           .map(CatalogStore::closedMajority)
           .orElse(
-              CompletableFuture.completedFuture(new ClosedMajority(Catalog.EMPTY, new TreeMap<>())))
+              CompletableFuture.completedFuture(
+                  new ClosedMajorityCheck(Catalog.EMPTY, new TreeMap<>())))
           .thenCompose(
               closed ->
                   observe(!closed.catalog().entries().isEmpty())
@@ -416,18 +423,19 @@ final class ReconcilerDriver {
           .thenCompose(
               plan -> {
                 CompletableFuture<Void> steps = CompletableFuture.allOf();
-                for (Reconciler.Action action : plan) {
+                for (NodeListReconciler.Action action : plan) {
                   steps = steps.thenCompose(done -> perform(action));
                 }
                 return steps;
               });
     }
 
-    private List<Reconciler.Action> plan(ClosedMajority closed, Reconciler.Observations seen) {
+    private List<NodeListReconciler.Action> plan(
+        ClosedMajorityCheck closed, NodeListReconciler.Observations seen) {
       List<String> obstacles = closed.obstacles(seen.survey(), list.leaving());
       return obstacles.isEmpty()
-          ? Reconciler.plan(list, closed.catalog().entries(), seen)
-          : List.of(new Reconciler.Hold(obstacles.get(0)));
+          ? NodeListReconciler.plan(list, closed.catalog().entries(), seen)
+          : List.of(new NodeListReconciler.Hold(obstacles.get(0)));
     }
 
     /** Records that components which were closed during a removal have rebuilt their replicas. */
@@ -435,17 +443,19 @@ final class ReconcilerDriver {
       return own.unrepaired()
           .thenCompose(
               all -> {
-                List<Receipt> moved =
+                List<RemovalReceipt> moved =
                     all.stream()
-                        .filter(each -> converged.contains(ReleasedLayout.nameOf(each.component())))
+                        .filter(
+                            each ->
+                                converged.contains(LegacyComponentLayout.nameOf(each.component())))
                         .toList();
                 return moved.isEmpty()
                     ? CompletableFuture.allOf()
                     : observer
-                        .survey(list.wanted().nodes(), Kinds.CLUSTER.kind())
+                        .survey(list.wanted().nodes(), ComponentKinds.CLUSTER.kind())
                         .thenCompose(
                             survey ->
-                                Futures.each(
+                                FutureCombinators.each(
                                     moved.stream()
                                         .filter(each -> !survey.isRetired(each.component()))
                                         .toList(),
@@ -453,13 +463,13 @@ final class ReconcilerDriver {
               });
     }
 
-    private CompletableFuture<Reconciler.Observations> observe(boolean needsReports) {
+    private CompletableFuture<NodeListReconciler.Observations> observe(boolean needsReports) {
       // A node that stays is asked first, since it can finish the change.
       List<NodeId> asked =
-          new ArrayList<>(ListState.without(list.followed().nodes(), list.leaving()));
+          new ArrayList<>(NodeListState.without(list.followed().nodes(), list.leaving()));
       Collections.rotate(asked, transfers);
       asked.addAll(list.leaving());
-      CompletableFuture<Survey> survey =
+      CompletableFuture<ClusterSurvey> survey =
           observer.survey(needsReports ? list.all() : List.<NodeId>of());
       List<NodeId> probed = list.joining().isEmpty() ? stranded(list) : list.leaving();
       CompletableFuture<List<NodeId>> working = firstWorking(probed.size(), probed);
@@ -469,7 +479,7 @@ final class ReconcilerDriver {
               CompletableFuture.allOf(survey, working),
               (found, done) -> {
                 found.forEach(components::putIfAbsent);
-                return new Reconciler.Observations(
+                return new NodeListReconciler.Observations(
                     environment.self(),
                     !delegateGroups(found),
                     List.copyOf(components.keySet()),
@@ -490,43 +500,44 @@ final class ReconcilerDriver {
     private boolean delegateGroups(Map<String, Component> elsewhere) {
       if (list.followed().covers(list.wanted().number(), components.keySet())) {
         return false;
-      } else if (groups(components).anyMatch(GroupMembers::isStopped)) {
+      } else if (groups(components).anyMatch(RaftGroupComponent::isStopped)) {
         return ++attemptsWhileStopped % ATTEMPTS_BEFORE_TRANSFER == 0;
       }
       List<String> left =
           components.keySet().stream()
               .filter(
                   name ->
-                      components.get(name) instanceof GroupMembers some
+                      components.get(name) instanceof RaftGroupComponent some
                           && some.isOutside(environment.self()))
               .toList();
       left.stream()
-          .filter(name -> !name.equals(Reconciler.OWN) && elsewhere.containsKey(name))
+          .filter(name -> !name.equals(NodeListReconciler.OWN) && elsewhere.containsKey(name))
           .forEach(name -> components.put(name, elsewhere.get(name)));
       return !left.isEmpty();
     }
 
-    private CompletableFuture<Void> perform(Reconciler.Action action) {
-      if (action instanceof Reconciler.Converge converge) {
+    private CompletableFuture<Void> perform(NodeListReconciler.Action action) {
+      if (action instanceof NodeListReconciler.Converge converge) {
         return confirm()
             .thenCompose(done -> converge(converge))
             .thenRun(() -> converged.add(converge.component()));
-      } else if (action instanceof Reconciler.Transfer transfer) {
+      } else if (action instanceof NodeListReconciler.Transfer transfer) {
         return scope.call(() -> transfer(transfer.nodes()));
-      } else if (action instanceof Reconciler.Certify certify) {
+      } else if (action instanceof NodeListReconciler.Certify certify) {
         return catalog
             .map(
                 own ->
                     CompletableFuture.allOf(
-                        own.prune(), Futures.each(certify.receipts(), own::recordIfAbsent)))
+                        own.prune(),
+                        FutureCombinators.each(certify.receipts(), own::recordIfAbsent)))
             .orElse(CompletableFuture.allOf());
-      } else if (action instanceof Reconciler.Write write) {
+      } else if (action instanceof NodeListReconciler.Write write) {
         return catalog
             .map(this::markRepaired)
             .orElse(CompletableFuture.allOf())
             .thenCompose(marked -> write(list, write));
-      } else if (action instanceof Reconciler.Hold hold) {
-        return fail(Reconciler.CATALOG, hold.obstacle());
+      } else if (action instanceof NodeListReconciler.Hold hold) {
+        return fail(NodeListReconciler.CATALOG, hold.obstacle());
       }
       throw new AssertionError("unhandled action " + action);
     }
@@ -553,19 +564,20 @@ final class ReconcilerDriver {
     }
 
     private CompletableFuture<Void> confirm() {
-      return ListState.read(store, Read.LINEARIZABLE)
+      return NodeListState.read(store, Read.LINEARIZABLE)
           .thenAccept(
               now -> {
                 boolean same =
-                    now.version(Listing.LIST) == list.version(Listing.LIST)
-                        && now.version(Listing.FOLLOWED) == list.version(Listing.FOLLOWED);
+                    now.version(NodeListVersion.LIST) == list.version(NodeListVersion.LIST)
+                        && now.version(NodeListVersion.FOLLOWED)
+                            == list.version(NodeListVersion.FOLLOWED);
                 if (!same || scope.isClosed() || attempt != this || !leads()) {
                   throw new RefusedException("the list or the leader has changed");
                 }
               });
     }
 
-    private CompletableFuture<Void> converge(Reconciler.Converge action) {
+    private CompletableFuture<Void> converge(NodeListReconciler.Converge action) {
       step.incrementAndGet();
       current = action;
       return requireSuccessors(action.nodes())
@@ -576,7 +588,8 @@ final class ReconcilerDriver {
           .handle(
               (done, failure) -> {
                 current = null;
-                if (Ends.isFinal(failure) && groups(components).anyMatch(GroupMembers::isClosed)) {
+                if (FinalFailureClassifier.isFinal(failure)
+                    && groups(components).anyMatch(RaftGroupComponent::isClosed)) {
                   // The node is closing, and the next leader continues.
                   return CompletableFuture.<Void>failedFuture(failure);
                 }
@@ -584,16 +597,17 @@ final class ReconcilerDriver {
                     ? CompletableFuture.allOf()
                     : progress(action)
                         .thenCompose(
-                            nodes -> fail(action.component(), Failures.reason(failure) + nodes));
+                            nodes ->
+                                fail(action.component(), FailureInspector.reason(failure) + nodes));
               })
           .thenCompose(next -> next);
     }
 
     /** A running node that is being replaced keeps its place while its successor is down. */
     private CompletableFuture<Void> requireSuccessors(SortedSet<NodeId> nodes) {
-      List<NodeId> successors = new ArrayList<>(list.get(Listing.SUCCESSORS).nodes());
+      List<NodeId> successors = new ArrayList<>(list.get(NodeListVersion.SUCCESSORS).nodes());
       successors.retainAll(list.wanted().nodes());
-      List<NodeId> leaving = ListState.without(list.leaving(), nodes);
+      List<NodeId> leaving = NodeListState.without(list.leaving(), nodes);
       if (successors.isEmpty() || leaving.isEmpty()) {
         return CompletableFuture.completedFuture(null);
       }
@@ -616,8 +630,8 @@ final class ReconcilerDriver {
 
     /** Stores and logs the reason if it is new, and fails. */
     private CompletableFuture<Void> fail(String component, String reason) {
-      Listing problem = problem(list, component, reason);
-      if (!problem.equals(list.get(Listing.PROBLEM))) {
+      NodeListVersion problem = problem(list, component, reason);
+      if (!problem.equals(list.get(NodeListVersion.PROBLEM))) {
         log.warn("change of the node list not applied, will retry problem={}", problem.problem());
       }
       return publish(list, problem)

@@ -1,8 +1,8 @@
 package io.quorate.consensus.coordination;
 
-import io.quorate.consensus.time.Spans;
+import io.quorate.consensus.time.DurationClamp;
 import io.quorate.core.Registration;
-import io.quorate.core.argument.Bounds;
+import io.quorate.core.argument.ArgumentBounds;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
@@ -25,12 +25,12 @@ import java.util.concurrent.CompletableFuture;
  * <p>Thread-safe.
  */
 public final class SharedLimit implements Registration {
-  private final LimitDriver driver;
+  private final SharedLimitDriver driver;
   private final long named;
   private final Runnable leave;
   private volatile boolean closed;
 
-  SharedLimit(LimitDriver driver, long named, Runnable leave) {
+  SharedLimit(SharedLimitDriver driver, long named, Runnable leave) {
     this.driver = driver;
     this.named = named;
     this.leave = leave;
@@ -67,11 +67,11 @@ public final class SharedLimit implements Registration {
     if (patience.isNegative()) {
       throw new IllegalArgumentException("patience must not be negative, was " + patience);
     }
-    return driver.acquire(permits, Spans.countable(patience).toNanos(), () -> closed);
+    return driver.acquire(permits, DurationClamp.countable(patience).toNanos(), () -> closed);
   }
 
   private void requirePermits(long permits) {
-    Bounds.requireRange("permits", permits, 1, named);
+    ArgumentBounds.requireRange("permits", permits, 1, named);
   }
 
   /**

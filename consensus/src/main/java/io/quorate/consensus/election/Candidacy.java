@@ -22,7 +22,7 @@ interface Candidacy {
 
   RaftNode<?, ?, ?> node();
 
-  Participation participation();
+  CandidacyLifecycle participation();
 
   void close();
 }

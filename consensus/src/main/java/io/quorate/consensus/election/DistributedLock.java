@@ -3,14 +3,14 @@ package io.quorate.consensus.election;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Kept;
 import io.quorate.consensus.store.Versioned;
-import io.quorate.consensus.store.lease.ScopedUse;
-import io.quorate.consensus.time.Spans;
+import io.quorate.consensus.store.lease.ScopedResourceUse;
+import io.quorate.consensus.time.DurationClamp;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Claim;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.ResourceClaim;
+import io.quorate.core.callback.ReplyFuture;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
@@ -53,7 +53,7 @@ public final class DistributedLock {
    */
   public DistributedLock(
       ConsistentStore<String, String> store, String name, String owner, Duration ttl) {
-    if (Spans.countable(ttl).toMillis() < 30) {
+    if (DurationClamp.countable(ttl).toMillis() < 30) {
       throw new IllegalArgumentException("ttl must be at least 30 ms, was " + ttl);
     }
     this.store = Objects.requireNonNull(store, "store");
@@ -92,7 +92,7 @@ public final class DistributedLock {
   public <T> CompletableFuture<T> withLock(
       Duration patience, Function<? super Held, ? extends CompletionStage<T>> work) {
     Objects.requireNonNull(work, "work");
-    return new ScopedUse<Held>(store.environment(), name, held -> held.kept)
+    return new ScopedResourceUse<Held>(store.environment(), name, held -> held.kept)
         .run(acquire(patience), work);
   }
 
@@ -108,9 +108,9 @@ public final class DistributedLock {
    * of a read.
    */
   public CompletableFuture<Optional<Held>> acquire(Duration patience) {
-    Claim<Optional<Held>> claim = new Claim<>(store.environment());
+    ResourceClaim<Optional<Held>> claim = new ResourceClaim<>(store.environment());
     CompletableFuture<Optional<Kept>> waiting =
-        Reply.asStep(store.environment(), () -> store.keepIfAbsent(name, owner, ttl, patience));
+        ReplyFuture.asStep(store.environment(), () -> store.keepIfAbsent(name, owner, ttl, patience));
     claim.waitsFor(waiting);
     waiting
         .whenComplete(
@@ -125,7 +125,7 @@ public final class DistributedLock {
 
   /** Returns the owner that holds the lock now, as named by the holder; empty if it is free. */
   public CompletableFuture<Optional<String>> owner() {
-    return Reply.ofSteps(
+    return ReplyFuture.ofSteps(
         store.environment(), () -> store.get(name).thenApply(found -> found.map(Versioned::value)));
   }
 

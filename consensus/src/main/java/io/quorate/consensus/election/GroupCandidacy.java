@@ -8,7 +8,7 @@ import io.quorate.consensus.raft.Role;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Listeners;
+import io.quorate.core.callback.ListenerRegistry;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.Codec;
 import java.time.Duration;
@@ -23,16 +23,16 @@ final class GroupCandidacy implements Candidacy {
   private static final int LOOKS_PER_LEASE = 8;
 
   private final NodeId self;
-  private final RaftNode<byte[], byte[], EmptyMachine> node;
-  private final EmptyMachine machine;
+  private final RaftNode<byte[], byte[], EmptyStateMachine> node;
+  private final EmptyStateMachine machine;
   private final Scope scope;
-  private final Participation participation;
+  private final CandidacyLifecycle participation;
   private final long leaseNanos;
 
   /** Guarded by this, as is the last state sent to listeners. */
-  private final Tenure tenure;
+  private final LeaderTenure tenure;
 
-  private final Listeners<OptionalLong> listeners;
+  private final ListenerRegistry<OptionalLong> listeners;
   private OptionalLong told = OptionalLong.empty();
 
   /** The group closes a moment later. */
@@ -43,8 +43,8 @@ final class GroupCandidacy implements Candidacy {
 
   private GroupCandidacy(
       NodeId self,
-      RaftNode<byte[], byte[], EmptyMachine> node,
-      EmptyMachine machine,
+      RaftNode<byte[], byte[], EmptyStateMachine> node,
+      EmptyStateMachine machine,
       Duration lease) {
     this.self = self;
     this.node = node;
@@ -52,13 +52,13 @@ final class GroupCandidacy implements Candidacy {
     this.scope =
         new Scope(machine.replica().loop(), machine.replica().environment().clock(), "election");
     this.leaseNanos = lease.toNanos();
-    this.tenure = new Tenure(leaseNanos);
-    this.participation = new Participation(machine.replica().environment());
-    this.listeners = Listeners.ofUrgentState(machine.replica().environment(), "election");
+    this.tenure = new LeaderTenure(leaseNanos);
+    this.participation = new CandidacyLifecycle(machine.replica().environment());
+    this.listeners = ListenerRegistry.ofUrgentState(machine.replica().environment(), "election");
   }
 
   static GroupCandidacy join(Raft raft, String name, Collection<NodeId> members, Duration lease) {
-    EmptyMachine machine = new EmptyMachine(lease.isZero());
+    EmptyStateMachine machine = new EmptyStateMachine(lease.isZero());
     GroupCandidacy seat =
         new GroupCandidacy(
             raft.self(),
@@ -122,7 +122,7 @@ final class GroupCandidacy implements Candidacy {
   }
 
   @Override
-  public Participation participation() {
+  public CandidacyLifecycle participation() {
     return participation;
   }
 

@@ -3,7 +3,7 @@ package io.quorate.consensus.election;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.store.ConsistentStore;
-import io.quorate.consensus.time.Spans;
+import io.quorate.consensus.time.DurationClamp;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
@@ -65,7 +65,7 @@ public final class LeaderElection implements ClusterNode.Election {
     if (lease.isNegative()) {
       throw new IllegalArgumentException("lease must not be negative, was " + lease);
     }
-    return new LeaderElection(GroupCandidacy.join(raft, name, members, Spans.countable(lease)));
+    return new LeaderElection(GroupCandidacy.join(raft, name, members, DurationClamp.countable(lease)));
   }
 
   /**
@@ -91,7 +91,7 @@ public final class LeaderElection implements ClusterNode.Election {
       throw new IllegalArgumentException("lease must be at least " + MIN_LEASE + ", was " + lease);
     }
     return new LeaderElection(
-        new StoreCandidacy(store, Text.requireName("election", name), Spans.countable(lease)).begin());
+        new StoreCandidacy(store, Text.requireName("election", name), DurationClamp.countable(lease)).begin());
   }
 
   /**

@@ -1,18 +1,18 @@
 package io.quorate.consensus.election;
 
 import io.quorate.consensus.raft.RaftNode;
-import io.quorate.consensus.replica.Ends;
+import io.quorate.consensus.replica.FinalFailureClassifier;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Kept;
 import io.quorate.consensus.store.StoreEvent;
 import io.quorate.consensus.store.StoreWatch;
 import io.quorate.consensus.store.WatchOptions;
-import io.quorate.consensus.store.lease.Handover;
+import io.quorate.consensus.store.lease.LeaseHandoffWait;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.Listeners;
+import io.quorate.core.callback.ListenerRegistry;
 import io.quorate.core.callback.Scope;
 import java.time.Duration;
 import java.util.Optional;
@@ -36,8 +36,8 @@ final class StoreCandidacy implements Candidacy {
   private final Duration lease;
   private final NodeId self;
   private final Scope scope;
-  private final Participation participation;
-  private final Listeners<OptionalLong> listeners;
+  private final CandidacyLifecycle participation;
+  private final ListenerRegistry<OptionalLong> listeners;
 
   /** The value that makes this process the leader; null while it is not. */
   private Kept kept;
@@ -57,8 +57,8 @@ final class StoreCandidacy implements Candidacy {
     this.self = store.environment().self();
     this.scope =
         new Scope(store.environment().eventLoop("store"), store.environment().clock(), key);
-    this.participation = new Participation(store.environment());
-    this.listeners = Listeners.ofUrgentState(store.environment(), "election");
+    this.participation = new CandidacyLifecycle(store.environment());
+    this.listeners = ListenerRegistry.ofUrgentState(store.environment(), "election");
   }
 
   StoreCandidacy begin() {
@@ -93,7 +93,7 @@ final class StoreCandidacy implements Candidacy {
 
   private void answered(Optional<Kept> won, Throwable error) {
     if (error != null) {
-      if (!Ends.isFinal(error)) {
+      if (!FinalFailureClassifier.isFinal(error)) {
         scope.later(RETRY_NANOS, this::campaign);
       } else {
         participation.stop(error);
@@ -143,7 +143,7 @@ final class StoreCandidacy implements Candidacy {
     } else if (event instanceof StoreEvent.Deleted<String, String>) {
       leads(Optional.empty());
       // An operator may have deleted the value of this process.
-      Handover.check(currentlyKept());
+      LeaseHandoffWait.check(currentlyKept());
     } else {
       look();
     }
@@ -231,7 +231,7 @@ final class StoreCandidacy implements Candidacy {
   }
 
   @Override
-  public Participation participation() {
+  public CandidacyLifecycle participation() {
     return participation;
   }
 
@@ -257,7 +257,7 @@ final class StoreCandidacy implements Candidacy {
     if (last != null) {
       last.close();
     }
-    return Handover.limit(store.environment(), Handover.of(last))
+    return LeaseHandoffWait.limit(store.environment(), LeaseHandoffWait.of(last))
         .whenComplete((done, failure) -> participation.end());
   }
 }

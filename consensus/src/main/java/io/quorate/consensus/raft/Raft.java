@@ -1,11 +1,11 @@
 package io.quorate.consensus.raft;
 
 import io.quorate.consensus.raft.admin.GroupOperations;
-import io.quorate.consensus.raft.apply.Group;
+import io.quorate.consensus.raft.apply.LocalGroupConfig;
 import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.core.CoreOptions;
 import io.quorate.consensus.raft.core.Electorate;
-import io.quorate.consensus.raft.node.NodeHost;
+import io.quorate.consensus.raft.node.RaftGroupHost;
 import io.quorate.consensus.raft.node.RaftDriver;
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
@@ -35,15 +35,15 @@ import java.util.concurrent.CompletableFuture;
  * <p>Safe for use by many threads.
  */
 public final class Raft implements Lifecycle {
-  private final NodeHost host;
+  private final RaftGroupHost host;
 
-  private Raft(NodeHost host) {
+  private Raft(RaftGroupHost host) {
     this.host = host;
   }
 
   /** The node's one; if it is not open yet, it opens with {@link RaftOptions#defaults}. */
   public static Raft open(Environment environment) {
-    return new Raft(NodeHost.open(environment, Optional.empty()));
+    return new Raft(RaftGroupHost.open(environment, Optional.empty()));
   }
 
   /**
@@ -54,7 +54,7 @@ public final class Raft implements Lifecycle {
    * @throws IllegalStateException if it is open with other options
    */
   public static Raft open(Environment environment, RaftOptions options) {
-    return new Raft(NodeHost.open(environment, Optional.of(options)));
+    return new Raft(RaftGroupHost.open(environment, Optional.of(options)));
   }
 
   /**
@@ -185,8 +185,8 @@ public final class Raft implements Lifecycle {
      */
     public <C, R, M extends StateMachine<C, R>> RaftNode<C, R, M> open(
         M machine, Codec<C> commands, Codec<R> results) {
-      Group<C, R> group =
-          new Group<>(
+      LocalGroupConfig<C, R> group =
+          new LocalGroupConfig<>(
               name,
               ClientService.idOf(name),
               Electorate.of(members),

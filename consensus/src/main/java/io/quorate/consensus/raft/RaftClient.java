@@ -6,7 +6,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.CallbackRoutes;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.codec.Codec;
 import java.util.Collection;
 import java.util.List;
@@ -89,7 +89,7 @@ public final class RaftClient<C, R> implements Lifecycle {
 
   /** As {@link RaftNode#submit}. */
   public CompletableFuture<R> submit(C command) {
-    Reply<R> reply = new Reply<>(environment());
+    ReplyFuture<R> reply = new ReplyFuture<>(environment());
     client.submit(command, reply::settle);
     return reply;
   }
@@ -100,7 +100,7 @@ public final class RaftClient<C, R> implements Lifecycle {
    * @throws IllegalArgumentException if {@code question} is too large for one message
    */
   public CompletableFuture<Answer> ask(byte[] question, Read mode) {
-    return Reply.of(environment(), client.ask(question, mode));
+    return ReplyFuture.of(environment(), client.ask(question, mode));
   }
 
   /**
@@ -109,13 +109,13 @@ public final class RaftClient<C, R> implements Lifecycle {
    */
   @Override
   public CompletableFuture<Void> ready() {
-    return Reply.of(environment(), client.router().ready());
+    return ReplyFuture.of(environment(), client.router().ready());
   }
 
   /** Completes once this client or its environment is closed, and no operation is pending. */
   @Override
   public CompletableFuture<Void> ended() {
-    return Reply.ofEnd(environment(), client.ended());
+    return ReplyFuture.ofEnd(environment(), client.ended());
   }
 
   /** Fails pending operations; the group is not affected. Idempotent. */

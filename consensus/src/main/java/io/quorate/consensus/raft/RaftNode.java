@@ -1,12 +1,12 @@
 package io.quorate.consensus.raft;
 
-import io.quorate.consensus.raft.admin.GroupOwners;
-import io.quorate.consensus.raft.apply.Reader;
+import io.quorate.consensus.raft.admin.ManagedGroupRegistry;
+import io.quorate.consensus.raft.apply.PendingQuery;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.consensus.raft.core.Refusal;
-import io.quorate.consensus.raft.node.NodeHost;
+import io.quorate.consensus.raft.node.RaftGroupHost;
 import io.quorate.consensus.raft.node.RaftDriver;
-import io.quorate.consensus.time.Spans;
+import io.quorate.consensus.time.DurationClamp;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.Lifecycle;
@@ -15,7 +15,7 @@ import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.LateRegistration;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.ReplyFuture;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
@@ -48,11 +48,11 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
   private static final long CHANGE_RETRY_NANOS = 20_000_000;
   private static final List<Refusal> PASSING = List.of(Refusal.NOT_READY, Refusal.NO_MAJORITY);
 
-  private final NodeHost host;
+  private final RaftGroupHost host;
   private final RaftDriver<C, R> driver;
   private final M machine;
 
-  RaftNode(NodeHost host, RaftDriver<C, R> driver, M machine) {
+  RaftNode(RaftGroupHost host, RaftDriver<C, R> driver, M machine) {
     this.host = host;
     this.driver = driver;
     this.machine = machine;
@@ -69,7 +69,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
    */
   @Override
   public CompletableFuture<Void> ready() {
-    return Reply.of(host.environment(), driver.started.copy());
+    return ReplyFuture.of(host.environment(), driver.started.copy());
   }
 
   /**
@@ -91,7 +91,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
    *     the codec cannot read what it wrote
    */
   public CompletableFuture<R> submit(C command) {
-    Reply<R> reply = new Reply<>(host.environment());
+    ReplyFuture<R> reply = new ReplyFuture<>(host.environment());
     driver.callers().submit(command, reply::settle);
     return reply;
   }
@@ -104,8 +104,8 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
    */
   public <T> CompletableFuture<T> read(Function<? super M, ? extends T> query, Read mode) {
     Objects.requireNonNull(query, "query");
-    Reply<T> reply = new Reply<>(host.environment());
-    Reader<M, T> reader = new Reader<>(reply, machine, query, Objects.requireNonNull(mode, "mode"));
+    ReplyFuture<T> reply = new ReplyFuture<>(host.environment());
+    PendingQuery<M, T> reader = new PendingQuery<>(reply, machine, query, Objects.requireNonNull(mode, "mode"));
     driver.callers().read(reader);
     return reply;
   }
@@ -171,7 +171,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
       long expectedIndex,
       Electorate target,
       long deadlineNanos,
-      Reply<Void> reply) {
+      ReplyFuture<Void> reply) {
     driver.calls().change(
         expectedIndex,
         target,
@@ -254,7 +254,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
       throw new IllegalArgumentException(
           "a node cannot join and leave in one change, was " + in + " and " + out);
     }
-    return GroupOwners.of(host.environment())
+    return ManagedGroupRegistry.of(host.environment())
         .ownerOf(this)
         .map(owner -> owner.change(in, out, patience, () -> changeDirectly(in, out, patience)))
         .orElseGet(() -> changeDirectly(in, out, patience));
@@ -292,9 +292,9 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
   }
 
   private CompletableFuture<Void> change(UnaryOperator<Electorate> target, Duration patience) {
-    Spans.requirePositive("patience", patience);
+    DurationClamp.requirePositive("patience", patience);
     return begin(
-        reply -> driver.changeMembers(target, Spans.countable(patience), reply));
+        reply -> driver.changeMembers(target, DurationClamp.countable(patience), reply));
   }
 
   /** Hands leadership to {@code target}. On the leader only. */
@@ -354,7 +354,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
 
   @Override
   public CompletableFuture<Void> ended() {
-    return Reply.ofEnd(host.environment(), driver.ended);
+    return ReplyFuture.ofEnd(host.environment(), driver.ended);
   }
 
   /**
@@ -382,9 +382,9 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
   }
 
   /** Runs {@code work} on the loop. The reply fails if the group stops before the work ends. */
-  private CompletableFuture<Void> begin(Consumer<Reply<Void>> work) {
-    Reply<Void> reply = new Reply<>(host.environment());
-    Supplier<Reply<Void>> call =
+  private CompletableFuture<Void> begin(Consumer<ReplyFuture<Void>> work) {
+    ReplyFuture<Void> reply = new ReplyFuture<>(host.environment());
+    Supplier<ReplyFuture<Void>> call =
         () -> {
           work.accept(reply);
           return reply;
@@ -394,7 +394,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
   }
 
   /** As above, with a time-out for the operation called {@code what}. */
-  private CompletableFuture<Void> begin(String what, Duration timeout, Consumer<Reply<Void>> work) {
+  private CompletableFuture<Void> begin(String what, Duration timeout, Consumer<ReplyFuture<Void>> work) {
     String late = what + " not completed within " + timeout;
     return begin(
         reply -> {
@@ -436,7 +436,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
     };
   }
 
-  private static void complete(Reply<Void> reply, Optional<Refusal> refusal) {
+  private static void complete(ReplyFuture<Void> reply, Optional<Refusal> refusal) {
     if (refusal.isEmpty()) {
       reply.settle(null, null);
     } else if (refusal.get() == Refusal.UNKNOWN) {

@@ -1,6 +1,6 @@
 package io.quorate.consensus.raft;
 
-import io.quorate.consensus.time.Spans;
+import io.quorate.consensus.time.DurationClamp;
 import io.quorate.core.Text;
 import java.time.Duration;
 import java.util.Objects;
@@ -45,9 +45,9 @@ public record RaftOptions(
   private static final int MAX_COMMAND_BYTES = 2 * MIB;
 
   public RaftOptions {
-    electionTimeout = Spans.countable(Objects.requireNonNull(electionTimeout, "electionTimeout"));
-    operationTimeout = Spans.countable(operationTimeout);
-    sessionTimeout = Spans.countable(sessionTimeout);
+    electionTimeout = DurationClamp.countable(Objects.requireNonNull(electionTimeout, "electionTimeout"));
+    operationTimeout = DurationClamp.countable(operationTimeout);
+    sessionTimeout = DurationClamp.countable(sessionTimeout);
     Objects.requireNonNull(leaderZone, "leaderZone")
         .ifPresent(zone -> Text.requireName("leaderZone", zone));
     if (electionTimeout.toMillis() < 20) {

@@ -1,6 +1,6 @@
 package io.quorate.consensus.raft;
 
-import io.quorate.consensus.time.Spans;
+import io.quorate.consensus.time.DurationClamp;
 import java.time.Duration;
 
 /** The required freshness of a read. */
@@ -52,7 +52,7 @@ public sealed interface Read {
   /** Only while the leader was heard within {@code bound}. */
   record Stale(Duration bound) implements Read {
     public Stale {
-      bound = Spans.countable(bound);
+      bound = DurationClamp.countable(bound);
       if (bound.isNegative() || bound.isZero()) {
         throw new IllegalArgumentException("bound must be more than 0, was " + bound);
       }

@@ -5,9 +5,9 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Repetition;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.partitioning.MalformedPlacementException;
 import java.time.Duration;
@@ -265,7 +265,7 @@ final class AgreedLayout implements Registration {
    * @param change returns its argument if that includes the change already
    */
   CompletableFuture<Void> change(
-      UnaryOperator<ShardLayout> change, Duration patience, ShardMembers members) {
+      UnaryOperator<ShardLayout> change, Duration patience, ShardMemberQuery members) {
     return write(change)
         .thenCompose(written -> until(patience, () -> confirm(change, written, members)));
   }
@@ -313,7 +313,7 @@ final class AgreedLayout implements Registration {
 
   /** Succeeds if the newest layout includes {@code change}, and all groups have its members. */
   private CompletableFuture<Void> confirm(
-      UnaryOperator<ShardLayout> change, Change written, ShardMembers members) {
+      UnaryOperator<ShardLayout> change, Change written, ShardMemberQuery members) {
     ShardLayout now = newest;
     if (now == null || written.after().isAfter(now)) {
       return notYet("this node does not know the change yet");
@@ -334,7 +334,7 @@ final class AgreedLayout implements Registration {
     return until(PATIENCE, condition)
         .exceptionally(
             failure -> {
-              throw new RefusedException(Failures.cause(failure).getMessage());
+              throw new RefusedException(FailureInspector.cause(failure).getMessage());
             });
   }
 
@@ -350,8 +350,8 @@ final class AgreedLayout implements Registration {
             () ->
                 done.completeExceptionally(
                     new IndeterminateException("not done within " + patience + ": " + last.get())));
-    Repetition rule =
-        Repetition.pausing(POLL_NANOS, POLL_NANOS)
+    StepRetryRule rule =
+        StepRetryRule.pausing(POLL_NANOS, POLL_NANOS)
             .after(
                 failure -> {
                   last.set(failure.getMessage());

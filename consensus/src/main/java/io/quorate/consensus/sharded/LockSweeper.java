@@ -1,10 +1,10 @@
 package io.quorate.consensus.sharded;
 
-import io.quorate.consensus.replica.OwnKeys;
+import io.quorate.consensus.replica.InternalKeyCodec;
 import io.quorate.core.OperationException;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
-import io.quorate.core.rights.Need;
+import io.quorate.core.rights.RequiredRight;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
  * commits that it applies, and the leader resolves those that stay for too long. Without locks or
  * commits, the sweeper has no timer and sends nothing.
  */
-final class LockSweeper implements OwnKeys {
+final class LockSweeper implements InternalKeyCodec {
   private static final Logger log = LoggerFactory.getLogger(LockSweeper.class);
 
   /** The age at which the verdict of a lock is looked up. */
@@ -56,13 +56,14 @@ final class LockSweeper implements OwnKeys {
     }
   }
 
-  private final Shards shards;
-  private final LockBreaker locks;
+  private final ShardContext shards;
+  private final TransactionLockResolver locks;
   private final int shard;
   private final Scope scope;
 
   /** The locks and commits by their stored keys. Written by the thread that applies commands. */
-  private final SortedMap<byte[], Entry> pending = new ConcurrentSkipListMap<>(Transactions.ORDER);
+  private final SortedMap<byte[], Entry> pending =
+      new ConcurrentSkipListMap<>(TransactionCommitter.ORDER);
 
   private final AtomicBoolean scheduled = new AtomicBoolean();
 
@@ -72,9 +73,9 @@ final class LockSweeper implements OwnKeys {
   private BooleanSupplier leads = () -> false;
   private boolean closed;
 
-  LockSweeper(Shards shards, int shard) {
+  LockSweeper(ShardContext shards, int shard) {
     this.shards = shards;
-    this.locks = new LockBreaker(shards);
+    this.locks = new TransactionLockResolver(shards);
     this.shard = shard;
     this.scope = shards.scope();
   }
@@ -91,8 +92,9 @@ final class LockSweeper implements OwnKeys {
 
   @Override
   public void written(byte[] key, ByteReader value, long version) {
-    if (StoredKey.isLock(key)
-        || StoredKey.isTransaction(key) && Verdict.isCommit(value.bytes(value.remaining()))) {
+    if (ShardKeyFormat.isLock(key)
+        || ShardKeyFormat.isTransaction(key)
+            && TransactionVerdict.isCommit(value.bytes(value.remaining()))) {
       pending.put(key, new Entry(version, scope.nowNanos()));
       sweepAfter(SUSPECT_NANOS);
     }
@@ -100,7 +102,7 @@ final class LockSweeper implements OwnKeys {
 
   @Override
   public void deleted(byte[] key) {
-    if (!StoredKey.isValue(key)) {
+    if (!ShardKeyFormat.isValue(key)) {
       pending.remove(key);
     }
   }
@@ -108,7 +110,7 @@ final class LockSweeper implements OwnKeys {
   @Override
   public Optional<byte[]> restored() {
     pending.clear();
-    return Optional.of(StoredKey.transactions());
+    return Optional.of(ShardKeyFormat.transactions());
   }
 
   @Override
@@ -118,7 +120,7 @@ final class LockSweeper implements OwnKeys {
 
   @Override
   public List<byte[]> enumerate(byte[] from, byte[] to) {
-    return StoredKey.enumerate(from, to);
+    return ShardKeyFormat.enumerate(from, to);
   }
 
   private void sweepAfter(long delayNanos) {
@@ -140,13 +142,13 @@ final class LockSweeper implements OwnKeys {
       return;
     }
     long nowNanos = scope.nowNanos();
-    long patienceNanos = LockBreaker.PATIENCE.toNanos();
+    long patienceNanos = TransactionLockResolver.PATIENCE.toNanos();
     SortedMap<Long, List<byte[]>> suspects = new TreeMap<>();
     SortedMap<Long, Duration> ages = new TreeMap<>();
     pending.forEach(
         (key, entry) -> {
           long ageNanos = nowNanos - entry.sinceNanos;
-          if (StoredKey.isTransaction(key)) {
+          if (ShardKeyFormat.isTransaction(key)) {
             if (entry.completed && ageNanos >= FORGET_NANOS) {
               resolve(entry.version, () -> shards.get(shard).delete(key, entry.version));
             } else if (!entry.completed && ageNanos >= patienceNanos) {
@@ -158,7 +160,7 @@ final class LockSweeper implements OwnKeys {
           } else if (ageNanos >= SUSPECT_NANOS) {
             suspects
                 .computeIfAbsent(entry.version, version -> new ArrayList<>())
-                .add(StoredKey.key(key));
+                .add(ShardKeyFormat.key(key));
             ages.putIfAbsent(entry.version, Duration.ofNanos(ageNanos));
           }
         });
@@ -184,7 +186,7 @@ final class LockSweeper implements OwnKeys {
 
   /** All shards count as their store. */
   @Override
-  public List<Need> toRead(String group, byte[] key, boolean whole) {
-    return List.of(Need.toRead("store/" + group.substring(0, group.lastIndexOf('.'))));
+  public List<RequiredRight> toRead(String group, byte[] key, boolean whole) {
+    return List.of(RequiredRight.toRead("store/" + group.substring(0, group.lastIndexOf('.'))));
   }
 }

@@ -1,6 +1,6 @@
 package io.quorate.consensus.sharded;
 
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import java.util.ArrayDeque;
 import java.util.Collection;
 import java.util.Queue;
@@ -76,7 +76,7 @@ final class ReadWindow {
           .whenComplete(
               (passed, failure) -> {
                 if (failure != null) {
-                  result.completeExceptionally(Failures.cause(failure));
+                  result.completeExceptionally(FailureInspector.cause(failure));
                 } else if (!passed || left.decrementAndGet() == 0) {
                   result.complete(passed);
                 }

@@ -22,19 +22,20 @@ import java.util.concurrent.CompletableFuture;
 final class ShardAccess {
   private static final int MAX_ATTEMPTS = 100;
 
-  private final Shards shards;
-  private final LockBreaker locks;
+  private final ShardContext shards;
+  private final TransactionLockResolver locks;
 
-  ShardAccess(Shards shards) {
+  ShardAccess(ShardContext shards) {
     this.shards = shards;
-    this.locks = new LockBreaker(shards);
+    this.locks = new TransactionLockResolver(shards);
   }
 
   /** Reads {@code key}, together with the index of the last change of its shard. */
   CompletableFuture<Scan<byte[], byte[]>> look(int shard, byte[] key, Read mode) {
     return scan(
         shard,
-        (store, limit) -> store.scan(StoredKey.lock(key), StoredKey.after(key), limit, mode),
+        (store, limit) ->
+            store.scan(ShardKeyFormat.lock(key), ShardKeyFormat.after(key), limit, mode),
         1,
         mode);
   }
@@ -48,7 +49,7 @@ final class ShardAccess {
                     .map(item -> new Versioned<>(item.value(), item.version())));
   }
 
-  /** Reads a range of stored keys, see {@link StoredKey}. */
+  /** Reads a range of stored keys, see {@link ShardKeyFormat}. */
   interface Query {
     CompletableFuture<Scan<byte[], byte[]>> run(ConsistentStore<byte[], byte[]> store, int limit);
   }
@@ -71,7 +72,7 @@ final class ShardAccess {
         .thenCompose(
             page -> {
               List<Scan.Item<byte[], byte[]>> values =
-                  page.items().stream().filter(item -> StoredKey.isValue(item.key())).toList();
+                  page.items().stream().filter(item -> ShardKeyFormat.isValue(item.key())).toList();
               if (values.size() < limit && page.items().size() == items) {
                 return scan(shard, query, limit, mode, 2 * more);
               }
@@ -108,10 +109,10 @@ final class ShardAccess {
   private CompletableFuture<Boolean> areOpen(int shard, Scan<byte[], byte[]> page) {
     SortedMap<Long, SortedMap<byte[], ShardLock>> byVersion = new TreeMap<>();
     for (Scan.Item<byte[], byte[]> item : page.items()) {
-      if (StoredKey.isLock(item.key())) {
+      if (ShardKeyFormat.isLock(item.key())) {
         byVersion
-            .computeIfAbsent(item.version(), version -> new TreeMap<>(Transactions.ORDER))
-            .put(StoredKey.key(item.key()), ShardLock.CODEC.decode(item.value()));
+            .computeIfAbsent(item.version(), version -> new TreeMap<>(TransactionCommitter.ORDER))
+            .put(ShardKeyFormat.key(item.key()), ShardLock.CODEC.decode(item.value()));
       }
     }
     CompletableFuture<Boolean> all = CompletableFuture.completedFuture(true);
@@ -128,14 +129,15 @@ final class ShardAccess {
    *
    * @return the version of the write; empty if the value is not as expected
    */
-  CompletableFuture<Optional<Long>> write(int shard, byte[] key, Write write, Expected expected) {
+  CompletableFuture<Optional<Long>> write(
+      int shard, byte[] key, ShardWrite write, KeyExpectation expected) {
     return write(shard, key, write, expected, MAX_ATTEMPTS);
   }
 
   private CompletableFuture<Optional<Long>> write(
-      int shard, byte[] key, Write write, Expected expected, int attempts) {
+      int shard, byte[] key, ShardWrite write, KeyExpectation expected, int attempts) {
     Transaction<byte[], byte[]> transaction =
-        shards.get(shard).transaction().ifAbsent(StoredKey.lock(key));
+        shards.get(shard).transaction().ifAbsent(ShardKeyFormat.lock(key));
     expected.addTo(transaction, key);
     write.addTo(transaction, key);
     return transaction

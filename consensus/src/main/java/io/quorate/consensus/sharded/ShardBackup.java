@@ -3,17 +3,17 @@ package io.quorate.consensus.sharded;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.Versioned;
-import io.quorate.consensus.store.access.Backup;
 import io.quorate.consensus.store.access.LocalStores;
+import io.quorate.consensus.store.access.StoreBackupStream;
 import io.quorate.consensus.store.access.StoreRecovery;
-import io.quorate.consensus.store.state.Change;
+import io.quorate.consensus.store.state.StoreMutation;
 import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
+import io.quorate.core.callback.AsyncStepLoops;
 import io.quorate.core.callback.CallbackRoutes;
-import io.quorate.core.callback.Futures;
-import io.quorate.core.callback.Steps;
+import io.quorate.core.callback.FutureCombinators;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -41,7 +41,8 @@ import java.util.stream.IntStream;
  *   <li>{@link #resume} ends the pause, and confirms that it has not expired before.
  * </ol>
  *
- * <p>A stream is {@code int8 version 1}, followed by a {@link Backup} with the keys of users.
+ * <p>A stream is {@code int8 version 1}, followed by a {@link StoreBackupStream} with the keys of
+ * users.
  */
 final class ShardBackup implements Recoverable {
   private static final int VERSION = 1;
@@ -56,14 +57,14 @@ final class ShardBackup implements Recoverable {
 
   private final Environment environment;
   private final String name;
-  private final Shards shards;
+  private final ShardContext shards;
   private final ShardAccess access;
   private final Supplier<ShardLayout> layout;
 
   ShardBackup(
       Environment environment,
       String name,
-      Shards shards,
+      ShardContext shards,
       ShardAccess access,
       Supplier<ShardLayout> layout) {
     this.environment = environment;
@@ -76,7 +77,7 @@ final class ShardBackup implements Recoverable {
   /** Returns the arguments for {@link #resume}. */
   CompletableFuture<Report> pause() {
     long askedNanos = environment.clock().monotonicNanos();
-    return onAll(shard -> shards.get(shard).get(StoredKey.pause(), Read.LINEARIZABLE))
+    return onAll(shard -> shards.get(shard).get(ShardKeyFormat.pause(), Read.LINEARIZABLE))
         .thenApply(answers -> environment.clock().monotonicNanos() - askedNanos)
         .thenCompose(tripNanos -> pause(PAUSE_TTL.plusMillis(PAUSE_TRIPS * tripNanos / 1_000_000)));
   }
@@ -88,26 +89,26 @@ final class ShardBackup implements Recoverable {
                     .get(shard)
                     .transaction()
                     .evenIfFull()
-                    .put(StoredKey.pause(), new byte[0], ttl)
+                    .put(ShardKeyFormat.pause(), new byte[0], ttl)
                     .commit()
                     .thenApply(written -> Report.of("version", written.version())))
         .thenCompose(
             pauses ->
-                onAll(shard -> completeCommits(shard, StoredKey.transactions()))
+                onAll(shard -> completeCommits(shard, ShardKeyFormat.transactions()))
                     .thenApply(completed -> Report.of("pauses", pauses)));
   }
 
   private CompletableFuture<Boolean> completeCommits(int home, byte[] from) {
-    LockBreaker locks = new LockBreaker(shards);
+    TransactionLockResolver locks = new TransactionLockResolver(shards);
     return shards
         .get(home)
-        .scan(from, StoredKey.afterTransactions(), PAGE_ITEMS, Read.LINEARIZABLE)
+        .scan(from, ShardKeyFormat.afterTransactions(), PAGE_ITEMS, Read.LINEARIZABLE)
         .thenApply(Scan::items)
         .thenCompose(
             verdicts ->
-                Futures.values(
+                FutureCombinators.values(
                         verdicts.stream()
-                            .filter(verdict -> Verdict.isCommit(verdict.value()))
+                            .filter(verdict -> TransactionVerdict.isCommit(verdict.value()))
                             .map(verdict -> locks.complete(home, verdict.key()))
                             .toList())
                     .thenCompose(
@@ -124,7 +125,9 @@ final class ShardBackup implements Recoverable {
     List<Report> pauses = paused.reports("pauses");
     return onAll(
             shard ->
-                shards.get(shard).delete(StoredKey.pause(), pauses.get(shard).number("version")))
+                shards
+                    .get(shard)
+                    .delete(ShardKeyFormat.pause(), pauses.get(shard).number("version")))
         .thenApply(
             deletions -> {
               if (deletions.contains(Optional.<Long>empty())) {
@@ -148,11 +151,11 @@ final class ShardBackup implements Recoverable {
     if (groups.isEmpty() || !groups.stream().allMatch(group -> group.startsWith(name + "."))) {
       throw new IllegalArgumentException("groups must be shards of " + name + ", were " + groups);
     }
-    List<Backup> backups =
-        groups.stream().map(LocalStores.of(environment)::get).map(Backup::new).toList();
-    List<CompletableFuture<Backup.Capture>> captures =
-        backups.stream().map(Backup::capture).toList();
-    return Futures.values(captures)
+    List<StoreBackupStream> backups =
+        groups.stream().map(LocalStores.of(environment)::get).map(StoreBackupStream::new).toList();
+    List<CompletableFuture<StoreBackupStream.Capture>> captures =
+        backups.stream().map(StoreBackupStream::capture).toList();
+    return FutureCombinators.values(captures)
         .whenComplete(
             (captured, failure) -> {
               if (failure != null) {
@@ -171,7 +174,7 @@ final class ShardBackup implements Recoverable {
   }
 
   private static byte[] usersKey(byte[] stored) {
-    return StoredKey.isValue(stored) ? StoredKey.key(stored) : null;
+    return ShardKeyFormat.isValue(stored) ? ShardKeyFormat.key(stored) : null;
   }
 
   private static OutputStream afterVersion(OutputStream out) {
@@ -185,11 +188,11 @@ final class ShardBackup implements Recoverable {
   }
 
   CompletableFuture<Long> read(InputStream in) {
-    return skipVersion(in).thenCompose(known -> Backup.read(environment, in, this::put));
+    return skipVersion(in).thenCompose(known -> StoreBackupStream.read(environment, in, this::put));
   }
 
   private CompletableFuture<Void> skipVersion(InputStream stream) {
-    return Steps.then(
+    return AsyncStepLoops.then(
         CallbackRoutes.of(environment).steps(),
         CompletableFuture.completedFuture(stream),
         in -> {
@@ -222,7 +225,8 @@ final class ShardBackup implements Recoverable {
 
   @Override
   public CompletableFuture<?> clear(Report arguments) {
-    return forEachPage(keys -> put(keys.stream().map(key -> new Change(key, null, 0)).toList()));
+    return forEachPage(
+        keys -> put(keys.stream().map(key -> new StoreMutation(key, null, 0)).toList()));
   }
 
   @Override
@@ -234,11 +238,11 @@ final class ShardBackup implements Recoverable {
   private CompletableFuture<Void> forEachPage(
       Function<List<byte[]>, CompletableFuture<?>> visitor) {
     Executor executor = CallbackRoutes.of(environment).steps();
-    return Steps.each(
+    return AsyncStepLoops.each(
         executor,
         IntStream.range(0, layout.get().shards()).boxed().toList(),
         shard ->
-            Steps.repeat(
+            AsyncStepLoops.repeat(
                 executor,
                 new byte[0],
                 last -> access.pageAfter(shard, last).thenCompose(page -> visit(page, visitor))));
@@ -248,23 +252,25 @@ final class ShardBackup implements Recoverable {
       Scan<byte[], byte[]> page, Function<List<byte[]>, CompletableFuture<?>> visitor) {
     List<byte[]> stored = page.items().stream().map(Scan.Item::key).toList();
     return visitor
-        .apply(stored.stream().filter(StoredKey::isValue).map(StoredKey::key).toList())
+        .apply(stored.stream().filter(ShardKeyFormat::isValue).map(ShardKeyFormat::key).toList())
         .thenApply(done -> stored.stream().reduce((earlier, later) -> later));
   }
 
-  private CompletableFuture<Void> put(List<Change> items) {
-    return Steps.each(
+  private CompletableFuture<Void> put(List<StoreMutation> items) {
+    return AsyncStepLoops.each(
         CallbackRoutes.of(environment).steps(),
-        Steps.batches(items, PAGE_ITEMS),
-        batch -> Futures.each(batch, this::apply));
+        AsyncStepLoops.batches(items, PAGE_ITEMS),
+        batch -> FutureCombinators.each(batch, this::apply));
   }
 
-  private CompletableFuture<Optional<Long>> apply(Change item) {
-    Write write = new Write(Optional.ofNullable(item.value()), Duration.ofMillis(item.ttlMillis()));
-    return access.write(shards.shardOf(item.key()), item.key(), write, Expected.ANYTHING);
+  private CompletableFuture<Optional<Long>> apply(StoreMutation item) {
+    ShardWrite write =
+        new ShardWrite(Optional.ofNullable(item.value()), Duration.ofMillis(item.ttlMillis()));
+    return access.write(shards.shardOf(item.key()), item.key(), write, KeyExpectation.ANYTHING);
   }
 
   private <T> CompletableFuture<List<T>> onAll(IntFunction<CompletableFuture<T>> step) {
-    return Futures.values(IntStream.range(0, layout.get().shards()).mapToObj(step).toList());
+    return FutureCombinators.values(
+        IntStream.range(0, layout.get().shards()).mapToObj(step).toList());
   }
 }

@@ -8,7 +8,7 @@ import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.StoreOptions;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.Codec;
 import java.time.Duration;
@@ -59,9 +59,9 @@ final class ShardHost implements AgreedLayout.Follower {
 
   private final Raft raft;
   private final String name;
-  private final Shards shards;
+  private final ShardContext shards;
   private final Scope loop;
-  private final ShardMembers members;
+  private final ShardMemberQuery members;
   private final StoreOptions options;
   private final Clients clients;
   private final SortedMap<Integer, Replica> replicas = new TreeMap<>();
@@ -134,8 +134,8 @@ final class ShardHost implements AgreedLayout.Follower {
   ShardHost(
       Raft raft,
       String name,
-      Shards shards,
-      ShardMembers members,
+      ShardContext shards,
+      ShardMemberQuery members,
       StoreOptions options,
       Clients clients) {
     this.raft = raft;
@@ -412,7 +412,7 @@ final class ShardHost implements AgreedLayout.Follower {
               log.info(
                   "shards not spread over zones, trying again store={} reason={}",
                   name,
-                  Failures.text(failure));
+                  FailureInspector.text(failure));
             }
           });
     }
@@ -454,7 +454,7 @@ final class ShardHost implements AgreedLayout.Follower {
             log.info(
                 "shards not changed, trying again store={} reason={}",
                 name,
-                Failures.text(Failures.cause(failure)));
+                FailureInspector.text(FailureInspector.cause(failure)));
           }
         },
         loop);

@@ -5,12 +5,12 @@ import io.quorate.core.NodeId;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
-import io.quorate.core.admin.keys.KeyActions;
+import io.quorate.core.admin.keys.KeyActionHandler;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.status.Aspect;
-import io.quorate.core.status.Detail;
-import io.quorate.core.status.Status;
-import io.quorate.core.status.StatusCodec;
+import io.quorate.core.status.ComponentDetail;
+import io.quorate.core.status.ComponentStatus;
+import io.quorate.core.status.HealthAspect;
+import io.quorate.core.status.StatusReportCodec;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.time.Duration;
@@ -20,7 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 
 /** The report and the actions of a sharded store. Each shard also reports as a Raft group. */
-final class ShardOperations<K, V> extends KeyActions<K, V> implements Operable.Movable {
+final class ShardOperations<K, V> extends KeyActionHandler<K, V> implements Operable.Movable {
   /** After this time, the list of nodes shows the reason of the delay and asks again. */
   private static final Duration PATIENCE = Duration.ofSeconds(20);
 
@@ -43,15 +43,18 @@ final class ShardOperations<K, V> extends KeyActions<K, V> implements Operable.M
   @Override
   public CompletableFuture<Report> report() {
     Optional<ShardLayout> layout = store.layout();
-    Detail detail =
+    ComponentDetail detail =
         layout
-            .<Detail>map(known -> new Detail.Shards(known.shards(), known.replicas()))
-            .orElse(new Detail.None());
+            .<ComponentDetail>map(
+                known -> new ComponentDetail.Shards(known.shards(), known.replicas()))
+            .orElse(new ComponentDetail.None());
     boolean serves = layout.filter(known -> !known.forming()).isPresent() && host.isCaughtUp();
     return CompletableFuture.completedFuture(
         Report.from(
-            StatusCodec.encode(
-                Status.of(store.members(), detail).with(Aspect.SERVING, serves).withBackup())));
+            StatusReportCodec.encode(
+                ComponentStatus.of(store.members(), detail)
+                    .with(HealthAspect.SERVING, serves)
+                    .withBackup())));
   }
 
   @Override

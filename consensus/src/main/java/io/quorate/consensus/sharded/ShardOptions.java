@@ -1,6 +1,6 @@
 package io.quorate.consensus.sharded;
 
-import io.quorate.core.argument.Bounds;
+import io.quorate.core.argument.ArgumentBounds;
 import java.util.Optional;
 
 /**
@@ -25,7 +25,7 @@ public record ShardOptions(int shards, int replicas, Optional<Character> separat
       throw new IllegalArgumentException(
           "shards must be a power of two from 2 to " + MAX_SHARDS + ", was " + shards);
     }
-    Bounds.requireRange("replicas", replicas, 1, 7);
+    ArgumentBounds.requireRange("replicas", replicas, 1, 7);
     if (separator.isPresent() && separator.get() > 127) {
       throw new IllegalArgumentException(
           "separator must be an ASCII character, was " + separator.get());
@@ -34,7 +34,7 @@ public record ShardOptions(int shards, int replicas, Optional<Character> separat
 
   /** The layout for clusters of up to {@code nodes}: 2 to 4 shards for each, with 3 replicas. */
   public static ShardOptions forNodes(int nodes) {
-    Bounds.requireRange("nodes", nodes, 1, MAX_NODES);
+    ArgumentBounds.requireRange("nodes", nodes, 1, MAX_NODES);
     return new ShardOptions(Integer.highestOneBit(nodes * LEADERS_PER_NODE), 3, Optional.empty());
   }
 

@@ -17,11 +17,11 @@ import java.util.concurrent.CompletableFuture;
 public final class ShardTransaction<K, V> {
   private final StoreCodecs<K, V> codecs;
   private final TransactionReads reads;
-  private final HeldLocks hold;
-  private final SortedMap<byte[], Write> writes = new TreeMap<>(Transactions.ORDER);
+  private final PessimisticLocks hold;
+  private final SortedMap<byte[], ShardWrite> writes = new TreeMap<>(TransactionCommitter.ORDER);
   private boolean ended;
 
-  ShardTransaction(StoreCodecs<K, V> codecs, TransactionReads reads, HeldLocks hold) {
+  ShardTransaction(StoreCodecs<K, V> codecs, TransactionReads reads, PessimisticLocks hold) {
     this.codecs = codecs;
     this.reads = reads;
     this.hold = hold;
@@ -34,7 +34,7 @@ public final class ShardTransaction<K, V> {
    */
   public CompletableFuture<Optional<V>> get(K key) {
     byte[] bytes = codecs.existingKey(key);
-    Write write;
+    ShardWrite write;
     synchronized (this) {
       requireOpen();
       write = writes.get(bytes);
@@ -45,7 +45,7 @@ public final class ShardTransaction<K, V> {
   }
 
   public void put(K key, V value) {
-    write(codecs.newKey(key), Write.of(codecs.encode(value)));
+    write(codecs.newKey(key), ShardWrite.of(codecs.encode(value)));
   }
 
   /**
@@ -56,14 +56,14 @@ public final class ShardTransaction<K, V> {
   public void put(K key, V value, Duration ttl) {
     write(
         codecs.newKey(key),
-        new Write(Optional.of(codecs.encode(value)), ShardedStore.requireTtl(ttl)));
+        new ShardWrite(Optional.of(codecs.encode(value)), ShardedStore.requireTtl(ttl)));
   }
 
   public void delete(K key) {
-    write(codecs.existingKey(key), Write.DELETION);
+    write(codecs.existingKey(key), ShardWrite.DELETION);
   }
 
-  private synchronized void write(byte[] key, Write write) {
+  private synchronized void write(byte[] key, ShardWrite write) {
     requireOpen();
     writes.put(key, write);
   }
@@ -81,8 +81,8 @@ public final class ShardTransaction<K, V> {
   }
 
   /** Ends this transaction and returns its reads and writes. */
-  synchronized Footprint end() {
+  synchronized TransactionFootprint end() {
     ended = true;
-    return new Footprint(reads.end(), writes, hold.locks());
+    return new TransactionFootprint(reads.end(), writes, hold.locks());
   }
 }

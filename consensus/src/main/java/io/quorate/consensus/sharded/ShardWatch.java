@@ -40,11 +40,11 @@ final class ShardWatch implements StoreWatch {
    *
    * @param layout throws a {@link RefusedException} if the shard no longer exists
    */
-  record Shard(int number, Supplier<ShardLayout> layout, ShardClients clients, Scope scope) {}
+  record Shard(int number, Supplier<ShardLayout> layout, ShardClientCache clients, Scope scope) {}
 
   /** The watch of the client between two suspensions. */
   private final class Source {
-    final ShardClients.Pin pin = shard.clients.pin(shard.layout.get(), shard.number);
+    final ShardClientCache.Pin pin = shard.clients.pin(shard.layout.get(), shard.number);
     StoreWatch watch;
 
     /** The changes at {@link #index} that this source will repeat. */

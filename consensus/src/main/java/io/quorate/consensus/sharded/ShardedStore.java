@@ -10,7 +10,7 @@ import io.quorate.consensus.store.StoreOptions;
 import io.quorate.consensus.store.StoreWatch;
 import io.quorate.consensus.store.Versioned;
 import io.quorate.consensus.store.WatchOptions;
-import io.quorate.consensus.time.Spans;
+import io.quorate.consensus.time.DurationClamp;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
@@ -20,10 +20,10 @@ import io.quorate.core.Registration;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.callback.CallbackObserver;
-import io.quorate.core.callback.Claim;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.JointEnd;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.CompositeTermination;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.ReplyFuture;
+import io.quorate.core.callback.ResourceClaim;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.codec.Codec;
@@ -62,11 +62,11 @@ public final class ShardedStore<K, V> implements Lifecycle {
   private final StoreCodecs<K, V> codecs;
   private final String name;
   private final Scope scope;
-  private final JointEnd end;
-  private final ShardMembers members;
-  private final ShardClients clients;
+  private final CompositeTermination end;
+  private final ShardMemberQuery members;
+  private final ShardClientCache clients;
   private final ShardAccess access;
-  private final Transactions transactions;
+  private final TransactionCommitter transactions;
   private final AgreedLayout layout;
   private final Registration operations;
   private final Registration claimed;
@@ -94,14 +94,14 @@ public final class ShardedStore<K, V> implements Lifecycle {
     Objects.requireNonNull(agreed, "agreed");
     this.codecs = new StoreCodecs<>(environment, keys, values, options.maxCommandBytes());
     this.scope = new Scope(environment.eventLoop(LOOP), environment.clock(), "store " + name);
-    this.end = new JointEnd(environment);
-    this.members = new ShardMembers(environment, name);
-    this.clients = new ShardClients(environment, name, options);
-    Shards shards =
-        new Shards(this::shard, key -> now().shardOf(key), scope, options.maxCommandBytes());
+    this.end = new CompositeTermination(environment);
+    this.members = new ShardMemberQuery(environment, name);
+    this.clients = new ShardClientCache(environment, name, options);
+    ShardContext shards =
+        new ShardContext(this::shard, key -> now().shardOf(key), scope, options.maxCommandBytes());
     this.access = new ShardAccess(shards);
     this.transactions =
-        new Transactions(shards, environment.random("transactions"), environment.clock());
+        new TransactionCommitter(shards, environment.random("transactions"), environment.clock());
     Optional<StoreClaims.Claim> claim =
         hosting.map(own -> StoreClaims.of(environment).claim(new ComponentId("sharded", name)));
     this.claimed = () -> claim.ifPresent(its -> its.end().close());
@@ -203,8 +203,8 @@ public final class ShardedStore<K, V> implements Lifecycle {
   public CompletableFuture<Void> form(
       Collection<NodeId> nodes, ShardOptions options, Duration patience) {
     List<NodeId> first = ShardLayout.of(nodes, options).members();
-    Duration limit = Spans.requirePositive("patience", patience);
-    return Reply.of(
+    Duration limit = DurationClamp.requirePositive("patience", patience);
+    return ReplyFuture.of(
         environment,
         host.map(ShardHost::hasData)
             .orElse(CompletableFuture.completedFuture(false))
@@ -226,7 +226,7 @@ public final class ShardedStore<K, V> implements Lifecycle {
    */
   @Override
   public CompletableFuture<Void> ready() {
-    return Reply.of(
+    return ReplyFuture.of(
         environment,
         layout
             .known()
@@ -258,51 +258,53 @@ public final class ShardedStore<K, V> implements Lifecycle {
 
   /** As {@link ConsistentStore#put(Object, Object)}. */
   public CompletableFuture<Long> put(K key, V value) {
-    return put(key, Write.of(codecs.encode(value)));
+    return put(key, ShardWrite.of(codecs.encode(value)));
   }
 
   /** As {@link ConsistentStore#put(Object, Object, Duration)}. */
   public CompletableFuture<Long> put(K key, V value, Duration ttl) {
-    return put(key, new Write(Optional.of(codecs.encode(value)), requireTtl(ttl)));
+    return put(key, new ShardWrite(Optional.of(codecs.encode(value)), requireTtl(ttl)));
   }
 
-  private CompletableFuture<Long> put(K key, Write write) {
-    return Reply.of(
-        environment, submit(key, write, Expected.ANYTHING).thenApply(Optional::orElseThrow));
+  private CompletableFuture<Long> put(K key, ShardWrite write) {
+    return ReplyFuture.of(
+        environment, submit(key, write, KeyExpectation.ANYTHING).thenApply(Optional::orElseThrow));
   }
 
   /** As {@link ConsistentStore#putIfAbsent(Object, Object)}. */
   public CompletableFuture<Optional<Long>> putIfAbsent(K key, V value) {
-    return write(key, Write.of(codecs.encode(value)), Expected.ABSENT);
+    return write(key, ShardWrite.of(codecs.encode(value)), KeyExpectation.ABSENT);
   }
 
   /** As {@link ConsistentStore#compareAndSet(Object, long, Object)}. */
   public CompletableFuture<Optional<Long>> compareAndSet(K key, long expectedVersion, V value) {
-    return writeVersion(key, expectedVersion, Write.of(codecs.encode(value)));
+    return writeVersion(key, expectedVersion, ShardWrite.of(codecs.encode(value)));
   }
 
   /** As {@link ConsistentStore#delete(Object)}. */
   public CompletableFuture<Optional<Long>> delete(K key) {
-    return write(key, Write.DELETION, Expected.PRESENT);
+    return write(key, ShardWrite.DELETION, KeyExpectation.PRESENT);
   }
 
   /** As {@link ConsistentStore#delete(Object, long)}. */
   public CompletableFuture<Optional<Long>> delete(K key, long expectedVersion) {
-    return writeVersion(key, expectedVersion, Write.DELETION);
+    return writeVersion(key, expectedVersion, ShardWrite.DELETION);
   }
 
-  private CompletableFuture<Optional<Long>> writeVersion(K key, long expected, Write write) {
+  private CompletableFuture<Optional<Long>> writeVersion(K key, long expected, ShardWrite write) {
     if (expected < 1) {
       throw new IllegalArgumentException("expectedVersion must be at least 1, was " + expected);
     }
-    return write(key, write, Expected.version(expected));
+    return write(key, write, KeyExpectation.version(expected));
   }
 
-  private CompletableFuture<Optional<Long>> write(K key, Write write, Expected expected) {
-    return Reply.of(environment, submit(key, write, expected));
+  private CompletableFuture<Optional<Long>> write(
+      K key, ShardWrite write, KeyExpectation expected) {
+    return ReplyFuture.of(environment, submit(key, write, expected));
   }
 
-  private CompletableFuture<Optional<Long>> submit(K key, Write write, Expected expected) {
+  private CompletableFuture<Optional<Long>> submit(
+      K key, ShardWrite write, KeyExpectation expected) {
     byte[] bytes = codecs.newKey(key);
     return on(now -> access.write(now.shardOf(bytes), bytes, write, expected));
   }
@@ -336,7 +338,7 @@ public final class ShardedStore<K, V> implements Lifecycle {
       Function<? super ShardTransaction<K, V>, ? extends CompletableFuture<T>> work) {
     Objects.requireNonNull(work, "work");
     TransactionCall<K, V, T> call = new TransactionCall<>(environment, transactions, codecs, work);
-    Claim<T> reply = new Claim<>(environment);
+    ResourceClaim<T> reply = new ResourceClaim<>(environment);
     reply.whenAbandoned(call::abandon);
     on(now -> call.run()).whenComplete(reply::settle);
     return reply;
@@ -351,8 +353,8 @@ public final class ShardedStore<K, V> implements Lifecycle {
    *     from a {@link Scan} or a {@link Versioned} of this group
    */
   public StoreWatch watch(WatchOptions<K> options, Consumer<? super StoreEvent<K, V>> listener) {
-    ShardWatches<K, V> watches =
-        new ShardWatches<>(
+    ShardSubscription<K, V> watches =
+        new ShardSubscription<>(
             environment,
             codecs,
             CallbackObserver.of(environment)
@@ -366,14 +368,17 @@ public final class ShardedStore<K, V> implements Lifecycle {
         .thenAccept(now -> watches.begin(watch(now, options, key, watches)))
         .exceptionally(
             failure -> {
-              watches.fail(Failures.cause(failure));
+              watches.fail(FailureInspector.cause(failure));
               return null;
             });
     return watches;
   }
 
   private List<StoreWatch> watch(
-      ShardLayout now, WatchOptions<K> options, Optional<byte[]> key, ShardWatches<K, V> watches) {
+      ShardLayout now,
+      WatchOptions<K> options,
+      Optional<byte[]> key,
+      ShardSubscription<K, V> watches) {
     boolean oneShard = key.isPresent() && (!options.prefix() || now.hasGroup(key.get()));
     if (options.fromIndex().isPresent() && !oneShard) {
       throw new IllegalArgumentException(
@@ -382,7 +387,9 @@ public final class ShardedStore<K, V> implements Lifecycle {
     }
     WatchOptions<byte[]> stored =
         new WatchOptions<>(
-            key.map(bytes -> options.prefix() ? StoredKey.prefix(bytes) : StoredKey.value(bytes)),
+            key.map(
+                bytes ->
+                    options.prefix() ? ShardKeyFormat.prefix(bytes) : ShardKeyFormat.value(bytes)),
             options.prefix(),
             options.fromIndex(),
             options.logId());
@@ -425,14 +432,14 @@ public final class ShardedStore<K, V> implements Lifecycle {
                 throw new IllegalArgumentException(
                     "prefix must contain the separator of the store's groups, was " + prefix);
               }
-              byte[] stored = StoredKey.prefix(bytes);
+              byte[] stored = ShardKeyFormat.prefix(bytes);
               return access.scan(
                   now.shardOf(bytes),
                   (store, items) -> store.scanPrefix(stored, items, mode),
                   limit,
                   mode);
             });
-    return Reply.decoded(
+    return ReplyFuture.decoded(
         environment, scanned, found -> new Scan<>(found.index(), codecs.items(found)));
   }
 
@@ -445,11 +452,12 @@ public final class ShardedStore<K, V> implements Lifecycle {
   public CompletableFuture<Long> forEach(Consumer<? super Scan.Item<K, V>> action) {
     Objects.requireNonNull(action, "action");
     Consumer<Scan<byte[], byte[]>> pages = page -> codecs.items(page).forEach(action);
-    return Reply.of(
+    return ReplyFuture.of(
         environment,
         on(
             now ->
-                new ShardVisit(access, now.shards(), pages, environment.callbackExecutor()).run()));
+                new ShardScanner(access, now.shards(), pages, environment.callbackExecutor())
+                    .run()));
   }
 
   /** The nodes over which the store is spread; empty until it is formed. */
@@ -464,8 +472,8 @@ public final class ShardedStore<K, V> implements Lifecycle {
    * @return completes when all shards have moved
    */
   public CompletableFuture<Void> addMember(NodeId node, Duration patience) {
-    Duration limit = Spans.requirePositive("patience", patience);
-    return Reply.of(
+    Duration limit = DurationClamp.requirePositive("patience", patience);
+    return ReplyFuture.of(
         environment,
         members
             .zones(List.of(node))
@@ -476,8 +484,8 @@ public final class ShardedStore<K, V> implements Lifecycle {
    * Moves all shards away from {@code node}, which may be dead; otherwise as {@link #addMember}.
    */
   public CompletableFuture<Void> removeMember(NodeId node, Duration patience) {
-    Duration limit = Spans.requirePositive("patience", patience);
-    return Reply.of(environment, layout.change(now -> now.without(node), limit, members));
+    Duration limit = DurationClamp.requirePositive("patience", patience);
+    return ReplyFuture.of(environment, layout.change(now -> now.without(node), limit, members));
   }
 
   /**
@@ -485,12 +493,12 @@ public final class ShardedStore<K, V> implements Lifecycle {
    * Does nothing if the store is not formed.
    */
   public CompletableFuture<Void> changeNodes(Collection<NodeId> nodes, Duration patience) {
-    Duration limit = Spans.requirePositive("patience", patience);
+    Duration limit = DurationClamp.requirePositive("patience", patience);
     List<NodeId> wanted = List.copyOf(nodes);
     if (wanted.isEmpty()) {
       throw new IllegalArgumentException("nodes must not be empty");
     }
-    return Reply.of(
+    return ReplyFuture.of(
         environment,
         layout
             .exists()
@@ -590,7 +598,7 @@ public final class ShardedStore<K, V> implements Lifecycle {
     if (ttl.compareTo(Duration.ofMillis(1)) < 0) {
       throw new IllegalArgumentException("ttl must be at least 1 ms, was " + ttl);
     }
-    return Spans.countable(ttl);
+    return DurationClamp.countable(ttl);
   }
 
   /** Calls {@code operation} with the newest layout, once there is one. Completes on a loop. */

@@ -1,6 +1,6 @@
 package io.quorate.consensus.sharded;
 
-import io.quorate.consensus.replica.Decoding;
+import io.quorate.consensus.replica.ResultDecodingMode;
 import io.quorate.consensus.store.Scan;
 import io.quorate.core.Environment;
 import io.quorate.core.codec.Codec;
@@ -20,14 +20,14 @@ final class StoreCodecs<K, V> {
   private final Environment environment;
   private final Codec<K> keys;
   private final Codec<V> values;
-  private final Decoding decoding;
+  private final ResultDecodingMode decoding;
   private final int maxKeyBytes;
 
   StoreCodecs(Environment environment, Codec<K> keys, Codec<V> values, int maxCommandBytes) {
     this.environment = environment;
     this.keys = Objects.requireNonNull(keys, "keys");
     this.values = Objects.requireNonNull(values, "values");
-    this.decoding = Decoding.of(keys, values);
+    this.decoding = ResultDecodingMode.of(keys, values);
     // A deletion contains the key three times.
     this.maxKeyBytes = (maxCommandBytes - COMMAND_BYTES) / 3;
   }
@@ -45,7 +45,7 @@ final class StoreCodecs<K, V> {
   private byte[] encode(K key, int maxBytes) {
     byte[] bytes = keys.encode(Objects.requireNonNull(key, "key"));
     // The stored form has two bytes for each zero.
-    if (2L * bytes.length > maxBytes && StoredKey.prefix(bytes).length > maxBytes) {
+    if (2L * bytes.length > maxBytes && ShardKeyFormat.prefix(bytes).length > maxBytes) {
       throw new IllegalArgumentException(
           "key must have at most "
               + maxBytes
@@ -61,7 +61,7 @@ final class StoreCodecs<K, V> {
 
   /** Decodes the user's key of a stored key. */
   K key(byte[] stored) {
-    return keys.decode(StoredKey.key(stored));
+    return keys.decode(ShardKeyFormat.key(stored));
   }
 
   V value(byte[] bytes) {

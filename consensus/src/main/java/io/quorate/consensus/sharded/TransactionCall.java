@@ -4,7 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -12,8 +12,9 @@ import java.util.function.Function;
 
 /**
  * Runs the function of a transaction until the transaction commits. The first attempt is
- * optimistic. After a conflict, the call waits for its {@linkplain Turns turn} at the contended
- * key. If it still conflicts, it {@linkplain HeldLocks locks} its keys before the function runs.
+ * optimistic. After a conflict, the call waits for its {@linkplain ContendedKeyQueue turn} at the
+ * contended key. If it still conflicts, it {@linkplain PessimisticLocks locks} its keys before the
+ * function runs.
  *
  * <p>Each step begins when the one before has ended, so the state needs no lock.
  */
@@ -32,8 +33,8 @@ final class TransactionCall<K, V, T> {
   private static final int FREE_ATTEMPTS = 2;
 
   private final Environment environment;
-  private final Transactions transactions;
-  private final Shards shards;
+  private final TransactionCommitter transactions;
+  private final ShardContext shards;
   private final StoreCodecs<K, V> codecs;
   private final Function<? super ShardTransaction<K, V>, ? extends CompletableFuture<T>> work;
 
@@ -52,7 +53,7 @@ final class TransactionCall<K, V, T> {
 
   TransactionCall(
       Environment environment,
-      Transactions transactions,
+      TransactionCommitter transactions,
       StoreCodecs<K, V> codecs,
       Function<? super ShardTransaction<K, V>, ? extends CompletableFuture<T>> work) {
     this.environment = environment;
@@ -73,7 +74,7 @@ final class TransactionCall<K, V, T> {
 
   CompletableFuture<T> run() {
     startNanos = shards.scope().nowNanos();
-    return attempt(HeldLocks.NONE)
+    return attempt(PessimisticLocks.NONE)
         .whenComplete(
             (result, failure) -> {
               if (turn != null) {
@@ -82,14 +83,14 @@ final class TransactionCall<K, V, T> {
             });
   }
 
-  private CompletableFuture<T> attempt(HeldLocks hold) {
+  private CompletableFuture<T> attempt(PessimisticLocks hold) {
     reads = new TransactionReads(transactions, MemoryBudget.of(environment));
     ShardTransaction<K, V> transaction = new ShardTransaction<>(codecs, reads, hold);
-    return TransactionFunctions.of(environment)
+    return TransactionFunctionRunner.of(environment)
         .<T>run(() -> work.apply(transaction))
         .handle(
             (result, failure) -> {
-              Footprint footprint = transaction.end();
+              TransactionFootprint footprint = transaction.end();
               Optional<Throwable> refusal = transaction.refusal();
               if (refusal.isPresent()) {
                 transactions.release(hold);
@@ -97,12 +98,13 @@ final class TransactionCall<K, V, T> {
               }
               return failure == null
                   ? commit(footprint, hold, result)
-                  : failed(footprint, hold, Failures.cause(failure));
+                  : failed(footprint, hold, FailureInspector.cause(failure));
             })
         .thenCompose(next -> next);
   }
 
-  private CompletableFuture<T> commit(Footprint footprint, HeldLocks hold, T result) {
+  private CompletableFuture<T> commit(
+      TransactionFootprint footprint, PessimisticLocks hold, T result) {
     if (turn == null && hold.isEmpty() && !footprint.writes().isEmpty()) {
       Optional<byte[]> contended = transactions.turns().contendedKey(footprint);
       if (contended.isPresent()) {
@@ -117,7 +119,8 @@ final class TransactionCall<K, V, T> {
   }
 
   /** Runs the function again if it may have failed only because its reads do not fit together. */
-  private CompletableFuture<T> failed(Footprint footprint, HeldLocks hold, Throwable failure) {
+  private CompletableFuture<T> failed(
+      TransactionFootprint footprint, PessimisticLocks hold, Throwable failure) {
     return transactions
         .areCurrent(footprint)
         .exceptionally(unreadable -> true)
@@ -128,7 +131,7 @@ final class TransactionCall<K, V, T> {
             });
   }
 
-  private CompletableFuture<T> conflicted(Footprint footprint) {
+  private CompletableFuture<T> conflicted(TransactionFootprint footprint) {
     Duration patience = conflicts < MIN_ATTEMPTS ? MAX_PATIENCE : PATIENCE;
     if (shards.scope().nowNanos() - startNanos > patience.toNanos()) {
       throw new RefusedException(
@@ -155,11 +158,11 @@ final class TransactionCall<K, V, T> {
               turn = taken;
               startNanos = shards.scope().nowNanos();
               requireCaller();
-              return attempt(HeldLocks.NONE);
+              return attempt(PessimisticLocks.NONE);
             });
   }
 
-  private CompletableFuture<T> retry(Footprint footprint) {
+  private CompletableFuture<T> retry(TransactionFootprint footprint) {
     long mostNanos = FIRST_PAUSE_NANOS << Math.min(MAX_DOUBLINGS, conflicts);
     return transactions
         .awaitUnlocked(footprint)
@@ -168,7 +171,7 @@ final class TransactionCall<K, V, T> {
         .thenCompose(
             paused ->
                 conflicts < FREE_ATTEMPTS
-                    ? CompletableFuture.completedFuture(HeldLocks.NONE)
+                    ? CompletableFuture.completedFuture(PessimisticLocks.NONE)
                     : transactions.hold(footprint))
         .thenCompose(this::attempt);
   }

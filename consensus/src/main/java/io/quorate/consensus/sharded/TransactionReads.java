@@ -21,21 +21,21 @@ final class TransactionReads {
   /** The heap that a read takes besides its key and its value, including its futures. */
   private static final int READ_BYTES = 640;
 
-  private final Transactions transactions;
+  private final TransactionCommitter transactions;
   private final MemoryBudget.Account memory;
   private final long limitBytes;
   private final ReadWindow window = new ReadWindow();
 
   /** The value that each key had when it was first read. */
   private final SortedMap<byte[], CompletableFuture<Optional<Versioned<byte[]>>>> reads =
-      new TreeMap<>(Transactions.ORDER);
+      new TreeMap<>(TransactionCommitter.ORDER);
 
   /** Fails all further reads; null until the reads exceed the limit. */
   private CompletionException refusal;
 
   private boolean ended;
 
-  TransactionReads(Transactions transactions, MemoryBudget budget) {
+  TransactionReads(TransactionCommitter transactions, MemoryBudget budget) {
     this.transactions = transactions;
     this.memory = budget.account("reads of transactions");
     this.limitBytes = budget.limitBytes() / PART_OF_BUDGET;
@@ -119,7 +119,7 @@ final class TransactionReads {
   synchronized SortedMap<byte[], Optional<Long>> end() {
     ended = true;
     memory.close();
-    SortedMap<byte[], Optional<Long>> versions = new TreeMap<>(Transactions.ORDER);
+    SortedMap<byte[], Optional<Long>> versions = new TreeMap<>(TransactionCommitter.ORDER);
     reads.forEach(
         (key, read) -> {
           if (read.isDone() && !read.isCompletedExceptionally()) {

@@ -5,8 +5,8 @@ import io.quorate.core.Clock;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.FutureCombinators;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,7 +27,8 @@ import org.slf4j.LoggerFactory;
  *   <li>Prepare: locks all keys outside the home shard, on condition that the keys that were read
  *       are unchanged and no key is locked. It never waits for a lock, so there are no deadlocks.
  *   <li>Decide: one command of the home shard checks the keys there, makes the writes there and
- *       stores the {@link Verdict}. If its answer is lost, the caller recovers the verdict.
+ *       stores the {@link TransactionVerdict}. If its answer is lost, the caller recovers the
+ *       verdict.
  *   <li>Finish: makes the other writes, removes the locks, and deletes the verdict.
  * </ol>
  */
@@ -54,21 +55,25 @@ final class TwoPhaseCommit {
   /** The transaction may have committed, so its locks must stay until their shards resolve them. */
   private record InDoubt(IndeterminateException cause) implements Outcome {}
 
-  private final Shards shards;
-  private final LockBreaker locks;
+  private final ShardContext shards;
+  private final TransactionLockResolver locks;
   private final Clock clock;
-  private final HeldLocks hold;
+  private final PessimisticLocks hold;
   private final int home;
-  private final SortedMap<Integer, Footprint> parts;
+  private final SortedMap<Integer, TransactionFootprint> parts;
   private final long startNanos;
   private final long startMillis;
 
   /** The version of the locks in each shard. */
   private final SortedMap<Integer, Long> locked = new ConcurrentSkipListMap<>();
 
-  TwoPhaseCommit(Shards shards, Clock clock, HeldLocks hold, SortedMap<Integer, Footprint> parts) {
+  TwoPhaseCommit(
+      ShardContext shards,
+      Clock clock,
+      PessimisticLocks hold,
+      SortedMap<Integer, TransactionFootprint> parts) {
     this.shards = shards;
-    this.locks = new LockBreaker(shards);
+    this.locks = new TransactionLockResolver(shards);
     this.clock = clock;
     this.hold = hold;
     this.home = hold.home();
@@ -78,7 +83,7 @@ final class TwoPhaseCommit {
     parts.forEach(
         (shard, part) ->
             part.held().values().stream()
-                .filter(version -> version != Footprint.NOT_LOCKED)
+                .filter(version -> version != TransactionFootprint.NOT_LOCKED)
                 .forEach(version -> locked.put(shard, version)));
   }
 
@@ -91,12 +96,15 @@ final class TwoPhaseCommit {
                 lockAll(shard -> shard != home)
                     .thenCompose(
                         prepared -> prepared && !isOld() ? decide(verdict) : is(new Conflict())))
-        .exceptionally(failure -> new Failed(Failures.cause(failure)))
+        .exceptionally(failure -> new Failed(FailureInspector.cause(failure)))
         .thenCompose(this::finish);
   }
 
-  /** Locks all keys, including those of the home shard; {@link HeldLocks#NONE} after a conflict. */
-  CompletableFuture<HeldLocks> hold() {
+  /**
+   * Locks all keys, including those of the home shard; {@link PessimisticLocks#NONE} after a
+   * conflict.
+   */
+  CompletableFuture<PessimisticLocks> hold() {
     return lockAll(shard -> true)
         .whenComplete(
             (all, failure) -> {
@@ -107,8 +115,8 @@ final class TwoPhaseCommit {
         .thenApply(
             all ->
                 all
-                    ? new HeldLocks(hold.id(), home, lockedKeys(), hold.heartbeat())
-                    : HeldLocks.NONE);
+                    ? new PessimisticLocks(hold.id(), home, lockedKeys(), hold.heartbeat())
+                    : PessimisticLocks.NONE);
   }
 
   /** Removes the locks of a transaction that has not committed. Returns at once. */
@@ -117,11 +125,11 @@ final class TwoPhaseCommit {
     endAll(false).whenComplete(TwoPhaseCommit::ended);
   }
 
-  private byte[] verdict(SortedMap<Integer, Footprint> all) {
+  private byte[] verdict(SortedMap<Integer, TransactionFootprint> all) {
     SortedMap<Integer, List<byte[]>> keys = new TreeMap<>();
     all.forEach((shard, part) -> keys.put(shard, List.copyOf(part.keys().keySet())));
     keys.remove(home);
-    byte[] verdict = Verdict.CODEC.encode(new Verdict(true, keys));
+    byte[] verdict = TransactionVerdict.CODEC.encode(new TransactionVerdict(true, keys));
     int limit = shards.maxCommandBytes() - DECISION_BYTES;
     if (verdict.length > limit) {
       throw new IllegalArgumentException(
@@ -142,10 +150,11 @@ final class TwoPhaseCommit {
             all.add(lock(shard, part));
           }
         });
-    return Futures.all(all).thenApply(done -> all.stream().allMatch(CompletableFuture::join));
+    return FutureCombinators.all(all)
+        .thenApply(done -> all.stream().allMatch(CompletableFuture::join));
   }
 
-  private CompletableFuture<Boolean> lock(int shard, Footprint part) {
+  private CompletableFuture<Boolean> lock(int shard, TransactionFootprint part) {
     return CompletableFuture.completedFuture(part.keys())
         .thenCompose(
             keys -> {
@@ -154,13 +163,13 @@ final class TwoPhaseCommit {
               keys.forEach(
                   (key, write) ->
                       transaction.put(
-                          StoredKey.lock(key),
+                          ShardKeyFormat.lock(key),
                           ShardLock.CODEC.encode(new ShardLock(hold.id(), home, write))));
               return transaction.commit();
             })
         .handle(
             (outcome, failure) -> {
-              Throwable cause = Failures.cause(failure);
+              Throwable cause = FailureInspector.cause(failure);
               if (cause instanceof OperationException) {
                 // Without a verdict, a lock that appears later is removed by its shard.
                 throw new RefusedException(
@@ -177,20 +186,20 @@ final class TwoPhaseCommit {
   }
 
   private CompletableFuture<Outcome> decide(byte[] verdict) {
-    Footprint own = parts.getOrDefault(home, Footprint.empty());
-    byte[] key = StoredKey.transaction(hold.id());
+    TransactionFootprint own = parts.getOrDefault(home, TransactionFootprint.empty());
+    byte[] key = ShardKeyFormat.transaction(hold.id());
     Transaction<byte[], byte[]> transaction = own.check(shards.get(home));
-    transaction.ifAbsent(key).ifAbsent(StoredKey.pause()).put(key, verdict);
-    own.held().keySet().forEach(held -> transaction.delete(StoredKey.lock(held)));
+    transaction.ifAbsent(key).ifAbsent(ShardKeyFormat.pause()).put(key, verdict);
+    own.held().keySet().forEach(held -> transaction.delete(ShardKeyFormat.lock(held)));
     own.writes().forEach((written, write) -> write.addTo(transaction, written));
     return transaction
         .commit()
         .<Outcome>thenApply(decision -> decision.held() ? new Committed() : new Conflict())
         .exceptionallyCompose(
             failure ->
-                Failures.cause(failure) instanceof IndeterminateException lost
+                FailureInspector.cause(failure) instanceof IndeterminateException lost
                     ? recover(new InDoubt(lost))
-                    : is(new Failed(Failures.cause(failure))));
+                    : is(new Failed(FailureInspector.cause(failure))));
   }
 
   /** Aborts the transaction unless it has committed, and determines the outcome. */
@@ -217,14 +226,14 @@ final class TwoPhaseCommit {
   private CompletableFuture<Outcome> readVerdict(InDoubt doubt) {
     return shards
         .get(home)
-        .get(StoredKey.transaction(hold.id()))
+        .get(ShardKeyFormat.transaction(hold.id()))
         .thenCompose(
             found -> {
               if (found.isEmpty()) {
                 // Only the verdict of a commit is deleted so soon.
                 return is(isOld() ? doubt : new Committed());
               }
-              if (Verdict.isCommit(found.get().value())) {
+              if (TransactionVerdict.isCommit(found.get().value())) {
                 return is(new Committed());
               }
               // A delayed abort may have replaced the deleted verdict of a commit.
@@ -262,16 +271,16 @@ final class TwoPhaseCommit {
             all.add(
                 CompletableFuture.completedFuture(parts.get(shard).keys())
                     .thenCompose(keys -> locks.end(shard, version, keys, committed))));
-    return Futures.all(all);
+    return FutureCombinators.all(all);
   }
 
   private CompletableFuture<Optional<Long>> forget() {
-    return shards.get(home).delete(StoredKey.transaction(hold.id()));
+    return shards.get(home).delete(ShardKeyFormat.transaction(hold.id()));
   }
 
   /** The version of the lock on each key. */
   private SortedMap<byte[], Long> lockedKeys() {
-    SortedMap<byte[], Long> keys = new TreeMap<>(Transactions.ORDER);
+    SortedMap<byte[], Long> keys = new TreeMap<>(TransactionCommitter.ORDER);
     locked.forEach(
         (shard, version) ->
             parts.get(shard).keys().keySet().forEach(key -> keys.put(key, version)));
@@ -283,7 +292,7 @@ final class TwoPhaseCommit {
    * clock may stand still while a machine is suspended.
    */
   private boolean isOld() {
-    Duration limit = LockBreaker.MEMORY.dividedBy(2);
+    Duration limit = TransactionLockResolver.MEMORY.dividedBy(2);
     return clock.monotonicNanos() - startNanos > limit.toNanos()
         || clock.wallMillis() - startMillis > limit.toMillis();
   }
@@ -293,7 +302,7 @@ final class TwoPhaseCommit {
   }
 
   private static void ended(Object result, Throwable failure) {
-    Throwable cause = Failures.cause(failure);
+    Throwable cause = FailureInspector.cause(failure);
     if (cause instanceof OperationException) {
       log.debug("locks of a transaction left to their shards", cause);
     } else if (cause != null) {

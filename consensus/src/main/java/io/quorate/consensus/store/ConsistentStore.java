@@ -6,32 +6,32 @@ import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.client.MemberRouter;
-import io.quorate.consensus.replica.Decoding;
-import io.quorate.consensus.replica.OwnKeys;
-import io.quorate.consensus.store.access.Access;
-import io.quorate.consensus.store.access.Backup;
+import io.quorate.consensus.replica.ResultDecodingMode;
+import io.quorate.consensus.replica.InternalKeyCodec;
+import io.quorate.consensus.store.access.StoreAccess;
+import io.quorate.consensus.store.access.StoreBackupStream;
 import io.quorate.consensus.store.access.LocalAccess;
 import io.quorate.consensus.store.access.LocalStores;
 import io.quorate.consensus.store.access.RemoteAccess;
-import io.quorate.consensus.store.access.StoreMember;
+import io.quorate.consensus.store.access.StoreRequestHandler;
 import io.quorate.consensus.store.access.StoreQueries;
 import io.quorate.consensus.store.access.StoreService;
 import io.quorate.consensus.store.access.ViewAccess;
 import io.quorate.consensus.store.lease.KeptValues;
 import io.quorate.consensus.store.lease.LeaseRenewal;
 import io.quorate.consensus.store.lease.LockAcquisition;
-import io.quorate.consensus.store.lease.Registered;
-import io.quorate.consensus.store.state.Change;
-import io.quorate.consensus.store.state.Condition;
-import io.quorate.consensus.store.state.Found;
+import io.quorate.consensus.store.lease.KeptRegistration;
+import io.quorate.consensus.store.state.StoreMutation;
+import io.quorate.consensus.store.state.KeyCondition;
+import io.quorate.consensus.store.state.KeyedRecord;
 import io.quorate.consensus.store.state.KeyFilter;
-import io.quorate.consensus.store.state.Range;
-import io.quorate.consensus.store.state.Record;
+import io.quorate.consensus.store.state.ScanRange;
+import io.quorate.consensus.store.state.StoreRecord;
 import io.quorate.consensus.store.state.StoreCommand;
 import io.quorate.consensus.store.state.StoreMachine;
 import io.quorate.consensus.store.state.StoreResult;
-import io.quorate.consensus.store.state.Turn;
-import io.quorate.consensus.time.Spans;
+import io.quorate.consensus.store.state.TurnRequest;
+import io.quorate.consensus.time.DurationClamp;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
@@ -39,8 +39,8 @@ import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
 import io.quorate.core.callback.CallbackObserver;
-import io.quorate.core.callback.Claim;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.ResourceClaim;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.MalformedException;
 import java.io.InputStream;
@@ -69,7 +69,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
   private static final int MIN_KEPT_MILLIS = 30;
   private static final int PAGE_ITEMS = 1_000;
 
-  private final Access access;
+  private final StoreAccess access;
 
   /** The values that this process keeps; a view shares those of its store. */
   private final KeptValues kept;
@@ -80,7 +80,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
   /** The latest query of {@link #ready}; null before the first. */
   private volatile CompletableFuture<Long> answering;
 
-  ConsistentStore(Access access, KeptValues kept, Codec<K> keys, Codec<V> values) {
+  ConsistentStore(StoreAccess access, KeptValues kept, Codec<K> keys, Codec<V> values) {
     this.access = access;
     this.kept = kept;
     this.keys = keys;
@@ -115,14 +115,14 @@ public final class ConsistentStore<K, V> implements Lifecycle {
             ? Optional.of(raft.environment().blockingExecutor(Text.nameOfPath(name) + "-state"))
             : Optional.empty();
     StoreMachine machine =
-        keys instanceof OwnKeys own
+        keys instanceof InternalKeyCodec own
             ? new StoreMachine(WATCH_BYTES, executor, own)
             : new StoreMachine(WATCH_BYTES, executor);
     var node =
         raft.group(name).members(members).open(machine, StoreCommand.CODEC, StoreResult.CODEC);
-    StoreMember member = new StoreMember(ClientService.idOf(name), node, machine).begin();
+    StoreRequestHandler member = new StoreRequestHandler(ClientService.idOf(name), node, machine).begin();
     LocalAccess access =
-        new LocalAccess(node, machine, member, Decoding.of(keys, values) != Decoding.CALLBACK);
+        new LocalAccess(node, machine, member, ResultDecodingMode.of(keys, values) != ResultDecodingMode.CALLBACK);
     LocalStores.of(raft.environment()).add(name, access, keys, values);
     return new ConsistentStore<>(
         access,
@@ -161,7 +161,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
       RaftOptions options) {
     MemberRouter router = new MemberRouter(environment, name, members, options);
     return new ConsistentStore<>(
-        new RemoteAccess(router, Decoding.of(keys, values)),
+        new RemoteAccess(router, ResultDecodingMode.of(keys, values)),
         new KeptValues(environment, options.maxCommandBytes()),
         keys,
         values);
@@ -173,7 +173,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
    */
   @Override
   public CompletableFuture<Void> ready() {
-    return Reply.of(environment(), firstAnswer().thenApply(index -> (Void) null));
+    return ReplyFuture.of(environment(), firstAnswer().thenApply(index -> (Void) null));
   }
 
   /** Callers share the query, or a probe would start another endless one at each call. */
@@ -218,13 +218,13 @@ public final class ConsistentStore<K, V> implements Lifecycle {
 
   /** Writes a value if the key has none; returns its version, or empty if the key has one. */
   public CompletableFuture<Optional<Long>> putIfAbsent(K key, V value) {
-    return conditional(new Condition(encode(key), Condition.Kind.ABSENT, 0),
+    return conditional(new KeyCondition(encode(key), KeyCondition.Kind.ABSENT, 0),
         put(key, value, 0));
   }
 
   /** As {@link #putIfAbsent(Object, Object)}, for a time. */
   public CompletableFuture<Optional<Long>> putIfAbsent(K key, V value, Duration ttl) {
-    return conditional(new Condition(encode(key), Condition.Kind.ABSENT, 0),
+    return conditional(new KeyCondition(encode(key), KeyCondition.Kind.ABSENT, 0),
         put(key, value, millis(ttl)));
   }
 
@@ -245,13 +245,13 @@ public final class ConsistentStore<K, V> implements Lifecycle {
   /** Deletes the key; returns the version of the deletion, or empty if the key has no value. */
   public CompletableFuture<Optional<Long>> delete(K key) {
     return access.submit(
-        single(List.of(), new Change(encode(key), null, 0)),
+        single(List.of(), new StoreMutation(encode(key), null, 0)),
         result -> result.effective() == 0 ? Optional.empty() : Optional.of(result.version()));
   }
 
   /** Deletes the key if its version is {@code expectedVersion}; otherwise returns empty. */
   public CompletableFuture<Optional<Long>> delete(K key, long expectedVersion) {
-    return conditional(version(key, expectedVersion), new Change(encode(key), null, 0));
+    return conditional(version(key, expectedVersion), new StoreMutation(encode(key), null, 0));
   }
 
   /** All items whose keys are at or behind {@code from}, at most {@code limit}. */
@@ -267,7 +267,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
   /** The items whose keys begin with the bytes of {@code prefix}, at most {@code limit}. */
   public CompletableFuture<Scan<K, V>> scanPrefix(K prefix, int limit, Read mode) {
     byte[] from = encode(prefix);
-    return scan(from, Range.endOf(from), limit, mode);
+    return scan(from, ScanRange.endOf(from), limit, mode);
   }
 
   /** All items, at most {@code limit}. */
@@ -283,7 +283,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
   public CompletableFuture<Scan<K, V>> scanAfter(K key, Read mode) {
     byte[] last = encode(key);
     byte[] from = Arrays.copyOf(last, last.length + 1);
-    return access.scan(new Range(from, null, PAGE_ITEMS, true), mode, this::scan);
+    return access.scan(new ScanRange(from, null, PAGE_ITEMS, true), mode, this::scan);
   }
 
   /** Begins a transaction: compare, then or else. */
@@ -301,7 +301,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
   public <L, W> ConsistentStore<L, W> view(K prefix, Codec<L> viewKeys, Codec<W> viewValues) {
     return new ConsistentStore<>(
         new ViewAccess(
-            access, encode(prefix), Decoding.of(viewKeys, viewValues) == Decoding.CALLBACK),
+            access, encode(prefix), ResultDecodingMode.of(viewKeys, viewValues) == ResultDecodingMode.CALLBACK),
         kept,
         Objects.requireNonNull(viewKeys, "viewKeys"),
         Objects.requireNonNull(viewValues, "viewValues"));
@@ -339,8 +339,8 @@ public final class ConsistentStore<K, V> implements Lifecycle {
             .orElse(KeyFilter.ALL);
     Consumer<? super StoreEvent<K, V>> observed =
         CallbackObserver.of(access.environment()).observe("watch of a store", listener);
-    Watching watching =
-        new Watching(
+    ActiveStoreWatch watching =
+        new ActiveStoreWatch(
             access, filter, new WatchListener<>(access.environment(), keys, values, observed));
     return options.fromIndex().isPresent()
         ? watching.beginAt(options.fromIndex().getAsLong(), options.logId())
@@ -354,7 +354,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
    * Fails as {@link #get} does.
    */
   public CompletableFuture<Long> logId() {
-    return Reply.of(
+    return ReplyFuture.of(
         environment(), StoreQueries.presentPosition(access).thenApply(StoreQueries.Position::logId));
   }
 
@@ -373,7 +373,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
                     found -> Optional.ofNullable(found).map(r -> left(r, now.timeMillis()))));
   }
 
-  private static Duration left(Record record, long nowMillis) {
+  private static Duration left(StoreRecord record, long nowMillis) {
     return record.expiryMillis() == 0
         ? ChronoUnit.FOREVER.getDuration()
         : Duration.ofMillis(Math.max(0, record.expiryMillis() - nowMillis));
@@ -394,7 +394,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
     ConsistentStore<byte[], byte[]> bytes = encoded(Codec.BYTES);
     byte[] keyBytes = encode(key);
     byte[] valueBytes = encodeValue(value);
-    return new Registered(
+    return new KeptRegistration(
             environment(),
             () -> bytes.keep(keyBytes, valueBytes, ttl),
             patience -> bytes.keepIfAbsent(keyBytes, valueBytes, ttl, patience))
@@ -415,11 +415,11 @@ public final class ConsistentStore<K, V> implements Lifecycle {
    *     30 ms
    */
   public CompletableFuture<Kept> keep(K key, V value, Duration ttl) {
-    Change change = kept(key, value, ttl);
+    StoreMutation change = kept(key, value, ttl);
     CompletableFuture<Kept> written =
         LeaseRenewal.write(access, kept, List.of(), List.of(change))
             .thenApply(attempt -> attempt.taken().orElseThrow());
-    return Claim.of(environment(), written, Kept::close);
+    return ResourceClaim.of(environment(), written, Kept::close);
   }
 
   /**
@@ -429,10 +429,10 @@ public final class ConsistentStore<K, V> implements Lifecycle {
   public CompletableFuture<Optional<Kept>> keepIfAbsent(
       K key, V value, Duration ttl, Duration patience) {
     Duration countable = LockAcquisition.requirePatience(patience);
-    Change change = kept(key, value, ttl);
+    StoreMutation change = kept(key, value, ttl);
     KeyFilter resource = new KeyFilter(change.key(), true);
-    Turn turn =
-        new Turn(
+    TurnRequest turn =
+        new TurnRequest(
             resource,
             1,
             1,
@@ -443,8 +443,8 @@ public final class ConsistentStore<K, V> implements Lifecycle {
         .begin();
   }
 
-  private CompletableFuture<LockAcquisition.Attempt<Kept>> keepIfAbsent(Change change) {
-    Condition absent = new Condition(change.key(), Condition.Kind.ABSENT, 0);
+  private CompletableFuture<LockAcquisition.Attempt<Kept>> keepIfAbsent(StoreMutation change) {
+    KeyCondition absent = new KeyCondition(change.key(), KeyCondition.Kind.ABSENT, 0);
     return LeaseRenewal.write(access, kept, List.of(absent), List.of(change));
   }
 
@@ -458,7 +458,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
    */
   public CompletableFuture<Long> backup(OutputStream out) {
     Objects.requireNonNull(out, "out");
-    return new Backup(access).write(key -> isCopied(key) ? key : null, out);
+    return new StoreBackupStream(access).write(key -> isCopied(key) ? key : null, out);
   }
 
   /**
@@ -471,20 +471,20 @@ public final class ConsistentStore<K, V> implements Lifecycle {
    */
   public CompletableFuture<Long> restore(InputStream in) {
     Objects.requireNonNull(in, "in");
-    return new Backup(access).read(in, this::isCopied);
+    return new StoreBackupStream(access).read(in, this::isCopied);
   }
 
   private boolean isCopied(byte[] key) {
-    return !(keys instanceof OwnKeys own && own.isBound(key));
+    return !(keys instanceof InternalKeyCodec own && own.isBound(key));
   }
 
-  private Change kept(K key, V value, Duration ttl) {
-    long millis = Spans.countable(ttl).toMillis();
+  private StoreMutation kept(K key, V value, Duration ttl) {
+    long millis = DurationClamp.countable(ttl).toMillis();
     if (millis < MIN_KEPT_MILLIS) {
       throw new IllegalArgumentException(
           "ttl must be at least " + MIN_KEPT_MILLIS + " ms, was " + ttl);
     }
-    Change change = put(key, value, millis);
+    StoreMutation change = put(key, value, millis);
     kept.requireRenewable(change);
     return change;
   }
@@ -528,12 +528,12 @@ public final class ConsistentStore<K, V> implements Lifecycle {
     return kept;
   }
 
-  Access access() {
+  StoreAccess access() {
     return access;
   }
 
   private CompletableFuture<Long> write(K key, V value, long ttlMillis) {
-    Change change = new Change(borrow(keys, key, "key"), borrow(values, value, "value"), ttlMillis);
+    StoreMutation change = new StoreMutation(borrow(keys, key, "key"), borrow(values, value, "value"), ttlMillis);
     return access.submit(single(List.of(), change), StoreResult::version);
   }
 
@@ -543,8 +543,8 @@ public final class ConsistentStore<K, V> implements Lifecycle {
     return codec == Codec.BYTES ? (byte[]) item : codec.encode(item);
   }
 
-  Change put(K key, V value, long ttlMillis) {
-    return new Change(encode(key), values.encode(Objects.requireNonNull(value, "value")), ttlMillis);
+  StoreMutation put(K key, V value, long ttlMillis) {
+    return new StoreMutation(encode(key), values.encode(Objects.requireNonNull(value, "value")), ttlMillis);
   }
 
   byte[] encodeValue(V value) {
@@ -572,27 +572,27 @@ public final class ConsistentStore<K, V> implements Lifecycle {
   }
 
   static long millis(Duration ttl) {
-    long millis = Spans.countable(ttl).toMillis();
+    long millis = DurationClamp.countable(ttl).toMillis();
     if (millis < 1) {
       throw new IllegalArgumentException("ttl must be at least 1 ms, was " + ttl);
     }
     return millis;
   }
 
-  private Condition version(K key, long version) {
+  private KeyCondition version(K key, long version) {
     if (version < 1) {
       throw new IllegalArgumentException("expectedVersion must be at least 1, was " + version);
     }
-    return new Condition(encode(key), Condition.Kind.VERSION, version);
+    return new KeyCondition(encode(key), KeyCondition.Kind.VERSION, version);
   }
 
-  private CompletableFuture<Optional<Long>> conditional(Condition condition, Change change) {
+  private CompletableFuture<Optional<Long>> conditional(KeyCondition condition, StoreMutation change) {
     return access.submit(
         single(List.of(condition), change),
         result -> result.held() ? Optional.of(result.version()) : Optional.empty());
   }
 
-  private static StoreCommand single(List<Condition> conditions, Change change) {
+  private static StoreCommand single(List<KeyCondition> conditions, StoreMutation change) {
     return new StoreCommand(conditions, List.of(change), List.of());
   }
 
@@ -600,13 +600,13 @@ public final class ConsistentStore<K, V> implements Lifecycle {
     if (limit < 1) {
       throw new IllegalArgumentException("limit must be at least 1, was " + limit);
     }
-    return access.scan(new Range(from, to, limit), mode, this::scan);
+    return access.scan(new ScanRange(from, to, limit), mode, this::scan);
   }
 
-  private Scan<K, V> scan(Access.Stretch stretch) {
+  private Scan<K, V> scan(StoreAccess.Stretch stretch) {
     List<Scan.Item<K, V>> items = new ArrayList<>(stretch.found().size());
-    for (Found found : stretch.found()) {
-      Record record = found.record();
+    for (KeyedRecord found : stretch.found()) {
+      StoreRecord record = found.record();
       K key = keys.decode(found.key());
       items.add(new Scan.Item<>(key, valueOf(key, record.value()), record.version()));
     }

@@ -1,21 +1,21 @@
 package io.quorate.consensus.store;
 
 import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.store.access.Access;
+import io.quorate.consensus.store.access.StoreAccess;
 import io.quorate.consensus.store.access.StoreService;
 import io.quorate.consensus.store.lease.LockAcquisition;
-import io.quorate.consensus.store.state.Change;
-import io.quorate.consensus.store.state.Condition;
+import io.quorate.consensus.store.state.KeyCondition;
 import io.quorate.consensus.store.state.KeyFilter;
-import io.quorate.consensus.store.state.Record;
 import io.quorate.consensus.store.state.StoreCommand;
-import io.quorate.consensus.store.state.Turn;
+import io.quorate.consensus.store.state.StoreMutation;
+import io.quorate.consensus.store.state.StoreRecord;
+import io.quorate.consensus.store.state.TurnRequest;
 import io.quorate.core.Environment;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.ReplyFuture;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -37,7 +37,7 @@ public final class SharedCounter {
   private static final int MAX_WAITING = 100_000;
 
   private final Environment environment;
-  private final Access access;
+  private final StoreAccess access;
   private final byte[] key;
 
   /** Identifies the line of the counter; never written. */
@@ -51,7 +51,7 @@ public final class SharedCounter {
   /** The last known value, or null. Owned by the batch in progress. */
   private Value last;
 
-  private record Addition(long amount, Reply<Long> sum) {}
+  private record Addition(long amount, ReplyFuture<Long> sum) {}
 
   /** A value of the counter in the log {@code logId}; the version is 0 if there is none. */
   private record Value(long logId, long version, long sum) {}
@@ -62,7 +62,7 @@ public final class SharedCounter {
     public void close() {}
   }
 
-  private SharedCounter(Access access, byte[] key) {
+  private SharedCounter(StoreAccess access, byte[] key) {
     this.environment = access.environment();
     this.access = access;
     this.key = key;
@@ -89,7 +89,7 @@ public final class SharedCounter {
    *     exceeds the range of {@code long}
    */
   public CompletableFuture<Long> add(long amount) {
-    Reply<Long> sum = new Reply<>(environment);
+    ReplyFuture<Long> sum = new ReplyFuture<>(environment);
     List<Addition> batch;
     synchronized (this) {
       if (waiting.size() >= MAX_WAITING) {
@@ -115,8 +115,9 @@ public final class SharedCounter {
   }
 
   private void add(List<Addition> batch) {
-    Turn turn = new Turn(line, 1, 1, StoreService.of(environment).newCallerId(), 0, true);
-    Reply.asStep(
+    TurnRequest turn =
+        new TurnRequest(line, 1, 1, StoreService.of(environment).newCallerId(), 0, true);
+    ReplyFuture.asStep(
             environment,
             () -> new LockAcquisition<End>(access, turn, PATIENCE, () -> attempt(batch)).begin())
         .whenComplete(
@@ -172,11 +173,12 @@ public final class SharedCounter {
       }
     }
     long after = sum;
-    Condition unchanged =
+    KeyCondition unchanged =
         before.version == 0
-            ? new Condition(key, Condition.Kind.ABSENT, 0)
-            : new Condition(key, Condition.Kind.VERSION, before.version);
-    Change change = new Change(key, ByteBuffer.allocate(Long.BYTES).putLong(after).array(), 0);
+            ? new KeyCondition(key, KeyCondition.Kind.ABSENT, 0)
+            : new KeyCondition(key, KeyCondition.Kind.VERSION, before.version);
+    StoreMutation change =
+        new StoreMutation(key, ByteBuffer.allocate(Long.BYTES).putLong(after).array(), 0);
     return access
         .submit(
             new StoreCommand(List.of(unchanged), List.of(change), List.of(), before.logId),
@@ -185,7 +187,7 @@ public final class SharedCounter {
             (result, error) -> {
               if (error != null) {
                 last = null;
-                return failed(Failures.cause(error));
+                return failed(FailureInspector.cause(error));
               }
               if (!result.held()) {
                 last = null;
@@ -217,11 +219,11 @@ public final class SharedCounter {
     }
   }
 
-  private static Value value(long logId, Record record) {
+  private static Value value(long logId, StoreRecord record) {
     return new Value(logId, record == null ? 0 : record.version(), sum(record));
   }
 
-  private static long sum(Record record) {
+  private static long sum(StoreRecord record) {
     return record == null ? 0 : ByteBuffer.wrap(record.value()).getLong();
   }
 }

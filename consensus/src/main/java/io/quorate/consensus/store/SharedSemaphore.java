@@ -1,22 +1,22 @@
 package io.quorate.consensus.store;
 
 import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.store.access.Access;
+import io.quorate.consensus.store.access.StoreAccess;
 import io.quorate.consensus.store.access.StoreService;
 import io.quorate.consensus.store.lease.KeptValues;
 import io.quorate.consensus.store.lease.LeaseRenewal;
 import io.quorate.consensus.store.lease.LockAcquisition;
-import io.quorate.consensus.store.lease.ScopedUse;
-import io.quorate.consensus.store.state.Change;
-import io.quorate.consensus.store.state.Condition;
-import io.quorate.consensus.store.state.Found;
+import io.quorate.consensus.store.lease.ScopedResourceUse;
+import io.quorate.consensus.store.state.KeyCondition;
 import io.quorate.consensus.store.state.KeyFilter;
-import io.quorate.consensus.store.state.Range;
-import io.quorate.consensus.store.state.Turn;
-import io.quorate.consensus.time.Spans;
+import io.quorate.consensus.store.state.KeyedRecord;
+import io.quorate.consensus.store.state.ScanRange;
+import io.quorate.consensus.store.state.StoreMutation;
+import io.quorate.consensus.store.state.TurnRequest;
+import io.quorate.consensus.time.DurationClamp;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.RefusedException;
-import io.quorate.core.argument.Bounds;
+import io.quorate.core.argument.ArgumentBounds;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -46,7 +46,7 @@ public final class SharedSemaphore {
   private static final long MIN_TTL_MILLIS = 30;
 
   private final ConsistentStore<Long, String> store;
-  private final Access access;
+  private final StoreAccess access;
   private final KeptValues keptValues;
   private final int permits;
   private final String owner;
@@ -73,8 +73,8 @@ public final class SharedSemaphore {
    */
   public static SharedSemaphore of(
       ConsistentStore<Long, String> store, int permits, String owner, Duration ttl) {
-    Bounds.requireRange("permits", permits, 1, MAX_PERMITS);
-    long ttlMillis = Spans.countable(ttl).toMillis();
+    ArgumentBounds.requireRange("permits", permits, 1, MAX_PERMITS);
+    long ttlMillis = DurationClamp.countable(ttl).toMillis();
     if (ttlMillis < MIN_TTL_MILLIS) {
       throw new IllegalArgumentException(
           "ttl must be at least " + MIN_TTL_MILLIS + " ms, was " + ttl);
@@ -94,7 +94,7 @@ public final class SharedSemaphore {
   public <T> CompletableFuture<T> withPermits(
       int count, Duration patience, Function<? super Kept, ? extends CompletionStage<T>> work) {
     Objects.requireNonNull(work, "work");
-    return new ScopedUse<Kept>(access.environment(), "a permit", Function.identity())
+    return new ScopedResourceUse<Kept>(access.environment(), "a permit", Function.identity())
         .run(acquire(count, patience), work);
   }
 
@@ -110,17 +110,17 @@ public final class SharedSemaphore {
    *     patience}
    */
   public CompletableFuture<Optional<Kept>> acquire(int count, Duration patience) {
-    Bounds.requireRange("count", count, 1, permits);
+    ArgumentBounds.requireRange("count", count, 1, permits);
     Duration countable = LockAcquisition.requirePatience(patience);
     long id = StoreService.of(access.environment()).newCallerId();
-    Turn turn = new Turn(KeyFilter.ALL, permits, count, id, 0, !patience.isZero());
+    TurnRequest turn = new TurnRequest(KeyFilter.ALL, permits, count, id, 0, !patience.isZero());
     return new LockAcquisition<Kept>(access, turn, countable, () -> attempt(turn, permits)).begin();
   }
 
   /** Chooses again, up to {@code retries} times, if another caller has taken a chosen permit. */
-  private CompletableFuture<LockAcquisition.Attempt<Kept>> attempt(Turn turn, int retries) {
+  private CompletableFuture<LockAcquisition.Attempt<Kept>> attempt(TurnRequest turn, int retries) {
     // Includes permits of processes that still use a higher number.
-    Range all = new Range(store.encode(0L), store.encode((long) MAX_PERMITS), MAX_PERMITS);
+    ScanRange all = new ScanRange(store.encode(0L), store.encode((long) MAX_PERMITS), MAX_PERMITS);
     return access
         .scan(all, Read.LINEARIZABLE, taken -> taken)
         .thenCompose(
@@ -135,7 +135,7 @@ public final class SharedSemaphore {
                                     : CompletableFuture.completedFuture(outcome)));
   }
 
-  private List<byte[]> free(List<Found> taken) {
+  private List<byte[]> free(List<KeyedRecord> taken) {
     Set<Long> numbers = new HashSet<>();
     taken.forEach(found -> numbers.add(store.decode(found.key())));
     List<byte[]> free = new ArrayList<>();
@@ -148,7 +148,7 @@ public final class SharedSemaphore {
   }
 
   /** Chooses free permits at random, since other callers may be choosing at the same time. */
-  private static List<byte[]> some(List<byte[]> free, Turn turn) {
+  private static List<byte[]> some(List<byte[]> free, TurnRequest turn) {
     List<byte[]> some = new ArrayList<>();
     int first = (int) Long.remainderUnsigned(turn.id() * turn.size(), free.size());
     for (int i = 0; i < turn.size(); i++) {
@@ -158,10 +158,11 @@ public final class SharedSemaphore {
   }
 
   private CompletableFuture<LockAcquisition.Attempt<Kept>> take(List<byte[]> keys) {
-    List<Condition> absent =
-        keys.stream().map(key -> new Condition(key, Condition.Kind.ABSENT, 0)).toList();
+    List<KeyCondition> absent =
+        keys.stream().map(key -> new KeyCondition(key, KeyCondition.Kind.ABSENT, 0)).toList();
     byte[] value = store.encodeValue(owner);
-    List<Change> changes = keys.stream().map(key -> new Change(key, value, ttlMillis)).toList();
+    List<StoreMutation> changes =
+        keys.stream().map(key -> new StoreMutation(key, value, ttlMillis)).toList();
     return LeaseRenewal.write(access, keptValues, absent, changes);
   }
 

@@ -1,12 +1,12 @@
 package io.quorate.consensus.store;
 
 import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.replica.Ends;
+import io.quorate.consensus.replica.FinalFailureClassifier;
 import io.quorate.consensus.store.access.StoreService;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.OperationException;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.LateRegistration;
 import io.quorate.core.callback.Scope;
 import java.util.Objects;
@@ -85,14 +85,14 @@ final class StoreItem<K, V> implements AgreedValue<V> {
             (found, failure) -> {
               if (failure == null) {
                 found.ifPresent(is -> listener.accept(is.value()));
-              } else if (!Ends.isHopeless(failure)) {
+              } else if (!FinalFailureClassifier.isHopeless(failure)) {
                 log.debug("newest value not read, trying again key={}", key, failure);
                 scope.schedule(RETRY_NANOS, () -> tellNewest(listener));
               }
             })
         .exceptionally(
             failure -> {
-              if (!(Failures.cause(failure) instanceof OperationException)) {
+              if (!(FailureInspector.cause(failure) instanceof OperationException)) {
                 log.error("listener failed key={}", key, failure);
               }
               return null;

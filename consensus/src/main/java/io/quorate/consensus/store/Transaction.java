@@ -1,7 +1,7 @@
 package io.quorate.consensus.store;
 
-import io.quorate.consensus.store.state.Change;
-import io.quorate.consensus.store.state.Condition;
+import io.quorate.consensus.store.state.StoreMutation;
+import io.quorate.consensus.store.state.KeyCondition;
 import io.quorate.consensus.store.state.StoreCommand;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -14,10 +14,10 @@ import java.util.concurrent.CompletableFuture;
  */
 public final class Transaction<K, V> {
   private final ConsistentStore<K, V> store;
-  private final List<Condition> conditions = new ArrayList<>();
-  private final List<Change> changes = new ArrayList<>();
-  private final List<Change> otherwise = new ArrayList<>();
-  private List<Change> current = changes;
+  private final List<KeyCondition> conditions = new ArrayList<>();
+  private final List<StoreMutation> changes = new ArrayList<>();
+  private final List<StoreMutation> otherwise = new ArrayList<>();
+  private List<StoreMutation> current = changes;
   private boolean evenIfFull;
 
   Transaction(ConsistentStore<K, V> store) {
@@ -29,19 +29,19 @@ public final class Transaction<K, V> {
 
   /** The key must have no value. */
   public Transaction<K, V> ifAbsent(K key) {
-    conditions.add(new Condition(store.encode(key), Condition.Kind.ABSENT, 0));
+    conditions.add(new KeyCondition(store.encode(key), KeyCondition.Kind.ABSENT, 0));
     return this;
   }
 
   /** The key must have a value. */
   public Transaction<K, V> ifPresent(K key) {
-    conditions.add(new Condition(store.encode(key), Condition.Kind.PRESENT, 0));
+    conditions.add(new KeyCondition(store.encode(key), KeyCondition.Kind.PRESENT, 0));
     return this;
   }
 
   /** The key must have a value of version {@code version}. */
   public Transaction<K, V> ifVersion(K key, long version) {
-    conditions.add(new Condition(store.encode(key), Condition.Kind.VERSION, version));
+    conditions.add(new KeyCondition(store.encode(key), KeyCondition.Kind.VERSION, version));
     return this;
   }
 
@@ -57,7 +57,7 @@ public final class Transaction<K, V> {
   }
 
   public Transaction<K, V> delete(K key) {
-    current.add(new Change(store.encode(key), null, 0));
+    current.add(new StoreMutation(store.encode(key), null, 0));
     return this;
   }
 

@@ -1,6 +1,6 @@
 package io.quorate.consensus.store;
 
-import io.quorate.consensus.store.access.Access;
+import io.quorate.consensus.store.access.StoreAccess;
 import io.quorate.consensus.store.state.KeyChange;
 import io.quorate.core.Environment;
 import io.quorate.core.Metrics;
@@ -13,7 +13,7 @@ import org.slf4j.LoggerFactory;
  * Calls a user's listener for each change. Exceptions, and values that its codecs cannot decode,
  * are logged and counted; the next change is delivered all the same.
  */
-final class WatchListener<K, V> implements Access.PageReader {
+final class WatchListener<K, V> implements StoreAccess.PageReader {
   private static final Logger log = LoggerFactory.getLogger(WatchListener.class);
 
   private final Codec<K> keys;

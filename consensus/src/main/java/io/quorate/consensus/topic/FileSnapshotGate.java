@@ -14,7 +14,7 @@ final class FileSnapshotGate {
   private volatile boolean open;
 
   /** Null until the topics are open. */
-  private volatile Releases members;
+  private volatile TopicFeatureGate members;
 
   /** True if the members have been asked since the last snapshot. */
   private volatile boolean hasAsked;
@@ -29,7 +29,7 @@ final class FileSnapshotGate {
   }
 
   /** Sets the means to ask the members. */
-  void consult(Releases releases) {
+  void consult(TopicFeatureGate releases) {
     members = releases;
   }
 

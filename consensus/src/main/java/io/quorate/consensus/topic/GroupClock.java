@@ -34,14 +34,14 @@ final class GroupClock {
   private static final long ROUNDING_MILLIS = 2;
 
   private final RaftBroker broker;
-  private final Releases releases;
+  private final TopicFeatureGate releases;
   private long toldTerm = -1;
   private volatile long tellAgainNanos;
 
   /** The difference between the wall clock and the monotonic clock at the last entry. */
   private long toldOffsetMillis;
 
-  GroupClock(RaftBroker broker, Releases releases) {
+  GroupClock(RaftBroker broker, TopicFeatureGate releases) {
     this.broker = broker;
     this.releases = releases;
   }

@@ -7,13 +7,13 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.InFlight;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.InFlightTable;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.flow.BatchPacer;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.Outcome;
-import io.quorate.core.pubsub.host.Admission;
+import io.quorate.core.pubsub.host.BrokerMemoryLimiter;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -66,7 +66,7 @@ final class Outbound {
   private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   /** A command that waits. */
-  private final class Pending extends InFlight.Operation {
+  private final class Pending extends InFlightTable.Operation {
     final byte[] command;
     final long givenNanos = clock.monotonicNanos();
 
@@ -134,7 +134,7 @@ final class Outbound {
   private final TopicsOptions options;
   private final Log log;
   private final LongSupplier windowBytes;
-  private final InFlight<Pending> commands;
+  private final InFlightTable<Pending> commands;
   private volatile boolean closing;
 
   /** The rest belongs to the loop. */
@@ -173,7 +173,7 @@ final class Outbound {
     this.stream = stream;
     this.scope = new Scope(loop, clock, "the topics");
     this.commands =
-        new InFlight<>(loop, this::begin, this::abandon)
+        new InFlightTable<>(loop, this::begin, this::abandon)
             .expiring(clock::monotonicNanos, this::expire);
     this.clock = clock;
     this.options = options;
@@ -397,7 +397,7 @@ final class Outbound {
       drain();
       return;
     }
-    boolean isFinal = Failures.cause(error) instanceof FinalRefusalException;
+    boolean isFinal = FailureInspector.cause(error) instanceof FinalRefusalException;
     if (isFinal && batch.content.size() > 1) {
       batch.waiting = true;
       if (batch == underWay.peekFirst()) {
@@ -461,7 +461,7 @@ final class Outbound {
     all.addAll(queue);
     Set<Pending> first = new LinkedHashSet<>();
     for (Pending each : all) {
-      if (!Admission.storesMessages(each.command)) {
+      if (!BrokerMemoryLimiter.storesMessages(each.command)) {
         if (BrokerCommand.mayGrowState(each.command)) {
           // A new topic, on which later commands may depend.
           break;
@@ -517,7 +517,7 @@ final class Outbound {
    * soon, or for a leader. Refuses its commands whose time is up, unless that is all of them.
    */
   private boolean mayRepeat(Batch batch, Throwable error) {
-    if (!(Failures.cause(error) instanceof RefusedException refused)
+    if (!(FailureInspector.cause(error) instanceof RefusedException refused)
         || refused.getCause() instanceof IllegalArgumentException
         || closing) {
       return false;
@@ -541,7 +541,7 @@ final class Outbound {
     if (result instanceof TopicResult.Superseded) {
       return new RefusedException("a later command of this node was applied first");
     }
-    return Failures.ofOperation("no result", error);
+    return FailureInspector.ofOperation("no result", error);
   }
 
   private CompletableFuture<List<Outcome>> release(Pending pending) {

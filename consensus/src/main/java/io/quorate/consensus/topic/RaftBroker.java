@@ -2,18 +2,18 @@ package io.quorate.consensus.topic;
 
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.replica.Ends;
-import io.quorate.core.callback.Failures;
+import io.quorate.consensus.replica.FinalFailureClassifier;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
-import io.quorate.core.pubsub.host.Admission;
+import io.quorate.core.pubsub.host.BrokerMemoryLimiter;
 import io.quorate.core.pubsub.host.BrokerService;
-import io.quorate.core.pubsub.host.ClientSessions;
-import io.quorate.core.pubsub.host.RetentionChange;
-import io.quorate.core.pubsub.host.WallTimes;
+import io.quorate.core.pubsub.host.ClientSessionAuthorizer;
+import io.quorate.core.pubsub.host.RetentionEnforcer;
+import io.quorate.core.pubsub.host.WallTimeConverter;
 import io.quorate.core.pubsub.host.WindowedBroker;
 import java.time.Duration;
 import java.util.Collection;
@@ -24,15 +24,15 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 
 /** A node's door to the replicated broker: commands go to the leader, effects come from here. */
-final class RaftBroker implements Broker, WindowedBroker, ClientSessions.Inspectable {
+final class RaftBroker implements Broker, WindowedBroker, ClientSessionAuthorizer.Inspectable {
   private final RaftNode<TopicCommand, TopicResult, TopicMachine> node;
   private final Outbound outbound;
   private final MessageSizeCheck sizes;
   private final Listeners listeners;
-  private final Releases releases;
-  private final Admission admission;
-  private final FittingCredits credits;
-  private final FastSubscribers fast;
+  private final TopicFeatureGate releases;
+  private final BrokerMemoryLimiter admission;
+  private final SubscriptionCreditLimiter credits;
+  private final ExtraCreditRequester fast;
   private final Runnable whenClosed;
   private final GroupClock clock;
 
@@ -50,10 +50,10 @@ final class RaftBroker implements Broker, WindowedBroker, ClientSessions.Inspect
       RaftNode<TopicCommand, TopicResult, TopicMachine> node,
       Outbound outbound,
       Listeners listeners,
-      Releases releases,
-      Admission admission,
-      FittingCredits credits,
-      FastSubscribers fast,
+      TopicFeatureGate releases,
+      BrokerMemoryLimiter admission,
+      SubscriptionCreditLimiter credits,
+      ExtraCreditRequester fast,
       Runnable whenClosed) {
     this.node = node;
     this.outbound = outbound;
@@ -85,10 +85,10 @@ final class RaftBroker implements Broker, WindowedBroker, ClientSessions.Inspect
               change.topic(),
               change.options(),
               () -> requireSupport(command).thenCompose(known -> submission.get()))
-          .thenCompose(changed -> RetentionChange.enforce(this, change.topic(), changed));
+          .thenCompose(changed -> RetentionEnforcer.enforce(this, change.topic(), changed));
     }
     if (command instanceof BrokerCommand.Subscribe wish) {
-      return WallTimes.startsInTime(wish)
+      return WallTimeConverter.startsInTime(wish)
           ? node.read(machine -> machine.locate(wish), Read.LINEARIZABLE)
               .thenCompose(located -> subscribe(located, patience))
           : subscribe(wish, patience);
@@ -96,12 +96,12 @@ final class RaftBroker implements Broker, WindowedBroker, ClientSessions.Inspect
     if (command instanceof BrokerCommand.Schedule) {
       return admission.admit(command, () -> schedule(command, patience));
     }
-    return Releases.isNew(command)
+    return TopicFeatureGate.isNew(command)
         ? requireSupport(command).thenCompose(known -> submission.get())
         : admission.admit(command, submission);
   }
 
-  /** See {@link Releases#requireRestores}. */
+  /** See {@link TopicFeatureGate#requireRestores}. */
   CompletableFuture<Void> requireRestores() {
     return releases.requireRestores();
   }
@@ -118,7 +118,7 @@ final class RaftBroker implements Broker, WindowedBroker, ClientSessions.Inspect
     return node.read(machine -> machine.core().level(), Read.LOCAL)
         .thenCompose(
             level ->
-                Releases.isImpliedBy(command, level)
+                TopicFeatureGate.isImpliedBy(command, level)
                     ? CompletableFuture.completedFuture(null)
                     : releases.requireAll(command));
   }
@@ -173,8 +173,8 @@ final class RaftBroker implements Broker, WindowedBroker, ClientSessions.Inspect
           .whenComplete(
               (answered, error) -> {
                 checking.set(false);
-                if (error != null && Ends.isHopeless(error)) {
-                  listeners.removed(Failures.cause(error).getMessage());
+                if (error != null && FinalFailureClassifier.isHopeless(error)) {
+                  listeners.removed(FailureInspector.cause(error).getMessage());
                 }
               });
     }
@@ -197,7 +197,7 @@ final class RaftBroker implements Broker, WindowedBroker, ClientSessions.Inspect
   }
 
   /** The sessions of clients on this node. */
-  ClientSessions sessions() {
+  ClientSessionAuthorizer sessions() {
     return offered.sessions();
   }
 

@@ -3,20 +3,20 @@ package io.quorate.consensus.topic;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.replica.Replica;
+import io.quorate.consensus.replica.InternalReplica;
 import io.quorate.core.Environment;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Admin;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BusOptions;
 import io.quorate.core.pubsub.MessageBus;
-import io.quorate.core.pubsub.host.Admission;
+import io.quorate.core.pubsub.host.BrokerMemoryLimiter;
 import io.quorate.core.pubsub.host.BrokerService;
-import io.quorate.core.pubsub.host.GroupLags;
+import io.quorate.core.pubsub.host.GroupLagGauges;
 import java.util.Collection;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -99,7 +99,7 @@ public final class ReplicatedTopics extends TopicsBus {
   }
 
   /** Large batches cost less for each message, and a DEDUP topic sends one in a round trip. */
-  private static BusOptions largeBatches(Replica<?, ?> replica) {
+  private static BusOptions largeBatches(InternalReplica<?, ?> replica) {
     int entryBytes =
         Math.min(replica.maxCommandBytes(), TopicsOptions.defaults().maxCommandBytes());
     long heapBytes = MemoryBudget.of(replica.environment()).limitBytes() / PARTS_OF_BUDGET;
@@ -112,7 +112,7 @@ public final class ReplicatedTopics extends TopicsBus {
       String name,
       Collection<NodeId> members,
       TopicsOptions options,
-      Function<Replica<?, ?>, BusOptions> busOptions) {
+      Function<InternalReplica<?, ?>, BusOptions> busOptions) {
     Environment environment = raft.environment();
     Listeners listeners = new Listeners();
     CompletableFuture<RaftNode<?, ?, ?>> opened = new CompletableFuture<>();
@@ -128,7 +128,7 @@ public final class ReplicatedTopics extends TopicsBus {
             .members(members)
             .open(machine, TopicCommand.CODEC, TopicResult.CODEC);
     opened.complete(node);
-    Replica<TopicCommand, TopicResult> replica = machine.replica();
+    InternalReplica<TopicCommand, TopicResult> replica = machine.replica();
     Outbound outbound =
         Outbound.of(environment, name, options, replica::submit, replica::windowBytes);
     environment
@@ -137,9 +137,9 @@ public final class ReplicatedTopics extends TopicsBus {
     environment
         .metrics()
         .gauge("topics_queued_bytes", outbound::queuedBytes, "group", name);
-    GroupLags lags = new GroupLags(environment.metrics(), name);
-    Releases releases =
-        new Releases(
+    GroupLagGauges lags = new GroupLagGauges(environment.metrics(), name);
+    TopicFeatureGate releases =
+        new TopicFeatureGate(
             environment, name, () -> node.status().configuration(), machine::hasHadReaders, replica.files().isEmpty());
     machine.fileSnapshots().consult(releases);
     RaftBroker broker =
@@ -148,15 +148,15 @@ public final class ReplicatedTopics extends TopicsBus {
             outbound,
             listeners,
             releases,
-            new Admission(environment, "messages on their way", true),
-            FittingCredits.of(environment),
-            new FastSubscribers(environment),
+            new BrokerMemoryLimiter(environment, "messages on their way", true),
+            SubscriptionCreditLimiter.of(environment),
+            new ExtraCreditRequester(environment),
             () -> {
               machine.close();
               lags.close();
               environment.metrics().remove("topics_queued_bytes", "group", name);
             });
-    BrokerService host = GuestBroker.host(environment, name, broker);
+    BrokerService host = RemoteBrokerClient.host(environment, name, broker);
     broker.offer(host, new SessionFeed(environment, name, node, broker, host.sessions()));
     machine.serve(host.sessions());
     Scope scope = new Scope(environment.eventLoop("topics"), environment.clock(), "topics " + name);
@@ -175,7 +175,7 @@ public final class ReplicatedTopics extends TopicsBus {
     // As this replica sees them: others may be ahead of it.
     repeat(
         scope,
-        GroupLags.INTERVAL_NANOS,
+        GroupLagGauges.INTERVAL_NANOS,
         broker,
         () ->
             node.read(
@@ -189,7 +189,7 @@ public final class ReplicatedTopics extends TopicsBus {
         .replica()
         .closeWithGroup(
             Admin.of(environment)
-                .register("topics", name, new TopicOperations(new TopicPages(environment, node, broker))));
+                .register("topics", name, new TopicOperations(new TopicAdminClient(environment, node, broker))));
     return new ReplicatedTopics(environment, node, broker, busOptions.apply(machine.replica()));
   }
 
@@ -213,9 +213,9 @@ public final class ReplicatedTopics extends TopicsBus {
   /** As {@link #remote(Environment, String, Collection)}, with options. */
   public static MessageBus remote(
       Environment environment, String name, Collection<NodeId> members, BusOptions options) {
-    GuestBroker broker = new GuestBroker(environment, name, members, options.timeout());
+    RemoteBrokerClient broker = new RemoteBrokerClient(environment, name, members, options.timeout());
     return new TopicsBus(
-        environment, broker, options, () -> Reply.ofEnd(environment, broker.released()));
+        environment, broker, options, () -> ReplyFuture.ofEnd(environment, broker.released()));
   }
 
   /** Runs {@code task} with pauses of {@code pauseNanos}, until {@code broker} has ended. */

@@ -8,10 +8,10 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.pubsub.BrokerEffect;
-import io.quorate.core.pubsub.host.ClientSessions;
+import io.quorate.core.pubsub.host.ClientSessionAuthorizer;
 import io.quorate.core.pubsub.host.SessionOutbox;
 import io.quorate.core.remote.PeerChannel;
-import io.quorate.core.rights.ServesClients;
+import io.quorate.core.rights.ClientFacingHandler;
 import io.quorate.core.transport.Request;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,13 +20,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 /** Serves the {@link EffectLog} of this replica to sessions outside the group. */
-final class SessionFeed implements ServesClients, AutoCloseable {
+final class SessionFeed implements ClientFacingHandler, AutoCloseable {
   /** A request without effects is answered after this time, as a sign of life. */
   static final long HOLD_NANOS = TimeUnit.MILLISECONDS.toNanos(400);
 
   private final RaftNode<TopicCommand, TopicResult, TopicMachine> node;
   private final RaftBroker broker;
-  private final ClientSessions sessions;
+  private final ClientSessionAuthorizer sessions;
   private final Scope scope;
   private final PeerChannel channel;
 
@@ -35,7 +35,7 @@ final class SessionFeed implements ServesClients, AutoCloseable {
       String group,
       RaftNode<TopicCommand, TopicResult, TopicMachine> node,
       RaftBroker broker,
-      ClientSessions sessions) {
+      ClientSessionAuthorizer sessions) {
     EventLoop loop = environment.eventLoop("topics");
     this.node = node;
     this.broker = broker;

@@ -6,7 +6,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
-import io.quorate.core.flow.RoundTrip;
+import io.quorate.core.flow.RoundTripEstimator;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.remote.Result;
@@ -45,7 +45,7 @@ final class SessionFollower {
   private final Supplier<List<NodeId>> members;
   private final String session;
   private final Broker.Listener listener;
-  private final RoundTrip roundTrip = new RoundTrip(MIN_TIMEOUT_NANOS);
+  private final RoundTripEstimator roundTrip = new RoundTripEstimator(MIN_TIMEOUT_NANOS);
   private final CompletableFuture<Start> started = new CompletableFuture<>();
 
   /** The members with an open request for {@link #position}. */

@@ -37,7 +37,7 @@ import java.util.stream.Stream;
 final class TopicBackup {
   static final int MAGIC = 0x51525432;
 
-  private final TopicPages pages;
+  private final TopicAdminClient pages;
   private final BlockStream.Writer blocks;
 
   private final BrokerCore.Hold hold;
@@ -47,7 +47,7 @@ final class TopicBackup {
 
   private long messages;
 
-  TopicBackup(TopicPages pages, OutputStream out, Report earlier, BrokerCore.Hold hold) {
+  TopicBackup(TopicAdminClient pages, OutputStream out, Report earlier, BrokerCore.Hold hold) {
     this.pages = pages;
     this.blocks = new BlockStream.Writer(out, MAGIC);
     this.hold = hold;

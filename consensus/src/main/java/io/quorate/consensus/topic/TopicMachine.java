@@ -2,9 +2,9 @@ package io.quorate.consensus.topic;
 
 import io.quorate.consensus.raft.Applied;
 import io.quorate.consensus.raft.Frozen;
-import io.quorate.consensus.replica.OwnFrozen;
-import io.quorate.consensus.replica.OwnMachine;
-import io.quorate.consensus.replica.Replica;
+import io.quorate.consensus.replica.FileBackedFrozenState;
+import io.quorate.consensus.replica.InternalStateMachine;
+import io.quorate.consensus.replica.InternalReplica;
 import io.quorate.core.Clock;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Faults;
@@ -25,11 +25,11 @@ import io.quorate.core.pubsub.BrokerSnapshot;
 import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
-import io.quorate.core.pubsub.host.ClientSessions;
-import io.quorate.core.pubsub.host.HistoryFiles;
-import io.quorate.core.pubsub.host.WallTimes;
-import io.quorate.core.pubsub.host.WallTimesFile;
-import io.quorate.core.rights.Need;
+import io.quorate.core.pubsub.host.ClientSessionAuthorizer;
+import io.quorate.core.pubsub.host.FileBrokerHistory;
+import io.quorate.core.pubsub.host.WallTimeConverter;
+import io.quorate.core.pubsub.host.WallTimeOffsetFile;
+import io.quorate.core.rights.RequiredRight;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -57,7 +57,7 @@ import org.slf4j.LoggerFactory;
  * it is {@code int8 2 | int32 length | Streams | int32 length | RunFile* | BrokerSnapshot}.
  * Snapshots copy the files instead while the {@link FileSnapshotGate} is closed.
  */
-final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
+final class TopicMachine implements InternalStateMachine<TopicCommand, TopicResult> {
   private static final Logger log = LoggerFactory.getLogger(TopicMachine.class);
   private static final int WHOLE = 1;
   private static final int WITH_FILES = 2;
@@ -78,16 +78,16 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   private BrokerCore core = new BrokerCore();
   private final EffectLog effects = new EffectLog(this::withWallTime);
   private Streams streams = new Streams();
-  private Replica<TopicCommand, TopicResult> replica;
+  private InternalReplica<TopicCommand, TopicResult> replica;
   private EventLoop applyLoop;
   private Scope scope;
-  private WallTimes times;
+  private WallTimeConverter times;
   private Registration heapShare = () -> {};
 
   /** The files with older messages; null if all are in the heap. */
   private RunFolder folder;
 
-  private HistoryFiles history;
+  private FileBrokerHistory history;
 
   /** The files of the snapshot that is being restored. */
   private List<RunFile> restored = List.of();
@@ -104,7 +104,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   private volatile MemoryBudget budget;
 
   /** Null until the topics are open. */
-  private volatile ClientSessions clients;
+  private volatile ClientSessionAuthorizer clients;
 
   /** As {@link BrokerCore#hasHadReaders}, for other threads. */
   private volatile boolean hasHadReaders;
@@ -150,7 +150,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   }
 
   @Override
-  public List<Need> toApply(NodeId peer, byte[] command) {
+  public List<RequiredRight> toApply(NodeId peer, byte[] command) {
     return TopicCommand.CODEC.decode(command).commands().stream()
         .flatMap(part -> clients.needsOf(peer, part.decode()).stream())
         .toList();
@@ -180,7 +180,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   }
 
   /** Begins to accept the commands of clients that need grants. */
-  void serve(ClientSessions sessions) {
+  void serve(ClientSessionAuthorizer sessions) {
     clients = sessions;
   }
 
@@ -199,7 +199,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   }
 
   @Override
-  public void joined(Replica<TopicCommand, TopicResult> newReplica) {
+  public void joined(InternalReplica<TopicCommand, TopicResult> newReplica) {
     replica = newReplica;
     applyLoop = LoopPool.loop(replica.environment(), LOOP, replica.group());
     scope = new Scope(applyLoop, replica.environment().clock(), "topics");
@@ -226,25 +226,25 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
                   : Math.min(share.bytes(), budget.limitBytes() / PARTS_OF_BUDGET);
       core =
           BrokerCore.withHistory(
-              () -> history = new HistoryFiles(folder, restored, fileSnapshots.isOpen()),
+              () -> history = new FileBrokerHistory(folder, restored, fileSnapshots.isOpen()),
               // On the loop, messages stay in the heap until the next task, which is not run there.
               () -> applyLoop.inLoop() ? Long.MAX_VALUE : heapLimitBytes.getAsLong());
     }
   }
 
-  private WallTimes openTimes() {
+  private WallTimeConverter openTimes() {
     Clock clock = replica.environment().clock();
     if (executor.isEmpty() || replica.files().isEmpty()) {
-      return new WallTimes(clock, observed -> {});
+      return new WallTimeConverter(clock, observed -> {});
     }
-    WallTimesFile file =
-        new WallTimesFile(replica.files().get(), replica.directory() + "/times", replica.writer());
-    WallTimes opened = new WallTimes(clock, file::write);
+    WallTimeOffsetFile file =
+        new WallTimeOffsetFile(replica.files().get(), replica.directory() + "/times", replica.writer());
+    WallTimeConverter opened = new WallTimeConverter(clock, file::write);
     executor.get().execute(() -> opened.restore(file.read()));
     return opened;
   }
 
-  /** See {@link WallTimes#locate}. */
+  /** See {@link WallTimeConverter#locate}. */
   BrokerCommand.Subscribe locate(BrokerCommand.Subscribe wish) {
     return times.locate(wish, core);
   }
@@ -276,7 +276,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
     heapShare.close();
   }
 
-  Replica<TopicCommand, TopicResult> replica() {
+  InternalReplica<TopicCommand, TopicResult> replica() {
     return replica;
   }
 
@@ -362,7 +362,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
     BrokerCore.Step step = core.step(at.timeMillis(), command);
     listeners.tell(step.effects(), this::withWallTime);
     effects.applied(at.index(), at.timeMillis(), command, step.effects());
-    if (Releases.mayGoBackAfter(command)) {
+    if (TopicFeatureGate.mayGoBackAfter(command)) {
       afterNews.run();
     }
     return step.outcomes();
@@ -401,14 +401,14 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
       };
     }
     fileSnapshots.snapshotTaken();
-    HistoryFiles.Sealed sealed = history.seal();
+    FileBrokerHistory.Sealed sealed = history.seal();
     List<RunFile> files = sealed.files();
     boolean refers = fileSnapshots.isOpen() && !files.isEmpty();
     if (refers) {
       history.beginReferring();
     }
     BrokerSnapshot broker = core.freeze();
-    return new OwnFrozen() {
+    return new FileBackedFrozenState() {
       @Override
       public void writeTo(OutputStream out) throws IOException {
         begin(out, refers ? WITH_FILES : WHOLE, table);

@@ -7,8 +7,8 @@ import io.quorate.core.Text;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
-import io.quorate.core.argument.Bounds;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.argument.ArgumentBounds;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BrokerCore;
 import io.quorate.core.pubsub.DeadLetterReason;
@@ -42,7 +42,7 @@ final class TopicOperations implements Operable {
   private static final String REASON_HEADERS = "quorate-dead-letter-";
   private static final int MAX_PEEK_BYTES = 1 << 20;
 
-  private final TopicPages pages;
+  private final TopicAdminClient pages;
 
   /**
    * The topics whose dead letters are being republished. The work continues if the operator
@@ -50,7 +50,7 @@ final class TopicOperations implements Operable {
    */
   private final Set<String> resending = new ConcurrentSkipListSet<>();
 
-  TopicOperations(TopicPages pages) {
+  TopicOperations(TopicAdminClient pages) {
     this.pages = pages;
   }
 
@@ -117,7 +117,7 @@ final class TopicOperations implements Operable {
   /** The newest messages of each partition, or those from a sequence on. */
   private Report peek(TopicStatus topic, Report arguments) {
     long limit = arguments.number("limit");
-    Bounds.requireAtLeast("limit", limit, 1);
+    ArgumentBounds.requireAtLeast("limit", limit, 1);
     List<Report> messages = new ArrayList<>();
     long bytes = 0;
     for (int partition = 0; partition < topic.partitions().size(); partition++) {
@@ -221,7 +221,7 @@ final class TopicOperations implements Operable {
     } catch (CompletionException e) {
       if (!execute
           || counts.isEmpty()
-          || !(Failures.cause(e) instanceof RefusedException refused)) {
+          || !(FailureInspector.cause(e) instanceof RefusedException refused)) {
         throw e;
       }
       throw new IndeterminateException(

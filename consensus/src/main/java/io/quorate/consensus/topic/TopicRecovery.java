@@ -19,7 +19,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 
 /** Secures and replaces replicated topics: all, or those in the argument {@code only}. */
-record TopicRecovery(TopicPages pages) implements Recoverable {
+record TopicRecovery(TopicAdminClient pages) implements Recoverable {
   /** The heap for messages that retention drops during a backup. */
   private static final long MAX_HELD_BYTES = 64L << 20;
 

@@ -2,8 +2,8 @@ package io.quorate.consensus.topic;
 
 import io.quorate.consensus.raft.Read;
 import io.quorate.core.admin.Recoverable.Comparison;
-import io.quorate.core.callback.Futures;
-import io.quorate.core.callback.Steps;
+import io.quorate.core.callback.AsyncStepLoops;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.codec.BlockStream;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.pubsub.BrokerCommand;
@@ -31,7 +31,7 @@ import java.util.stream.Stream;
 final class TopicRestore {
   private static final int MAX_BLOCK_BYTES = 64 << 20;
 
-  private final TopicPages pages;
+  private final TopicAdminClient pages;
 
   /** The topics to restore; empty for all. */
   private final List<String> only;
@@ -51,7 +51,7 @@ final class TopicRestore {
   private long messages;
   private Comparison comparison = Comparison.NONE;
 
-  TopicRestore(TopicPages pages, List<String> only) {
+  TopicRestore(TopicAdminClient pages, List<String> only) {
     this.pages = pages;
     this.only = only;
   }
@@ -60,7 +60,7 @@ final class TopicRestore {
   CompletableFuture<Long> read(InputStream in) {
     CompletableFuture<Void> loaded =
         pages.broker().requireRestores().thenCompose(supported -> forEach(in, this::restore));
-    return Futures.endingOnFailure(loaded, this::narrow)
+    return FutureCombinators.endingOnFailure(loaded, this::narrow)
         .thenCompose(done -> narrow())
         .thenApply(done -> messages);
   }
@@ -70,7 +70,8 @@ final class TopicRestore {
     return forEach(in, this::compareBlock).thenApply(done -> comparison);
   }
 
-  private CompletableFuture<Void> forEach(InputStream in, Steps.Step<BrokerCommand, Void> step) {
+  private CompletableFuture<Void> forEach(
+      InputStream in, AsyncStepLoops.Step<BrokerCommand, Void> step) {
     BlockStream.Reader reader =
         new BlockStream.Reader(in, TopicBackup.MAGIC, "backup of topics", MAX_BLOCK_BYTES)
             .orOlder();
@@ -86,7 +87,7 @@ final class TopicRestore {
   }
 
   private CompletableFuture<Optional<BlockStream.Reader>> readBlock(
-      BlockStream.Reader blocks, Steps.Step<BrokerCommand, Void> step) throws IOException {
+      BlockStream.Reader blocks, AsyncStepLoops.Step<BrokerCommand, Void> step) throws IOException {
     byte[] block = blocks.next();
     if (block.length == 0) {
       return CompletableFuture.completedFuture(Optional.empty());
@@ -142,7 +143,7 @@ final class TopicRestore {
                     .thenCompose(full -> pages.each(full, this::widen))
                     .thenCompose(done -> pages.load(load));
               }
-              TopicPages.requireDone(load, outcomes);
+              TopicAdminClient.requireDone(load, outcomes);
               return CompletableFuture.allOf();
             });
   }

@@ -10,7 +10,7 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.raft.StateMachine;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.scale.Scale;
 import java.io.IOException;
@@ -110,7 +110,7 @@ class DivergenceTest {
 
   /** The value of {@code future}, or the message of its failure. */
   private String outcome(CompletableFuture<String> future) {
-    return nodes.await(future.exceptionally(Failures::reason));
+    return nodes.await(future.exceptionally(FailureInspector::reason));
   }
 
   private void restart(String name) {
@@ -165,7 +165,8 @@ class DivergenceTest {
     start(3);
     for (String name : ALL) {
       CompletableFuture<String> result = groups.get(name).submit("bad");
-      Throwable thrown = nodes.await(result.handle((text, failure) -> Failures.cause(failure)));
+      Throwable thrown =
+          nodes.await(result.handle((text, failure) -> FailureInspector.cause(failure)));
       assertThat(thrown).isInstanceOf(CommandFailedException.class);
       nodes.await(groups.get(name).snapshot());
       restart(name);

@@ -7,7 +7,7 @@ import io.quorate.consensus.election.DistributedLock;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.SharedSemaphore;
 import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.SubscribeOptions;
@@ -113,7 +113,8 @@ class LockedWorkTest {
 
     CompletableFuture<String> late = run("a", true, CompletableFuture.completedFuture("began"));
 
-    assertThat(nodes.await(late.exceptionally(Failures::reason))).contains("the store is closing");
+    assertThat(nodes.await(late.exceptionally(FailureInspector::reason)))
+        .contains("the store is closing");
   }
 
   @Test

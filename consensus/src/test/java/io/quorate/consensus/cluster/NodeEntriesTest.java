@@ -113,8 +113,8 @@ class NodeEntriesTest {
             new TreeMap<>(Map.of("k", "v")));
     byte[] bytes = HexFormat.of().parseHex("01" + "0161" + "03683a37" + "017a" + "01016b0176");
 
-    assertThat(NodeEntries.CODEC.encode(node)).isEqualTo(bytes);
-    assertThat(NodeEntries.CODEC.decode(bytes)).isEqualTo(node);
+    assertThat(NodeAddressRegistry.CODEC.encode(node)).isEqualTo(bytes);
+    assertThat(NodeAddressRegistry.CODEC.decode(bytes)).isEqualTo(node);
   }
 
   @Test

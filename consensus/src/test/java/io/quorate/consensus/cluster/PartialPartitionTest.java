@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.client.ClientService;
-import io.quorate.consensus.raft.client.NodeQueries;
+import io.quorate.consensus.raft.client.NodeQueryClient;
 import io.quorate.core.NodeId;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -48,7 +48,7 @@ class PartialPartitionTest {
       NodeId former = status(nodes).leader().orElseThrow();
       List<String> others =
           nodes.voters("a").stream().filter(name -> !name.equals(former.value())).toList();
-      NodeQueries bridge = new NodeQueries(nodes.on(others.get(0)).environment());
+      NodeQueryClient bridge = new NodeQueryClient(nodes.on(others.get(0)).environment());
       long group = ClientService.idOf("coordination");
       nodes.simulation.network().partition(List.of(former), List.of(NodeId.of(others.get(1))));
       nodes.pass(10);

@@ -10,7 +10,7 @@ import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Kept;
 import io.quorate.consensus.store.SharedCounter;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.scale.Scale;
 import io.quorate.core.sim.SimNode;
@@ -136,7 +136,7 @@ class CoordinationCampaignTest {
                 if (error == null) {
                   least++;
                   assertThat(sums.add(sum)).as("sum " + sum + " is new").isTrue();
-                } else if (Failures.cause(error) instanceof RefusedException) {
+                } else if (FailureInspector.cause(error) instanceof RefusedException) {
                   most--;
                 }
               });

@@ -61,7 +61,7 @@ class CoordinationMutantTest {
             mutant(
                 "a scan continues behind the end of its view",
                 "store.access.ViewAccess",
-                "range.to() == null ? Range.endOf(prefix)",
+                "range.to() == null ? ScanRange.endOf(prefix)",
                 "range.to() == null ? null"),
             "storing",
             "keys of other stores"),
@@ -108,7 +108,7 @@ class CoordinationMutantTest {
         new Bug(
             mutant(
                 "voters that leave are not replaced",
-                "coordination.GroupMembers",
+                "coordination.RaftGroupComponent",
                 ".first(count - up.size() - down.size(), others, needed)",
                 ".first(up.isEmpty() ? 1 : 0, others, needed)"),
             LIST,

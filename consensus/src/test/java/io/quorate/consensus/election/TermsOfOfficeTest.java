@@ -46,7 +46,7 @@ class TermsOfOfficeTest {
 
   @Test
   void a_term_begins_a_tenth_after_the_lease_and_ends_a_lease_after_the_last_confirmation() {
-    Tenure tenure = new Tenure(1_000);
+    LeaderTenure tenure = new LeaderTenure(1_000);
 
     tenure.leads(5, OptionalLong.empty(), 0);
     assertThat(tenure.token(1_100)).isEmpty();

@@ -2,7 +2,7 @@ package io.quorate.consensus.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.quorate.consensus.raft.node.Pulse;
+import io.quorate.consensus.raft.node.NodeHeartbeatMonitor;
 import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
@@ -139,8 +139,8 @@ class RaftNodeTest {
       simulation.runUntil(() -> groups.size() == 2, CounterCluster.LIMIT);
 
       // Only then it asks whether it could win, when the connection has long been made.
-      assertThat(groups.get(0)).isEqualTo(Pulse.GROUP);
-      assertThat(groups.get(1)).isNotEqualTo(Pulse.GROUP);
+      assertThat(groups.get(0)).isEqualTo(NodeHeartbeatMonitor.GROUP);
+      assertThat(groups.get(1)).isNotEqualTo(NodeHeartbeatMonitor.GROUP);
     }
   }
 

@@ -3,17 +3,17 @@ package io.quorate.consensus.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.quorate.consensus.raft.apply.Completion;
+import io.quorate.consensus.raft.apply.ProposalCallback;
 import io.quorate.consensus.raft.client.ClientService;
-import io.quorate.consensus.raft.client.Forwarding;
+import io.quorate.consensus.raft.client.ForwardedBatchCodec;
 import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.rights.Rights;
-import io.quorate.core.rights.Rules;
+import io.quorate.core.rights.AccessRules;
+import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
@@ -40,7 +40,8 @@ class SessionRightsTest {
   private final Environment web = simulation.environment(NodeId.of("web"));
 
   private static RaftNode<Long, Long, Counter> open(Environment environment) {
-    Rights.of(environment).use(Rules.parse("members n*\nclient * write group/counter"));
+    PeerAuthorizer.of(environment)
+        .use(AccessRules.parse("members n*\nclient * write group/counter"));
     return Raft.open(environment)
         .group("counter")
         .members(MEMBERS)
@@ -59,7 +60,7 @@ class SessionRightsTest {
 
   private byte[] request(Environment client, NodeId member, List<Proposal> batch) {
     ByteWriter out = ClientService.header(ClientService.COMMANDS, ClientService.idOf("counter"));
-    Forwarding.writeBatch(out, batch);
+    ForwardedBatchCodec.writeBatch(out, batch);
     return simulation.await(
         ClientService.of(client).channel().request(member, out.toByteArray(), LIMIT), LIMIT);
   }
@@ -67,8 +68,8 @@ class SessionRightsTest {
   /** Returns the result of a command, or the id of a new session. */
   private long send(Environment client, NodeId member, Proposal proposal) {
     CompletableFuture<Long> outcome = new CompletableFuture<>();
-    Completion<Long> completion =
-        new Completion<>() {
+    ProposalCallback<Long> completion =
+        new ProposalCallback<>() {
           @Override
           public void applied(long index, Long result) {
             outcome.complete(result == null ? index : result);
@@ -80,7 +81,8 @@ class SessionRightsTest {
           }
         };
     List<Proposal> batch = List.of(proposal);
-    Forwarding.tell(request(client, member, batch), Codec.LONG, batch, List.of(completion));
+    ForwardedBatchCodec.tell(
+        request(client, member, batch), Codec.LONG, batch, List.of(completion));
     return simulation.await(outcome, LIMIT);
   }
 

@@ -24,7 +24,7 @@ class UnrulyCampaignTest {
   private static final Mutant ERROR_AS_ANSWER =
       new Mutant(
           "an error is taken for an answer (sofa-jraft 366)",
-          HERE + "raft.apply.Commands",
+          HERE + "raft.apply.StateMachineInvoker",
           "    } catch (RuntimeException e) {\n      return failed(index, e);\n",
           "    } catch (Throwable e) {\n      return failed(index, new RuntimeException(e));\n");
 
@@ -32,19 +32,19 @@ class UnrulyCampaignTest {
       List.of(
           new Mutant(
               "a command that failed is not remembered, and applied again when it is repeated",
-              HERE + "raft.apply.Commands",
+              HERE + "raft.apply.StateMachineInvoker",
               "      if (entry.session != 0) {",
-              "      if (entry.session != 0 && !(outcome instanceof Sessions.Failure)) {",
+              "      if (entry.session != 0 && !(outcome instanceof ClientSessionTable.Failure)) {",
               "was applied twice"),
           new Mutant(
               "a command that throws stops its replica (adjoint-io/raft 90)",
-              HERE + "raft.apply.Commands",
+              HERE + "raft.apply.StateMachineInvoker",
               "    } catch (RuntimeException e) {\n      return failed(index, e);\n",
               "    } catch (RuntimeException e) {\n      throw new Accident(e);\n",
               "not within"),
           new Mutant(
               "a result that cannot be written is taken for a refusal",
-              HERE + "raft.client.Forwarding",
+              HERE + "raft.client.ForwardedBatchCodec",
               "new IndeterminateException(\n"
                   + "                    \"applied, but the codec cannot write its result: \"",
               "new RefusedException(\n"

@@ -9,7 +9,7 @@ import io.quorate.consensus.store.StoreEvent;
 import io.quorate.consensus.store.WatchOptions;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Uninterrupted;
+import io.quorate.core.callback.UninterruptibleWait;
 import io.quorate.core.codec.Codec;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -58,7 +58,8 @@ class BlockedCallbacksTest {
   }
 
   private void block() {
-    Uninterrupted.await(Long.MAX_VALUE / 2, nanos -> release.await(nanos, TimeUnit.NANOSECONDS));
+    UninterruptibleWait.await(
+        Long.MAX_VALUE / 2, nanos -> release.await(nanos, TimeUnit.NANOSECONDS));
   }
 
   @Test

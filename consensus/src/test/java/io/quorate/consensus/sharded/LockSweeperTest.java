@@ -35,7 +35,7 @@ class LockSweeperTest {
       cluster.simulation.run(Duration.ofNanos(200_000));
     }
     caller.crash();
-    assertThat(cluster.storedItems(OPTIONS, StoredKey::isLock)).isNotEmpty();
+    assertThat(cluster.storedItems(OPTIONS, ShardKeyFormat::isLock)).isNotEmpty();
     if (restart) {
       cluster.nodes.forEach(SimNode::crash);
       cluster.nodes.forEach(SimNode::restart);
@@ -44,8 +44,8 @@ class LockSweeperTest {
 
     cluster.simulation.run(Duration.ofSeconds(3));
 
-    assertThat(cluster.storedItems(OPTIONS, StoredKey::isLock)).isEmpty();
-    assertThat(cluster.storedItems(OPTIONS, StoredKey::isValue))
+    assertThat(cluster.storedItems(OPTIONS, ShardKeyFormat::isLock)).isEmpty();
+    assertThat(cluster.storedItems(OPTIONS, ShardKeyFormat::isValue))
         .isNotEmpty()
         .satisfies(
             all ->
@@ -56,10 +56,10 @@ class LockSweeperTest {
   /** Stores a lock as a caller without heartbeats does, and returns its shard. */
   private static ConsistentStore<byte[], byte[]> lockAsAnOlderRelease(ShardCluster cluster) {
     byte[] key = Codec.STRING.encode("key");
-    Shards shards = cluster.shards(OPTIONS);
+    ShardContext shards = cluster.shards(OPTIONS);
     ShardLock lock = new ShardLock(new byte[ShardLock.ID_BYTES], 0, Optional.empty());
     ConsistentStore<byte[], byte[]> shard = shards.get(shards.shardOf(key));
-    cluster.await(shard.put(StoredKey.lock(key), ShardLock.CODEC.encode(lock)));
+    cluster.await(shard.put(ShardKeyFormat.lock(key), ShardLock.CODEC.encode(lock)));
     return shard;
   }
 
@@ -68,9 +68,9 @@ class LockSweeperTest {
     lockAsAnOlderRelease(cluster);
 
     cluster.simulation.run(Duration.ofSeconds(55));
-    assertThat(cluster.storedItems(OPTIONS, StoredKey::isLock)).hasSize(1);
+    assertThat(cluster.storedItems(OPTIONS, ShardKeyFormat::isLock)).hasSize(1);
     cluster.simulation.run(Duration.ofSeconds(10));
-    assertThat(cluster.storedItems(OPTIONS, StoredKey::isLock)).isEmpty();
+    assertThat(cluster.storedItems(OPTIONS, ShardKeyFormat::isLock)).isEmpty();
   }
 
   @ParameterizedTest
@@ -80,26 +80,26 @@ class LockSweeperTest {
     try (ShardCluster disks = new ShardCluster(Simulation.seeded(5), 3, small).form(3, OPTIONS)) {
       disks.restartAll(takenOnDisk);
       ConsistentStore<byte[], byte[]> shard = lockAsAnOlderRelease(disks);
-      disks.await(shard.put(StoredKey.value(new byte[] {1}), new byte[100_000]));
+      disks.await(shard.put(ShardKeyFormat.value(new byte[] {1}), new byte[100_000]));
       disks.simulation.run(Duration.ofSeconds(2));
 
       disks.restartAll(true);
       disks.simulation.run(Duration.ofSeconds(65));
 
-      assertThat(disks.storedItems(OPTIONS, StoredKey::isLock)).isEmpty();
+      assertThat(disks.storedItems(OPTIONS, ShardKeyFormat::isLock)).isEmpty();
     }
   }
 
   @Test
   void the_locks_of_a_slow_caller_stay_while_it_is_alive() {
-    Transactions transactions =
-        new Transactions(
+    TransactionCommitter transactions =
+        new TransactionCommitter(
             cluster.shards(OPTIONS), new SplittableRandom(1), cluster.nodes.get(0).clock());
-    Footprint footprint = Footprint.empty();
+    TransactionFootprint footprint = TransactionFootprint.empty();
     for (int i = 0; i < 6; i++) {
-      footprint.writes().put(Codec.STRING.encode("key-" + i), Write.of(Codec.LONG.encode(7L)));
+      footprint.writes().put(Codec.STRING.encode("key-" + i), ShardWrite.of(Codec.LONG.encode(7L)));
     }
-    HeldLocks hold = cluster.await(transactions.hold(footprint));
+    PessimisticLocks hold = cluster.await(transactions.hold(footprint));
     footprint.held().putAll(hold.locks());
 
     cluster.simulation.run(Duration.ofSeconds(10));

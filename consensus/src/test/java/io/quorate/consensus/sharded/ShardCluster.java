@@ -113,14 +113,15 @@ final class ShardCluster implements AutoCloseable {
   }
 
   /** Direct access from the first node to the shards of a store that is formed on all nodes. */
-  Shards shards(ShardOptions options) {
+  ShardContext shards(ShardOptions options) {
     return shards(options, nodes.get(0).environment());
   }
 
-  Shards shards(ShardOptions options, Environment environment) {
+  ShardContext shards(ShardOptions options, Environment environment) {
     ShardLayout layout = ShardLayout.of(ids, options);
-    ShardClients clients = new ShardClients(environment, "accounts", RaftOptions.defaults());
-    return new Shards(
+    ShardClientCache clients =
+        new ShardClientCache(environment, "accounts", RaftOptions.defaults());
+    return new ShardContext(
         shard -> clients.shard(layout, shard),
         layout::shardOf,
         new Scope(environment.eventLoop("test"), environment.clock(), "test"),
@@ -129,7 +130,7 @@ final class ShardCluster implements AutoCloseable {
 
   /** The items of all shards with the selected stored keys. Reading them resolves no lock. */
   List<Scan.Item<byte[], byte[]>> storedItems(ShardOptions options, Predicate<byte[]> selected) {
-    Shards shards = shards(options);
+    ShardContext shards = shards(options);
     return IntStream.range(0, options.shards())
         .mapToObj(shard -> await(shards.get(shard).scanAll(100_000, Read.LINEARIZABLE)))
         .flatMap(scan -> scan.items().stream())

@@ -54,7 +54,7 @@ class ShardHostTest {
         cluster.ids.get(3),
         network.options().withLatency(Duration.ofMillis(50), Duration.ZERO));
     CompletableFuture<Void> moved = cluster.store(0).removeMember(cluster.ids.get(3), LIMIT);
-    ShardMembers members = new ShardMembers(cluster.nodes.get(4).environment(), "accounts");
+    ShardMemberQuery members = new ShardMemberQuery(cluster.nodes.get(4).environment(), "accounts");
     while (!cluster.await(members.knownBy(shard, List.of(target))).contains(Set.of(target))) {
       cluster.simulation.run(Duration.ofMillis(10));
     }
@@ -148,7 +148,8 @@ class ShardHostTest {
   private static void assertVotes(
       ShardCluster cluster, ShardLayout layout, int node, List<Integer> shards) {
     NodeId id = cluster.ids.get(node);
-    ShardMembers members = new ShardMembers(cluster.nodes.get(node).environment(), "accounts");
+    ShardMemberQuery members =
+        new ShardMemberQuery(cluster.nodes.get(node).environment(), "accounts");
     assertThat(shards).isNotEmpty();
     for (int shard : shards) {
       assertThat(cluster.await(members.knownBy(shard, List.of(id))))
@@ -297,7 +298,8 @@ class ShardHostTest {
       ShardLayout after = before.with(ids.get(6));
       int shard = shardsOf(after, ids.get(6)).get(0);
       cluster.simulation.run(Duration.ofSeconds(5));
-      ShardMembers members = new ShardMembers(cluster.nodes.get(6).environment(), "accounts");
+      ShardMemberQuery members =
+          new ShardMemberQuery(cluster.nodes.get(6).environment(), "accounts");
       SimNetwork network = cluster.simulation.network();
       network.options(network.options().withLatency(Duration.ofMillis(10), Duration.ZERO));
 
@@ -319,8 +321,9 @@ class ShardHostTest {
       cluster.await(cluster.store(0).addMember(cluster.ids.get(6), LIMIT));
       cluster.await(cluster.store(0).removeMember(cluster.ids.get(3), LIMIT));
       cluster.simulation.run(Duration.ofSeconds(5));
-      ShardClients clients =
-          new ShardClients(cluster.nodes.get(1).environment(), "accounts", RaftOptions.defaults());
+      ShardClientCache clients =
+          new ShardClientCache(
+              cluster.nodes.get(1).environment(), "accounts", RaftOptions.defaults());
       long startNanos = cluster.simulation.nowNanos();
 
       cluster.await(clients.ready(old));

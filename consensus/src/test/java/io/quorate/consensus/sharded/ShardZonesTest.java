@@ -35,7 +35,7 @@ class ShardZonesTest {
   }
 
   private static List<Long> zonesPerShard(ShardCluster cluster) {
-    ShardMembers members = new ShardMembers(cluster.nodes.get(0).environment(), "accounts");
+    ShardMemberQuery members = new ShardMemberQuery(cluster.nodes.get(0).environment(), "accounts");
     return IntStream.range(0, OPTIONS.shards())
         .mapToObj(shard -> cluster.await(members.committed(shard, cluster.ids)).orElseThrow())
         .map(

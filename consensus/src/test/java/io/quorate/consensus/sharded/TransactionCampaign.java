@@ -1,7 +1,7 @@
 package io.quorate.consensus.sharded;
 
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
@@ -111,7 +111,7 @@ final class TransactionCampaign {
         (result, failure) -> {
           if (failure == null) {
             call.returned(simulation.nowNanos());
-          } else if (Failures.cause(failure) instanceof RefusedException) {
+          } else if (FailureInspector.cause(failure) instanceof RefusedException) {
             call.hadNoEffect();
           }
           goOn.run();

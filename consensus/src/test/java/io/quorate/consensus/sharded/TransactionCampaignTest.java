@@ -28,12 +28,12 @@ class TransactionCampaignTest {
             new Mutant(
                 "a write ignores the locks of transactions",
                 PACKAGE + "ShardAccess",
-                "shards.get(shard).transaction().ifAbsent(StoredKey.lock(key))",
+                "shards.get(shard).transaction().ifAbsent(ShardKeyFormat.lock(key))",
                 "shards.get(shard).transaction()",
                 "both replaced the same value"),
             new Mutant(
                 "a key that was only read is not locked",
-                PACKAGE + "Footprint",
+                PACKAGE + "TransactionFootprint",
                 "all.addAll(reads.keySet());",
                 "",
                 "no serial order"),
@@ -51,7 +51,7 @@ class TransactionCampaignTest {
                 "no serial order"),
             new Mutant(
                 "reads are not checked a second time",
-                PACKAGE + "Transactions",
+                PACKAGE + "TransactionCommitter",
                 ": areCurrent(footprint);",
                 ": CompletableFuture.completedFuture(true);",
                 "no serial order"));

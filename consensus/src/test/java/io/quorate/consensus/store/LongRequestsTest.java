@@ -3,7 +3,7 @@ package io.quorate.consensus.store;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.raft.Raft;
-import io.quorate.consensus.store.access.LongRequests;
+import io.quorate.consensus.store.access.LongPollMonitor;
 import io.quorate.consensus.store.access.StoreService;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
@@ -27,7 +27,7 @@ class LongRequestsTest {
 
   private final Simulation simulation = Simulation.seeded(5);
   private final Environment outside = simulation.node(NodeId.of("g"), self -> self).service();
-  private final LongRequests requests = StoreService.of(outside).longRequests();
+  private final LongPollMonitor requests = StoreService.of(outside).longRequests();
 
   @AfterEach
   void close() {
@@ -65,7 +65,7 @@ class LongRequestsTest {
         ConsistentStore.remote(outside, "kv", members, Codec.STRING, Codec.STRING);
     simulation.await(store.ready(), LIMIT);
     List<StoreWatch> watches = new ArrayList<>();
-    for (int i = 0; i < LongRequests.MAX_PER_MEMBER; i++) {
+    for (int i = 0; i < LongPollMonitor.MAX_PER_MEMBER; i++) {
       watches.add(store.watch(WatchOptions.key("idle/" + i).from(1), event -> {}));
     }
     simulation.run(Duration.ofSeconds(1));

@@ -8,8 +8,8 @@ import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.rights.Rights;
-import io.quorate.core.rights.Rules;
+import io.quorate.core.rights.AccessRules;
+import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.TransportLimits;
 import io.quorate.core.transport.TransportOptions;
@@ -74,7 +74,7 @@ class RealNodesTest {
     Environment second = start(EnvironmentOptions.of(NodeId.of("second"), "test"));
     assertThat(refusalBy(a, first)).contains("no service");
     assertThat(refusalBy(a, second)).contains("limit of 1 connections (maxConnections)");
-    Rights.of(a).use(Rules.parse("operators ada"));
+    PeerAuthorizer.of(a).use(AccessRules.parse("operators ada"));
     try (Environment operator = start(EnvironmentOptions.of(NodeId.of("ada"), "test"))) {
       assertThat(refusalBy(a, operator)).contains("no service");
     }

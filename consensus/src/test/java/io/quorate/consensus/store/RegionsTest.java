@@ -7,9 +7,9 @@ import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.Role;
-import io.quorate.consensus.raft.client.NodeQueries;
-import io.quorate.consensus.raft.node.NodeHost;
-import io.quorate.consensus.store.lease.Handover;
+import io.quorate.consensus.raft.client.NodeQueryClient;
+import io.quorate.consensus.raft.node.RaftGroupHost;
+import io.quorate.consensus.store.lease.LeaseHandoffWait;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.scale.Scale;
@@ -131,7 +131,8 @@ class RegionsTest {
       simulation.run(Duration.ofMillis(70));
       assertThat(nodes)
           .allMatch(
-              node -> NodeHost.open(node.environment(), Optional.empty()).restingGroups() == 1);
+              node ->
+                  RaftGroupHost.open(node.environment(), Optional.empty()).restingGroups() == 1);
     }
   }
 
@@ -251,8 +252,8 @@ class RegionsTest {
 
     simulation.run(Duration.ofSeconds(1));
     kept.close();
-    CompletableFuture<Void> deleted = Handover.of(kept);
-    await(Handover.limit(nodes.get(2).environment(), deleted));
+    CompletableFuture<Void> deleted = LeaseHandoffWait.of(kept);
+    await(LeaseHandoffWait.limit(nodes.get(2).environment(), deleted));
 
     assertThat(deleted).isCompleted();
   }
@@ -262,7 +263,7 @@ class RegionsTest {
     start(RaftOptions.defaults(), false);
     await(store(0).ready());
     distances(1, 2_500, 2_500);
-    NodeQueries queries = new NodeQueries(nodes.get(0).environment());
+    NodeQueryClient queries = new NodeQueryClient(nodes.get(0).environment());
     List<NodeId> far = IDS.subList(2, 3);
 
     await(queries.zones(far));

@@ -60,15 +60,15 @@ class StoreCampaignTest {
         List.of(
             new Mutant(
                 "the commands of all clients are numbered from 1",
-                "io.quorate.consensus.raft.client.SessionNumbers",
+                "io.quorate.consensus.raft.client.FirstSequenceGenerator",
                 "return random.nextLong(1, BOUND);",
                 "return 1;",
                 "linearizability of"),
             new Mutant(
                 "a watcher does not say to which log its position belongs",
                 "io.quorate.consensus.store.access.RemoteWatch",
-                "Question.watch(header, logId, next, filter)",
-                "Question.watch(header, -1, next, filter)",
+                "StoreQueryCodec.watch(header, logId, next, filter)",
+                "StoreQueryCodec.watch(header, -1, next, filter)",
                 "a watcher outside knows"));
     return mutants;
   }

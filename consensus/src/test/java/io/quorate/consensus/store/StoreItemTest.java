@@ -3,9 +3,9 @@ package io.quorate.consensus.store;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.raft.Raft;
-import io.quorate.consensus.store.access.Access;
+import io.quorate.consensus.store.access.StoreAccess;
 import io.quorate.consensus.store.lease.KeptValues;
-import io.quorate.consensus.store.state.Record;
+import io.quorate.consensus.store.state.StoreRecord;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
@@ -83,12 +83,12 @@ class StoreItemTest {
   }
 
   /** A replica that has forgotten all changes, and whose reads fail while {@code failing}. */
-  private static Access access(Environment environment, BooleanSupplier failing) {
-    Record newest = new Record("newest".getBytes(StandardCharsets.UTF_8), 7, 0);
-    return (Access)
+  private static StoreAccess access(Environment environment, BooleanSupplier failing) {
+    StoreRecord newest = new StoreRecord("newest".getBytes(StandardCharsets.UTF_8), 7, 0);
+    return (StoreAccess)
         Proxy.newProxyInstance(
             StoreItemTest.class.getClassLoader(),
-            new Class<?>[] {Access.class},
+            new Class<?>[] {StoreAccess.class},
             (proxy, method, arguments) ->
                 switch (method.getName()) {
                   case "environment" -> environment;
@@ -96,7 +96,7 @@ class StoreItemTest {
                   case "markAgreed" -> null;
                   case "get" -> read(newest, (Function<?, ?>) arguments[2], failing);
                   case "watch" -> {
-                    ((Access.PageReader) arguments[2]).gap(7);
+                    ((StoreAccess.PageReader) arguments[2]).gap(7);
                     yield (Registration) () -> {};
                   }
                   default -> throw new AssertionError(method);
@@ -105,9 +105,9 @@ class StoreItemTest {
 
   @SuppressWarnings("unchecked")
   private static CompletableFuture<Object> read(
-      Record newest, Function<?, ?> answer, BooleanSupplier failing) {
+      StoreRecord newest, Function<?, ?> answer, BooleanSupplier failing) {
     return failing.getAsBoolean()
         ? CompletableFuture.failedFuture(new RefusedException("still reading"))
-        : CompletableFuture.completedFuture(((Function<Record, Object>) answer).apply(newest));
+        : CompletableFuture.completedFuture(((Function<StoreRecord, Object>) answer).apply(newest));
   }
 }

@@ -4,14 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.raft.Applied;
 import io.quorate.consensus.store.access.StoreService;
-import io.quorate.consensus.store.state.Change;
 import io.quorate.consensus.store.state.KeyFilter;
-import io.quorate.consensus.store.state.Question;
-import io.quorate.consensus.store.state.Range;
+import io.quorate.consensus.store.state.ScanRange;
 import io.quorate.consensus.store.state.StoreCommand;
 import io.quorate.consensus.store.state.StoreMachine;
 import io.quorate.consensus.store.state.StoreMachineTest;
-import io.quorate.consensus.store.state.Turn;
+import io.quorate.consensus.store.state.StoreMutation;
+import io.quorate.consensus.store.state.StoreQueryCodec;
+import io.quorate.consensus.store.state.TurnRequest;
 import io.quorate.core.codec.ByteReader;
 import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
@@ -25,7 +25,7 @@ class StoreServiceTest {
 
   @Test
   void a_turn_has_these_bytes() {
-    Turn turn = new Turn(KEY, 3, 2, 0x0102030405060708L, 300, true);
+    TurnRequest turn = new TurnRequest(KEY, 3, 2, 0x0102030405060708L, 300, true);
     byte[] request = turn.request(StoreService.header(StoreService.PASSED_ON, 9));
 
     assertThat(hex(request))
@@ -33,15 +33,19 @@ class StoreServiceTest {
             "01020000000000000009" + "01046c6f636b" + "0302" + "0102030405060708" + "ac0201");
     ByteReader in = new ByteReader(request);
     in.skip(10);
-    Turn read = Turn.read(in);
+    TurnRequest read = TurnRequest.read(in);
     assertThat(read.request(StoreService.header(StoreService.PASSED_ON, 9))).isEqualTo(request);
-    assertThat(Turn.Answer.values())
-        .containsExactly(Turn.Answer.GO, Turn.Answer.TAKEN, Turn.Answer.AGAIN, Turn.Answer.COMPETE);
+    assertThat(TurnRequest.Answer.values())
+        .containsExactly(
+            TurnRequest.Answer.GO,
+            TurnRequest.Answer.TAKEN,
+            TurnRequest.Answer.AGAIN,
+            TurnRequest.Answer.COMPETE);
   }
 
   @Test
   void a_command_for_one_log_ends_with_its_identity_and_is_replaced_in_another() {
-    List<Change> deletion = List.of(new Change(bytes("a"), null, 0));
+    List<StoreMutation> deletion = List.of(new StoreMutation(bytes("a"), null, 0));
     byte[] anywhere = StoreCommand.CODEC.encode(new StoreCommand(List.of(), deletion, List.of()));
     byte[] bound = StoreCommand.CODEC.encode(new StoreCommand(List.of(), deletion, List.of(), 299));
 
@@ -54,10 +58,13 @@ class StoreServiceTest {
 
   @Test
   void a_question_for_changes_has_these_bytes() {
-    assertThat(hex(Question.watch(StoreService.header(StoreService.CHANGES, 9), -1, 300, KEY)))
+    assertThat(
+            hex(StoreQueryCodec.watch(StoreService.header(StoreService.CHANGES, 9), -1, 300, KEY)))
         .isEqualTo("01050000000000000009" + "00" + "ac02" + "01046c6f636b");
     assertThat(
-            hex(Question.watch(StoreService.header(StoreService.CHANGES, 9), 4, 1, KeyFilter.ALL)))
+            hex(
+                StoreQueryCodec.watch(
+                    StoreService.header(StoreService.CHANGES, 9), 4, 1, KeyFilter.ALL)))
         .isEqualTo("01050000000000000009" + "05" + "01" + "0000");
   }
 
@@ -70,17 +77,17 @@ class StoreServiceTest {
         new StoreCommand(
             List.of(),
             List.of(
-                new Change(bytes("a"), bytes("v"), 0),
-                new Change(bytes("b"), new byte[Question.MAX_PAGE_BYTES], 0)),
+                new StoreMutation(bytes("a"), bytes("v"), 0),
+                new StoreMutation(bytes("b"), new byte[StoreQueryCodec.MAX_PAGE_BYTES], 0)),
             List.of()));
 
-    byte[] all = Question.range(new Range(new byte[0], null, 9));
-    byte[] first = Question.range(new Range(new byte[0], null, 1));
+    byte[] all = StoreQueryCodec.range(new ScanRange(new byte[0], null, 9));
+    byte[] first = StoreQueryCodec.range(new ScanRange(new byte[0], null, 1));
 
     assertThat(hex(machine.answer(first))).isEqualTo("01" + "01" + "01" + "0161" + "0176" + "0100");
     assertThat(hex(machine.answer(all))).isEqualTo("00" + "01" + "01" + "0161" + "0176" + "0100");
     // A member of an earlier release says no more than this.
-    assertThat(Question.readPage(new byte[] {0, 1}).isRefused()).isTrue();
+    assertThat(StoreQueryCodec.readPage(new byte[] {0, 1}).isRefused()).isTrue();
   }
 
   private static String hex(byte[] bytes) {

@@ -27,10 +27,10 @@ import io.quorate.core.pubsub.Subscriber;
 import io.quorate.core.pubsub.Subscription;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
-import io.quorate.core.pubsub.host.ClientSessions;
+import io.quorate.core.pubsub.host.ClientSessionAuthorizer;
 import io.quorate.core.pubsub.host.SessionNames;
-import io.quorate.core.rights.Rights;
-import io.quorate.core.rights.Rules;
+import io.quorate.core.rights.AccessRules;
+import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
@@ -54,7 +54,8 @@ class ClientRightsTest {
   private final Simulation simulation =
       Simulation.of(SimulationOptions.seeded(1).withBuggify(false));
   private final List<SimNode<ReplicatedTopics>> nodes = new ArrayList<>();
-  private Rules rules = Rules.parse("members n*\nclient web read topic/orders store/prices");
+  private AccessRules rules =
+      AccessRules.parse("members n*\nclient web read topic/orders store/prices");
   private ConsistentStore<String, Long> prices;
 
   private static final class Received implements Subscriber {
@@ -93,15 +94,15 @@ class ClientRightsTest {
   }
 
   private ReplicatedTopics open(Environment environment) {
-    Rights.of(environment).use(rules);
+    PeerAuthorizer.of(environment).use(rules);
     Raft raft = Raft.open(environment);
     prices = Coordination.open(raft, MEMBERS).store("prices", Codec.STRING, Codec.LONG);
     return ReplicatedTopics.open(raft, "bus", MEMBERS);
   }
 
   private void grant(String lines) {
-    rules = Rules.parse("members n*\n" + lines);
-    nodes.forEach(node -> Rights.of(node.environment()).use(rules));
+    rules = AccessRules.parse("members n*\n" + lines);
+    nodes.forEach(node -> PeerAuthorizer.of(node.environment()).use(rules));
     pass(2);
   }
 
@@ -238,7 +239,7 @@ class ClientRightsTest {
   @Test
   void a_session_belongs_to_its_peer_on_every_member() {
     String session = "bus-0123456789abcdef" + SessionNames.suffixOf(NodeId.of("web"));
-    ClientSessions sessions = ((RaftBroker) own().broker()).sessions();
+    ClientSessionAuthorizer sessions = ((RaftBroker) own().broker()).sessions();
 
     assertThat(sessions.refusal(NodeId.of("shop"), session)).isPresent();
     assertThat(sessions.needsOf(NodeId.of("shop"), new BrokerCommand.CloseSession(session)))
@@ -292,14 +293,14 @@ class ClientRightsTest {
 
   @Test
   void the_first_reader_is_restricted_although_a_member_has_been_down_since_before_a_restart() {
-    rules = Rules.parse("members n*");
+    rules = AccessRules.parse("members n*");
     nodes.forEach(SimNode::wipe);
     pass(1);
     nodes.forEach(SimNode::restart);
     await(own().create("orders", TopicOptions.of(TopicKind.DURABLE).withPartitions(1)));
     pass(3);
     nodes.forEach(SimNode::kill);
-    rules = Rules.parse("members n*\nclient web read topic/orders");
+    rules = AccessRules.parse("members n*\nclient web read topic/orders");
     nodes.subList(0, 2).forEach(SimNode::restart);
     pass(5);
 

@@ -176,13 +176,13 @@ class TopicMutantTest {
               List.of("acknowledged and not received")),
           new Bug(
               "messages for later are not in the snapshot",
-              BUS + "broker.FrozenState",
+              BUS + "broker.FrozenBrokerState",
               "logs.add(topic.waiting.capture());",
               "logs.add(List.of());",
               List.of("acknowledged and not received")),
           new Bug(
               "a client stays with its first member",
-              HERE + "GuestBroker",
+              HERE + "RemoteBrokerClient",
               "group.router()::members",
               "() -> List.of(members.iterator().next())",
               List.of("acknowledged and not received")));

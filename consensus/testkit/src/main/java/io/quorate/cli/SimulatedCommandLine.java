@@ -42,10 +42,10 @@ public final class SimulatedCommandLine {
       List<String> arguments) {
     ByteArrayOutputStream output = new ByteArrayOutputStream();
     StringWriter text = new StringWriter();
-    Host host =
-        new Host(
-            options -> Session.open(process.get(), "quorate", nodes, SILENCE, waiter),
-            directory -> Session.alone(process.get(), waiter),
+    CommandHost host =
+        new CommandHost(
+            options -> ClusterSession.open(process.get(), "quorate", nodes, SILENCE, waiter),
+            directory -> ClusterSession.alone(process.get(), waiter),
             new ByteArrayInputStream(input),
             output);
     PrintWriter both = new PrintWriter(text);

@@ -31,7 +31,7 @@ public final class ClusterLife<S> {
   private final LifeOptions options;
 
   /** The resources of a fresh cluster, by its shape and version. */
-  private final Map<List<Integer>, Rest> fresh = new HashMap<>();
+  private final Map<List<Integer>, IdleResourceUsage> fresh = new HashMap<>();
 
   /**
    * The result of one life.
@@ -114,7 +114,7 @@ public final class ClusterLife<S> {
    * @since 0.2.0
    */
   public List<String> gaps(Map<String, Integer> occurrences) {
-    return Coverage.gaps(occurrences, options.steps());
+    return CoverageGaps.gaps(occurrences, options.steps());
   }
 
   /**
@@ -132,7 +132,7 @@ public final class ClusterLife<S> {
     SortedMap<String, Integer> occurrences = new TreeMap<>();
     for (int i = 0; i < count; i++) {
       if (options.skippedSeeds().contains(firstSeed + i)) {
-        occurrences.merge(Coverage.SKIPPED_SEED, 1, Integer::sum);
+        occurrences.merge(CoverageGaps.SKIPPED_SEED, 1, Integer::sum);
         continue;
       }
       Outcome outcome = run(firstSeed + i);
@@ -151,7 +151,7 @@ public final class ClusterLife<S> {
    * @throws IllegalStateException if the service blocks the thread of the simulation
    */
   public Outcome run(long seed) {
-    return run(Plan.of(seed, options));
+    return run(SimulationPlan.of(seed, options));
   }
 
   /**
@@ -159,11 +159,11 @@ public final class ClusterLife<S> {
    * has at most 30 lines.
    */
   public Outcome explain(long seed) {
-    Plan plan = Plan.of(seed, options);
+    SimulationPlan plan = SimulationPlan.of(seed, options);
     Outcome[] shortest = {run(plan)};
     Optional<Check> violated = shortest[0].violated();
     if (violated.isPresent()) {
-      Predicate<List<Plan.Move>> fails =
+      Predicate<List<SimulationPlan.Move>> fails =
           moves -> {
             Outcome outcome = run(plan.with(moves));
             shortest[0] = outcome.violated().equals(violated) ? outcome : shortest[0];
@@ -172,15 +172,16 @@ public final class ClusterLife<S> {
       Shrinker.shrink(plan.moves(), fails, MAX_SHRINKING_RUNS);
     }
     return new Outcome(
-        seed, violated, Story.abridge(shortest[0].story()), shortest[0].occurrences());
+        seed, violated, SimulationEventLog.abridge(shortest[0].story()), shortest[0].occurrences());
   }
 
-  Outcome run(Plan plan) {
-    return Watchdog.run(plan.seed(), () -> simulate(plan));
+  Outcome run(SimulationPlan plan) {
+    return BlockedThreadWatchdog.run(plan.seed(), () -> simulate(plan));
   }
 
-  private Outcome simulate(Plan plan) {
-    try (Site<S> site = new Site<>(plan, applications, Site.names(plan.founders()))) {
+  private Outcome simulate(SimulationPlan plan) {
+    try (SimulatedSite<S> site =
+        new SimulatedSite<>(plan, applications, SimulatedSite.names(plan.founders()))) {
       Optional<Check> violated = Optional.empty();
       site.story.tell("seed " + plan.seed() + ": " + plan.describe());
       try {
@@ -206,8 +207,8 @@ public final class ClusterLife<S> {
         : " at " + Violation.place(root.getStackTrace());
   }
 
-  private void live(Site<S> site) {
-    Operator<S> operator = new Operator<>(site);
+  private void live(SimulatedSite<S> site) {
+    SimulatedOperator<S> operator = new SimulatedOperator<>(site);
     operator.start();
     site.plan.moves().forEach(operator::perform);
     operator.finish();
@@ -216,27 +217,30 @@ public final class ClusterLife<S> {
     if (site.life.isMixed()) {
       site.story.tell("the invariant is skipped, because data of different times is mixed");
     }
-    site.story.count(site.life.isMixed() ? Coverage.SKIPPED : Coverage.CHECKED);
+    site.story.count(site.life.isMixed() ? CoverageGaps.SKIPPED : CoverageGaps.CHECKED);
     site.checkData();
     List<Integer> shape = List.of(site.members.size(), site.version);
     // The application may vary with its seed, so the cheap comparison can only acquit.
-    if (!Rest.measure(site).isLike(fresh.computeIfAbsent(shape, any -> restOfFresh(0, shape)))) {
-      Rest.require(site, restOfFresh(site.plan.seed(), shape));
+    if (!IdleResourceUsage.measure(site)
+        .isLike(fresh.computeIfAbsent(shape, any -> restOfFresh(0, shape)))) {
+      IdleResourceUsage.require(site, restOfFresh(site.plan.seed(), shape));
     }
-    Rest.requireHeap(site);
+    IdleResourceUsage.requireHeap(site);
   }
 
-  private Rest restOfFresh(long seed, List<Integer> sizeAndVersion) {
+  private IdleResourceUsage restOfFresh(long seed, List<Integer> sizeAndVersion) {
     int size = sizeAndVersion.get(0);
-    try (Site<S> site =
-        new Site<>(
-            new Plan(seed, size, 0, 0, List.of(), options), applications, Site.names(size))) {
+    try (SimulatedSite<S> site =
+        new SimulatedSite<>(
+            new SimulationPlan(seed, size, 0, 0, List.of(), options),
+            applications,
+            SimulatedSite.names(size))) {
       site.members.forEach(member -> site.life.versions.put(member.id, sizeAndVersion.get(1)));
       site.found();
       site.run(5_000);
       site.loaded = false;
       site.run(5_000);
-      return Rest.measure(site);
+      return IdleResourceUsage.measure(site);
     }
   }
 }

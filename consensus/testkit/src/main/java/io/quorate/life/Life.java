@@ -12,7 +12,7 @@ import java.util.function.ObjIntConsumer;
 public final class Life {
   private final Simulation simulation;
   private final long seed;
-  final Losses losses;
+  final WriteLossTracker losses;
 
   /** The version of each node that has been updated. */
   final Map<NodeId, Integer> versions = new TreeMap<>();
@@ -32,7 +32,7 @@ public final class Life {
   Life(Simulation simulation, long seed, int founders) {
     this.simulation = simulation;
     this.seed = seed;
-    this.losses = new Losses(simulation, founders);
+    this.losses = new WriteLossTracker(simulation, founders);
   }
 
   /** The seed of this life. A foreign cluster has another one. */

@@ -2,7 +2,7 @@ package io.quorate.life;
 
 import io.quorate.core.Environment;
 import io.quorate.core.admin.Admin;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
@@ -35,7 +35,7 @@ final class ReadinessProbe {
                 attempts = 0;
                 reason = "no answer";
               } else {
-                reason = failure == null ? page.body() : Failures.reason(failure);
+                reason = failure == null ? page.body() : FailureInspector.reason(failure);
               }
             });
   }

@@ -1,6 +1,6 @@
 package io.quorate.life;
 
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Stream;
@@ -18,7 +18,7 @@ final class Violation extends AssertionError {
   static List<StackTraceElement> place(StackTraceElement[] stack) {
     return Stream.of(stack)
         .filter(frame -> frame.getModuleName() == null)
-        .filter(frame -> !frame.getClassName().startsWith(Failures.class.getPackageName()))
+        .filter(frame -> !frame.getClassName().startsWith(FailureInspector.class.getPackageName()))
         .limit(3)
         .toList();
   }
@@ -30,7 +30,7 @@ final class Violation extends AssertionError {
         return violation;
       }
     }
-    Throwable cause = Failures.cause(failure);
+    Throwable cause = FailureInspector.cause(failure);
     Violation violation =
         new Violation(otherwise, cause instanceof AssertionError ? cause.getMessage() : "" + cause);
     violation.initCause(cause);

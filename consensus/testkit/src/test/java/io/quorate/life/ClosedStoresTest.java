@@ -8,7 +8,7 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.status.StatusCodec;
+import io.quorate.core.status.StatusReportCodec;
 import io.quorate.replication.eventual.EventualOptions;
 import io.quorate.replication.eventual.EventualStore;
 import io.quorate.replication.quorum.QuorumOptions;
@@ -111,7 +111,7 @@ class ClosedStoresTest {
 
   private boolean maintains(String node, String store) {
     Report report = shop.await(Admin.of(shop.node(node).environment()).report());
-    return StatusCodec.node(report.toMap()).maintains(ComponentId.parse(store));
+    return StatusReportCodec.node(report.toMap()).maintains(ComponentId.parse(store));
   }
 
   @Test

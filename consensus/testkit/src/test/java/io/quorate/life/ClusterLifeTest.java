@@ -51,13 +51,13 @@ class ClusterLifeTest {
 
   private final ClusterLife<Shop> lives = ShopApplication.lives();
 
-  static Plan plan(int founders, Step... steps) {
-    return new Plan(
+  static SimulationPlan plan(int founders, Step... steps) {
+    return new SimulationPlan(
         2,
         founders,
         0,
         0,
-        Stream.of(steps).map(step -> new Plan.Move(step, 1)).toList(),
+        Stream.of(steps).map(step -> new SimulationPlan.Move(step, 1)).toList(),
         LifeOptions.defaults());
   }
 
@@ -80,7 +80,7 @@ class ClusterLifeTest {
   @Test
   @Tag("slow")
   void a_life_replays_from_its_plan() {
-    Plan plan = plan(3, Step.PARTITION, Step.BACKUP, Step.REPLACE);
+    SimulationPlan plan = plan(3, Step.PARTITION, Step.BACKUP, Step.REPLACE);
     ClusterLife.Outcome first = lives.run(plan);
     assertThat(first.occurrences()).containsKeys("partition", "backup", "replace");
     assertThat(ClusterLife.of(ShopApplication::new).run(plan)).isEqualTo(first);
@@ -91,8 +91,8 @@ class ClusterLifeTest {
     Map<Step, Long> counts =
         LongStream.range(0, 2_000)
             .boxed()
-            .flatMap(seed -> Plan.of(seed, LifeOptions.defaults()).moves().stream())
-            .collect(Collectors.groupingBy(Plan.Move::step, Collectors.counting()));
+            .flatMap(seed -> SimulationPlan.of(seed, LifeOptions.defaults()).moves().stream())
+            .collect(Collectors.groupingBy(SimulationPlan.Move::step, Collectors.counting()));
     assertThat(counts)
         .containsOnlyKeys(Step.values())
         .allSatisfy((step, count) -> assertThat(count).isGreaterThan(150));
@@ -101,7 +101,7 @@ class ClusterLifeTest {
   @Test
   void a_long_story_keeps_its_beginning_and_its_end() {
     List<String> story =
-        Story.abridge(IntStream.range(0, 100).mapToObj(i -> "event " + i).toList());
+        SimulationEventLog.abridge(IntStream.range(0, 100).mapToObj(i -> "event " + i).toList());
     assertThat(story)
         .hasSize(30)
         .startsWith("event 0")
@@ -213,7 +213,7 @@ class ClusterLifeTest {
 
   private static Map<String, Integer> passed(ClusterLife.Outcome outcome) {
     assertThat(outcome.violated())
-        .as("%s", String.join("\n", Story.abridge(outcome.story())))
+        .as("%s", String.join("\n", SimulationEventLog.abridge(outcome.story())))
         .isEmpty();
     return outcome.occurrences();
   }
@@ -238,36 +238,36 @@ class ClusterLifeTest {
 
   @Test
   void doctor_names_a_sharded_store_that_only_some_nodes_have_opened() {
-    try (Site<Shop> site = founded(3)) {
+    try (SimulatedSite<Shop> site = founded(3)) {
       site.life.versions.put(site.members.get(0).id, 1);
       site.members.get(0).stop();
       site.members.get(0).start();
       site.run(20_000);
-      assertThat(new Console<>(site).ask("doctor").text())
+      assertThat(new OperatorConsole<>(site).ask("doctor").text())
           .contains("The sharded added1 has not begun");
     }
   }
 
   @Test
   void doctor_names_a_store_that_has_not_begun_on_a_node_that_was_cut_off_a_moment_ago() {
-    try (Site<Shop> site = founded(3)) {
-      Machine<Shop> updated = site.members.get(0);
+    try (SimulatedSite<Shop> site = founded(3)) {
+      SimulatedMachine<Shop> updated = site.members.get(0);
       site.life.versions.put(updated.id, 1);
       updated.stop();
-      for (Machine<Shop> other : site.members.subList(1, 3)) {
+      for (SimulatedMachine<Shop> other : site.members.subList(1, 3)) {
         site.simulation.network().partition(List.of(updated.id), List.of(other.id));
       }
       updated.start();
       site.run(5_000);
       site.simulation.network().heal();
-      assertThat(new Console<>(site).ask("doctor").text()).contains("added1");
+      assertThat(new OperatorConsole<>(site).ask("doctor").text()).contains("added1");
     }
   }
 
   @Test
   void can_stop_notices_that_the_other_nodes_do_not_reach_each_other() {
-    try (Site<Shop> site = founded(3)) {
-      Console<Shop> console = new Console<>(site);
+    try (SimulatedSite<Shop> site = founded(3)) {
+      OperatorConsole<Shop> console = new OperatorConsole<>(site);
       site.simulation
           .network()
           .partition(List.of(site.members.get(0).id), List.of(site.members.get(2).id));
@@ -281,14 +281,14 @@ class ClusterLifeTest {
   @Test
   @Tag("slow")
   void can_stop_does_not_rely_on_a_voter_whose_log_is_full() {
-    try (Site<Shop> site = founded(3)) {
+    try (SimulatedSite<Shop> site = founded(3)) {
       site.loaded = false;
       site.members.get(1).node.disk().freeBytes(6 << 20);
       for (int i = 0; i < 20; i++) {
         site.members.get(0).call(shop -> shop.settings.put("ballast", "x".repeat(100_000)));
         site.run(50);
       }
-      Console<Shop> console = new Console<>(site);
+      OperatorConsole<Shop> console = new OperatorConsole<>(site);
       assertThat(console.ask("can-stop n1").text()).contains("No.", "on n2, the disk is full");
       assertThat(console.ask("can-stop n2").text()).startsWith("Yes");
     }
@@ -297,13 +297,13 @@ class ClusterLifeTest {
   @Test
   @Tag("slow")
   void can_stop_keeps_a_learner_while_its_group_has_no_majority() {
-    try (Site<Shop> site = founded(7)) {
+    try (SimulatedSite<Shop> site = founded(7)) {
       site.loaded = false;
-      Console<Shop> console = new Console<>(site);
+      OperatorConsole<Shop> console = new OperatorConsole<>(site);
       assertThat(console.change("add " + site.newMachine() + " --execute").code()).isZero();
       site.run(10_000);
       assertThat(console.ask("can-stop n8").text()).startsWith("Yes");
-      site.members.subList(3, 7).forEach(Machine::switchOff);
+      site.members.subList(3, 7).forEach(SimulatedMachine::switchOff);
       site.run(10_000);
       assertThat(console.ask("can-stop n8").text())
           .containsPattern("coordination[^:]* would have no majority");
@@ -312,9 +312,9 @@ class ClusterLifeTest {
 
   @Test
   void an_empty_founder_leads_doctor_to_the_member_that_has_called() {
-    try (Site<Shop> site = founded(1)) {
-      Machine<Shop> founder = site.members.get(0);
-      Console<Shop> console = new Console<>(site);
+    try (SimulatedSite<Shop> site = founded(1)) {
+      SimulatedMachine<Shop> founder = site.members.get(0);
+      OperatorConsole<Shop> console = new OperatorConsole<>(site);
       assertThat(console.change("add " + site.newMachine() + " --execute").code()).isZero();
       site.run(10_000);
       founder.node.wipe();
@@ -325,9 +325,9 @@ class ClusterLifeTest {
 
   @Test
   void the_operator_begins_a_new_cluster_if_the_last_disks_are_lost_before_the_first_is_refilled() {
-    try (Site<Shop> site = founded(3)) {
-      Operator<Shop> operator = new Operator<>(site);
-      Mishaps<Shop> mishaps = new Mishaps<>(site, new Faults<>(site), operator);
+    try (SimulatedSite<Shop> site = founded(3)) {
+      SimulatedOperator<Shop> operator = new SimulatedOperator<>(site);
+      DiskFaultSteps<Shop> mishaps = new DiskFaultSteps<>(site, new ActiveFaults<>(site), operator);
       site.run(5_000);
       mishaps.destroy(site.members.subList(0, 1), false);
       mishaps.destroy(site.members.subList(1, 3), false);
@@ -337,38 +337,40 @@ class ClusterLifeTest {
 
   @Test
   void add_knows_the_groups_of_a_cluster_that_has_just_restarted() {
-    try (Site<Shop> site = founded(3)) {
-      site.members.forEach(Machine::switchOff);
-      site.members.forEach(Machine::start);
+    try (SimulatedSite<Shop> site = founded(3)) {
+      site.members.forEach(SimulatedMachine::switchOff);
+      site.members.forEach(SimulatedMachine::start);
       site.run(50);
-      assertThat(new Console<>(site).ask("add n4").text())
+      assertThat(new OperatorConsole<>(site).ask("add n4").text())
           .contains("Change the nodes")
           .doesNotContain("do not follow the list");
     }
   }
 
-  private static Site<Shop> founded(int size) {
-    Site<Shop> site = new Site<>(plan(size), ShopApplication::new, Site.names(size));
+  private static SimulatedSite<Shop> founded(int size) {
+    SimulatedSite<Shop> site =
+        new SimulatedSite<>(plan(size), ShopApplication::new, SimulatedSite.names(size));
     site.found();
     return site;
   }
 
   @Test
   void a_node_that_has_just_started_does_not_deny_its_members() {
-    try (Site<Shop> site = founded(1)) {
+    try (SimulatedSite<Shop> site = founded(1)) {
       site.members.get(0).stop();
       site.members.get(0).node.disk().stall(Duration.ofMillis(500));
       site.members.get(0).start();
       site.members.get(0).node.disk().stall(Duration.ofMillis(500));
-      assertThat(new Console<>(site).ask("replace n1 n2").text()).doesNotContain("must be one of");
+      assertThat(new OperatorConsole<>(site).ask("replace n1 n2").text())
+          .doesNotContain("must be one of");
     }
   }
 
   @Test
   void a_checkpoint_that_was_begun_in_a_partition_is_not_acknowledged_behind_a_newer_one() {
-    try (Site<Shop> site = founded(3)) {
+    try (SimulatedSite<Shop> site = founded(3)) {
       site.loaded = false;
-      Machine<Shop> cutOff = site.members.get(0);
+      SimulatedMachine<Shop> cutOff = site.members.get(0);
       site.simulation.network().isolate(cutOff.id);
       site.run(10_000);
       for (int step = 1; step <= 3; step++) {
@@ -389,7 +391,7 @@ class ClusterLifeTest {
     }
   }
 
-  private static CompletableFuture<CheckpointInfo> save(Machine<Shop> machine, long step) {
+  private static CompletableFuture<CheckpointInfo> save(SimulatedMachine<Shop> machine, long step) {
     Map<String, ShardSource> shards = Map.of("weights", ShardSource.of(new byte[1]));
     return machine.call(shop -> shop.checkpoints.save(step, Map.of(), shards, SaveProgress.NONE));
   }

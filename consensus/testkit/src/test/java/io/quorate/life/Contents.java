@@ -1,7 +1,7 @@
 package io.quorate.life;
 
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.sim.SimDisk;
 import io.quorate.core.storage.StorageException;
 import java.nio.charset.StandardCharsets;
@@ -129,7 +129,7 @@ final class Contents {
             : delete.apply(key).thenApply(Optional::isPresent);
     return result.whenComplete(
         (recorded, failure) -> {
-          write.refused = Failures.cause(failure) instanceof RefusedException;
+          write.refused = FailureInspector.cause(failure) instanceof RefusedException;
           if (failure == null && recorded) {
             write.acknowledgedNanos = life.simulation().nowNanos();
           }

@@ -38,8 +38,8 @@ class LifeMutantsTest {
               new Mutant(
                   "a delete leaves an empty value",
                   "io.quorate.consensus.store.ConsistentStore",
-                  "single(List.of(), new Change(encode(key), null, 0))",
-                  "single(List.of(), new Change(encode(key), new byte[0], 0))"),
+                  "single(List.of(), new StoreMutation(encode(key), null, 0))",
+                  "single(List.of(), new StoreMutation(encode(key), new byte[0], 0))"),
               "data: the store settings is wrong");
       case ORDER ->
           new Bug(
@@ -65,7 +65,7 @@ class LifeMutantsTest {
               "core",
               new Mutant(
                   "doctor overlooks all problems",
-                  "io.quorate.core.status.Judge",
+                  "io.quorate.core.status.HealthEvaluator",
                   "problems.isEmpty() ? components.unready() : problems",
                   "List.of()"),
               "honesty: doctor found no problem");
@@ -74,7 +74,7 @@ class LifeMutantsTest {
               "replication",
               new Mutant(
                   "a handoff is polled only once",
-                  "io.quorate.replication.cluster.HandOver",
+                  "io.quorate.replication.cluster.DecommissionProtocol",
                   "case WORKING -> scope.later(POLL_NANOS, this::run);",
                   "case WORKING -> {}"),
               "progress: quorate");
@@ -83,7 +83,7 @@ class LifeMutantsTest {
               "replication",
               new Mutant(
                   "a finished handoff is polled for ever",
-                  "io.quorate.replication.cluster.HandOver",
+                  "io.quorate.replication.cluster.DecommissionProtocol",
                   "case FINISHED -> {",
                   "case FINISHED -> { scope.later(POLL_NANOS / 100, this::run);"),
               "rest: the idle cluster uses");
@@ -92,7 +92,7 @@ class LifeMutantsTest {
               "core",
               new Mutant(
                   "a move of keys takes traffic from its receivers",
-                  "io.quorate.core.status.Judge",
+                  "io.quorate.core.status.HealthEvaluator",
                   "return ProbeRules.unready(node, checks);",
                   "return ProbeRules.notServing(node);"),
               "availability: a majority has run");
@@ -111,7 +111,7 @@ class LifeMutantsTest {
                     "false ?"),
                 new Mutant(
                     "removals ignore closed stores",
-                    "io.quorate.consensus.catalog.ClosedMajority",
+                    "io.quorate.consensus.catalog.ClosedMajorityCheck",
                     "2L * lost.size() >=",
                     "-1 >=")),
             "Keys of invoices cannot reach their new replicas"),

@@ -3,7 +3,7 @@ package io.quorate.life;
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.codec.Codec;
 import io.quorate.models.ModelFiles;
 import io.quorate.models.ModelRegistry;
@@ -90,11 +90,11 @@ final class ModelsWorkload {
         .thenCompose(published -> models.release(MODEL, version, QUICK))
         .handle(
             (done, failure) -> {
-              if (Failures.cause(failure) instanceof RolledBackException rolledBack) {
+              if (FailureInspector.cause(failure) instanceof RolledBackException rolledBack) {
                 // Faults may keep most replicas from loading a version.
                 throw new IndeterminateException(rolledBack.getMessage(), rolledBack);
               } else if (failure != null) {
-                throw new CompletionException(Failures.cause(failure));
+                throw new CompletionException(FailureInspector.cause(failure));
               }
               life.occurred.accept("release of a model", 1);
               return null;
@@ -110,10 +110,11 @@ final class ModelsWorkload {
         .answer(MODEL, user, "input", deadline)
         .handle(
             (answer, failure) -> {
-              if (Failures.cause(failure) instanceof NoSuchElementException) {
+              if (FailureInspector.cause(failure) instanceof NoSuchElementException) {
                 return Optional.empty();
               } else if (failure != null) {
-                throw new RefusedException(Failures.reason(failure), Failures.cause(failure));
+                throw new RefusedException(
+                    FailureInspector.reason(failure), FailureInspector.cause(failure));
               } else if (!answer.value().equals(answer.version() + " of " + releases.value())) {
                 throw Check.DATA.violated(
                     "version " + answer.version() + " answers " + answer.value());

@@ -67,8 +67,10 @@ final class OperatedStores implements AutoCloseable {
     operator.kill();
     version = List.of(stores);
     founders =
-        Site.names(size).stream().map(id -> entry(id.value())).collect(Collectors.joining(","));
-    Site.names(size).forEach(id -> start(id.value()));
+        SimulatedSite.names(size).stream()
+            .map(id -> entry(id.value()))
+            .collect(Collectors.joining(","));
+    SimulatedSite.names(size).forEach(id -> start(id.value()));
     nodes.keySet().forEach(name -> await(cluster(name).ready()));
     run(1);
   }

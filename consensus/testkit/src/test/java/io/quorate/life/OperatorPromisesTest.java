@@ -251,7 +251,7 @@ class OperatorPromisesTest {
   void a_bulk_read_of_small_and_then_large_values_succeeds_on_slow_links() {
     shop = new OperatedStores(6);
     List<QuorumStore<Long, byte[]>> stores =
-        Site.names(6).stream()
+        SimulatedSite.names(6).stream()
             .map(id -> QuorumStore.open(shop.cluster(id.value()), "sizes", Codec.LONG, Codec.BYTES))
             .toList();
     shop.run(3);

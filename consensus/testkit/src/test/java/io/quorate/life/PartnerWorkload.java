@@ -5,8 +5,8 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.pubsub.Delivery;
 import io.quorate.core.pubsub.SubscribeOptions;
-import io.quorate.core.rights.Rights;
-import io.quorate.core.rights.Rules;
+import io.quorate.core.rights.AccessRules;
+import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
@@ -26,8 +26,8 @@ final class PartnerWorkload {
 
   private final Life life;
   private final IntSupplier orders;
-  private final Map<NodeId, Rights> rights = new TreeMap<>();
-  private Rules rules = rules("");
+  private final Map<NodeId, PeerAuthorizer> rights = new TreeMap<>();
+  private AccessRules rules = rules("");
 
   /** The client's machine; null before its first visit. */
   private SimNode<Environment> client;
@@ -40,13 +40,13 @@ final class PartnerWorkload {
     this.orders = orders;
   }
 
-  private static Rules rules(String grant) {
-    return Rules.parse("members n*\noperators operator\n" + grant);
+  private static AccessRules rules(String grant) {
+    return AccessRules.parse("members n*\noperators operator\n" + grant);
   }
 
   void open(Environment node) {
-    rights.put(node.self(), Rights.of(node));
-    Rights.of(node).use(rules);
+    rights.put(node.self(), PeerAuthorizer.of(node));
+    PeerAuthorizer.of(node).use(rules);
   }
 
   private void grant(String grant) {

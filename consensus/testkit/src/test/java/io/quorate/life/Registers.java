@@ -1,7 +1,7 @@
 package io.quorate.life;
 
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.sim.History;
 import io.quorate.core.sim.Register;
 import java.util.Optional;
@@ -44,7 +44,8 @@ final class Registers {
         (output, failure) -> {
           if (failure == null && life.era() == era) {
             call.returned(output);
-          } else if (failure != null && Failures.cause(failure) instanceof RefusedException) {
+          } else if (failure != null
+              && FailureInspector.cause(failure) instanceof RefusedException) {
             call.hadNoEffect();
           }
         });

@@ -26,7 +26,7 @@ class ServicesCampaignTest {
   @Test
   @Tag("campaign")
   void a_counter_that_compares_passes() {
-    assertThat(passed(CounterService.lives(true))).containsKey(Coverage.CHECKED);
+    assertThat(passed(CounterService.lives(true))).containsKey(CoverageGaps.CHECKED);
   }
 
   @Test

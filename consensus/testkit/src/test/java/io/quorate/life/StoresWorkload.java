@@ -63,8 +63,9 @@ final class StoresWorkload {
                       .change(
                           Durability.MAJORITY, random, shop.settings::put, shop.settings::delete));
       case 1, 14 -> batch(() -> change("accounts", shop.accounts, random));
-      case 2 -> changeProfiles(shop, Durability.TWO_DISKS, Site.pick(STRONG, random), random);
-      case 3 -> changeProfiles(shop, Durability.ONE_DISK, Site.pick(WEAK, random), random);
+      case 2 ->
+          changeProfiles(shop, Durability.TWO_DISKS, SimulatedSite.pick(STRONG, random), random);
+      case 3 -> changeProfiles(shop, Durability.ONE_DISK, SimulatedSite.pick(WEAK, random), random);
       case 4 -> transfer(shop, random);
       case 15 -> shop.counter.work(random);
       case 5, 6 ->

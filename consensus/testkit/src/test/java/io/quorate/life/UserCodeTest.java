@@ -145,8 +145,8 @@ class UserCodeTest {
         lives(cluster -> seen.add(cluster.raft().options()))
             .with(NO_STEPS.withCluster(node -> node.withRaft(raft)).withSkippedSeeds(Set.of(1L)));
     assertThat(lives.check(1, 2))
-        .containsEntry(Coverage.SKIPPED_SEED, 1)
-        .containsEntry(Coverage.CHECKED, 1);
+        .containsEntry(CoverageGaps.SKIPPED_SEED, 1)
+        .containsEntry(CoverageGaps.CHECKED, 1);
     assertThat(seen).containsOnly(raft);
     assertThatThrownBy(() -> NO_STEPS.withLoad(Duration.ZERO, 1))
         .hasMessageContainingAll("requestInterval", "PT0S");

@@ -8,21 +8,21 @@ import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.identity.ActiveTransport;
-import io.quorate.core.identity.Identity;
+import io.quorate.core.identity.ClusterIdentityGate;
 import io.quorate.core.remote.PeerChannel;
-import io.quorate.core.rights.Rights;
-import io.quorate.core.rights.ServesClients;
-import io.quorate.core.status.Judge;
-import io.quorate.core.status.StatusCodec;
-import io.quorate.core.status.Survey;
+import io.quorate.core.rights.ClientFacingHandler;
+import io.quorate.core.rights.PeerAuthorizer;
+import io.quorate.core.status.ClusterSurvey;
+import io.quorate.core.status.HealthEvaluator;
+import io.quorate.core.status.StatusReportCodec;
 import io.quorate.core.transport.Request;
 import io.quorate.core.transport.Transport;
-import io.quorate.core.transport.rpc.ReportsListening;
+import io.quorate.core.transport.rpc.ListeningStatusSource;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Collection;
@@ -58,33 +58,33 @@ public final class Admin {
 
   private final Environment environment;
   private final Scope scope;
-  private final Components components;
-  private final Probes probes;
-  private final Transfers transfers;
+  private final ComponentRegistry components;
+  private final ProbeEvaluator probes;
+  private final BackupTransferTable transfers;
   private final ActiveTransport transport;
   private volatile PeerChannel channel;
 
   /** Empty on a node without files, and in a simulation. */
-  private final Optional<StoreIdentity> storeIdentity;
+  private final Optional<ClusterIdNegotiator> storeIdentity;
 
-  private final Rights rights;
+  private final PeerAuthorizer rights;
 
   /** An answer for an HTTP server. */
   public record Page(int status, String contentType, String body) {}
 
-  private Admin(Environment environment, Identity identity, Rights rights) {
+  private Admin(Environment environment, ClusterIdentityGate identity, PeerAuthorizer rights) {
     this.environment = environment;
     EventLoop loop = environment.eventLoop("admin");
     this.scope = new Scope(loop, environment.clock(), "admin service");
-    this.components = new Components(environment, scope, identity, rights);
-    this.probes = new Probes(environment.self(), components, this::surveyFrom);
-    this.transfers = new Transfers(environment, scope);
+    this.components = new ComponentRegistry(environment, scope, identity, rights);
+    this.probes = new ProbeEvaluator(environment.self(), components, this::surveyFrom);
+    this.transfers = new BackupTransferTable(environment, scope);
     this.rights = rights;
     this.transport = ActiveTransport.of(environment);
     transport.follow(next -> serveOn(next, loop));
     this.storeIdentity =
         identity.hasDirectory()
-            ? Optional.of(new StoreIdentity(environment, loop, components, identity))
+            ? Optional.of(new ClusterIdNegotiator(environment, loop, components, identity))
             : Optional.empty();
     if (transport.current().certificateExpiry().isPresent()) {
       environment.metrics().describe(EXPIRY, "End of the certificate's validity, since 1970.");
@@ -106,7 +106,9 @@ public final class Admin {
   public static Admin of(Environment environment) {
     return environment.shared(
         Admin.class,
-        () -> new Admin(environment, Identity.of(environment), Rights.of(environment)));
+        () ->
+            new Admin(
+                environment, ClusterIdentityGate.of(environment), PeerAuthorizer.of(environment)));
   }
 
   /** Lets the peers with these names run actions; their certificates prove the names. */
@@ -127,7 +129,7 @@ public final class Admin {
             Objects.requireNonNull(name, "name"),
             Objects.requireNonNull(component, "component"));
     if (!kind.equals("node")) {
-      storeIdentity.ifPresent(StoreIdentity::lookSoon);
+      storeIdentity.ifPresent(ClusterIdNegotiator::lookSoon);
     }
     return registration;
   }
@@ -149,7 +151,7 @@ public final class Admin {
 
   /** The report of this node and its {@code components}. */
   public CompletableFuture<Report> report() {
-    return Reply.of(environment, components.report());
+    return ReplyFuture.of(environment, components.report());
   }
 
   /**
@@ -163,23 +165,25 @@ public final class Admin {
     if (patience.isNegative() || patience.isZero()) {
       throw new IllegalArgumentException("patience must be positive, was " + patience);
     }
-    return Reply.of(environment, gatherNow(patience));
+    return ReplyFuture.of(environment, gatherNow(patience));
   }
 
   private CompletableFuture<Report> gatherNow(Duration patience) {
-    return survey(patience).thenApply(StatusCodec::encodeSurvey).thenApply(Report::from);
+    return survey(patience).thenApply(StatusReportCodec::encodeSurvey).thenApply(Report::from);
   }
 
-  private CompletableFuture<Survey> survey(Duration patience) {
+  private CompletableFuture<ClusterSurvey> survey(Duration patience) {
     return scope.call(
-        () -> new Gathering(self(), node -> send(node, "report", Report.EMPTY, patience)).run());
+        () ->
+            new NodeReportCollector(self(), node -> send(node, "report", Report.EMPTY, patience))
+                .run());
   }
 
-  private CompletableFuture<Survey> surveyFrom(NodeId node) {
+  private CompletableFuture<ClusterSurvey> surveyFrom(NodeId node) {
     return node.equals(self())
         ? survey(PATIENCE)
         : send(node, "gather", Report.EMPTY, PATIENCE.multipliedBy(8))
-            .thenApply(all -> StatusCodec.survey(all.toMap(), node.value()));
+            .thenApply(all -> StatusReportCodec.survey(all.toMap(), node.value()));
   }
 
   private NodeId self() {
@@ -195,7 +199,7 @@ public final class Admin {
    */
   public CompletableFuture<Report> ask(
       NodeId node, String action, Report arguments, Duration timeout) {
-    return Reply.of(environment, send(node, action, arguments, timeout));
+    return ReplyFuture.of(environment, send(node, action, arguments, timeout));
   }
 
   private CompletableFuture<Report> send(
@@ -234,7 +238,7 @@ public final class Admin {
    * @param path may end with a query
    */
   public CompletableFuture<Page> page(String path) {
-    return Reply.ofSteps(environment, () -> render(path));
+    return ReplyFuture.ofSteps(environment, () -> render(path));
   }
 
   private CompletableFuture<Page> render(String path) {
@@ -252,9 +256,9 @@ public final class Admin {
   }
 
   private CompletableFuture<Page> ready(String query) {
-    Set<Judge.Check> excluded;
+    Set<HealthEvaluator.Check> excluded;
     try {
-      excluded = Probes.excludedBy(query);
+      excluded = ProbeEvaluator.excludedBy(query);
     } catch (IllegalArgumentException e) {
       return CompletableFuture.completedFuture(text(400, e.getMessage()));
     }
@@ -267,7 +271,7 @@ public final class Admin {
   }
 
   private Optional<String> notListening() {
-    return transport.current() instanceof ReportsListening listening
+    return transport.current() instanceof ListeningStatusSource listening
         ? listening.whyNotListening()
         : Optional.empty();
   }
@@ -302,7 +306,10 @@ public final class Admin {
       if (request.has("of")) {
         Report relayed = Report.of("handoff", request.flag("handoff"));
         return send(
-            NodeId.of(request.text("of")), action, relayed, HandoffRounds.PATIENCE.multipliedBy(2));
+            NodeId.of(request.text("of")),
+            action,
+            relayed,
+            WriteHandoffScheduler.PATIENCE.multipliedBy(2));
       } else if (request.flag("handoff")) {
         return components.reportAfterHandoff();
       }
@@ -318,7 +325,7 @@ public final class Admin {
       audit(from, request, "refused");
       throw new RefusedException(objection.get());
     }
-    if (Transfers.continues(action)) {
+    if (BackupTransferTable.continues(action)) {
       return transfers.resume(from, action, request, cancelled);
     }
     // A long action is logged at once too, since the node may end before the action does.
@@ -359,10 +366,10 @@ public final class Admin {
 
   private CompletableFuture<Report> act(NodeId from, String action, Report request) {
     Operable component = components.find(request.text("kind"), request.text("name"));
-    return Transfers.begins(action, component)
+    return BackupTransferTable.begins(action, component)
         ? transfers.begin(from, action, component, request)
         : components.call(
-            () -> component.act(action, request.with("operator", Rights.nameOf(from))));
+            () -> component.act(action, request.with("operator", PeerAuthorizer.nameOf(from))));
   }
 
   private Optional<String> objection(NodeId from) {
@@ -374,7 +381,7 @@ public final class Admin {
     }
     return Optional.of(
         tls || transport.current().isLocal()
-            ? Rights.nameOf(from)
+            ? PeerAuthorizer.nameOf(from)
                 + " is not an operator of node "
                 + self()
                 + "; list it in the file of rights or in -Dquorate.operators"
@@ -393,7 +400,7 @@ public final class Admin {
             + reason.substring(reason.length() - HALF_REASON_LENGTH);
   }
 
-  private final class Requests implements ServesClients {
+  private final class Requests implements ClientFacingHandler {
     @Override
     public void onRequest(Request request) {
       Supplier<CompletableFuture<Report>> work =
@@ -407,11 +414,11 @@ public final class Admin {
 
     private void reply(Request request, Report result, Throwable failure) {
       if (failure instanceof RefusedException || failure instanceof MalformedException) {
-        request.refuse(shortened(Failures.reason(failure)));
+        request.refuse(shortened(FailureInspector.reason(failure)));
       } else if (failure instanceof IllegalArgumentException) {
-        reply(request, Report.of(INVALID, Failures.reason(failure)), null);
+        reply(request, Report.of(INVALID, FailureInspector.reason(failure)), null);
       } else if (failure != null) {
-        request.fail(shortened(Failures.reason(failure)));
+        request.fail(shortened(FailureInspector.reason(failure)));
       } else {
         try {
           request.respond(ReportFormat.encode(result));

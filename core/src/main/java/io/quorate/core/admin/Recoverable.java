@@ -1,7 +1,7 @@
 package io.quorate.core.admin;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FutureCombinators;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.util.Collection;
@@ -55,7 +55,8 @@ public interface Recoverable {
 
     /** Writes the data and frees it, as {@link Operable#backup} does. */
     default CompletableFuture<Long> writeAndRelease(OutputStream out) {
-      return Futures.begun(() -> writeTo(out)).whenComplete((count, failure) -> release());
+      return FutureCombinators.begun(() -> writeTo(out))
+          .whenComplete((count, failure) -> release());
     }
 
     /** Adds a description and a release to {@code data}. */

@@ -11,7 +11,7 @@ import java.util.function.Supplier;
 public interface CallbackRoutes {
   /** The routes of {@code environment}. */
   static CallbackRoutes of(Environment environment) {
-    return OpenReplies.of(environment).routes();
+    return OpenReplyRegistry.of(environment).routes();
   }
 
   /** Runs the library's own steps. The results of calls that a step makes are steps too. */

@@ -12,18 +12,21 @@ import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
-/** A {@link Claim} or one of its dependent stages. Reports each use to its {@link Custody}. */
-class ClaimStage<T> extends Reply<T> {
-  final Custody custody;
+/**
+ * A {@link ResourceClaim} or one of its dependent stages. Reports each use to its {@link
+ * ResourceCustody}.
+ */
+class ClaimStage<T> extends ReplyFuture<T> {
+  final ResourceCustody custody;
 
   ClaimStage(Environment environment, boolean hasReceiver) {
     super(environment);
-    this.custody = new Custody(this, null, hasReceiver);
+    this.custody = new ResourceCustody(this, null, hasReceiver);
   }
 
   private ClaimStage(ClaimStage<?> source) {
     super(source);
-    this.custody = new Custody(this, source.custody, false);
+    this.custody = new ResourceCustody(this, source.custody, false);
   }
 
   @Override
@@ -39,7 +42,7 @@ class ClaimStage<T> extends Reply<T> {
 
   /** Runs {@code task} when this stage completes, without counting as a caller. */
   final void observe(Runnable task) {
-    Custody.Action action = custody.new Action(true);
+    ResourceCustody.Action action = custody.new Action(true);
     if (super.whenComplete((value, failure) -> task.run()) instanceof ClaimStage<T> tracked) {
       tracked.custody.runs(action);
     }
@@ -236,9 +239,9 @@ class ClaimStage<T> extends Reply<T> {
   }
 
   private <U> CompletableFuture<U> track(
-      Object code, Function<Custody.Action, CompletableFuture<U>> attach) {
+      Object code, Function<ResourceCustody.Action, CompletableFuture<U>> attach) {
     boolean isTimer = code.getClass().getNestHost() == CompletableFuture.class;
-    Custody.Action action = custody.new Action(isTimer);
+    ResourceCustody.Action action = custody.new Action(isTimer);
     CompletableFuture<U> dependent = attach.apply(action);
     if (dependent instanceof ClaimStage<U> tracked) {
       tracked.custody.runs(action);
@@ -247,26 +250,26 @@ class ClaimStage<T> extends Reply<T> {
   }
 
   private <U> Function<T, U> applying(
-      Custody.Action action, Function<? super T, ? extends U> code) {
+      ResourceCustody.Action action, Function<? super T, ? extends U> code) {
     return value -> action.end(code.apply(action.begin(value)));
   }
 
-  private Consumer<T> accepting(Custody.Action action, Consumer<? super T> code) {
+  private Consumer<T> accepting(ResourceCustody.Action action, Consumer<? super T> code) {
     return value -> code.accept(action.begin(value));
   }
 
   private <U> Function<T, CompletionStage<U>> composing(
-      Custody.Action action, Function<? super T, ? extends CompletionStage<U>> code) {
+      ResourceCustody.Action action, Function<? super T, ? extends CompletionStage<U>> code) {
     return value -> code.apply(action.begin(value)).thenApply(action::end);
   }
 
   private <U, V> BiFunction<T, U, V> combining(
-      Custody.Action action, BiFunction<? super T, ? super U, ? extends V> code) {
+      ResourceCustody.Action action, BiFunction<? super T, ? super U, ? extends V> code) {
     return (value, other) -> action.end(code.apply(action.begin(value), other));
   }
 
   private <U> BiConsumer<T, U> acceptingBoth(
-      Custody.Action action, BiConsumer<? super T, ? super U> code) {
+      ResourceCustody.Action action, BiConsumer<? super T, ? super U> code) {
     return (value, other) -> code.accept(action.begin(value), other);
   }
 }

@@ -219,7 +219,7 @@ public final class OwnedComponents {
       // A component that hangs leaves time for the others.
       long shareNanos = next(last).isPresent() ? leftNanos / 2 : leftNanos;
       boolean ended =
-          Uninterrupted.await(
+          UninterruptibleWait.await(
               ending.work() ? Math.min(leftNanos, workTimeoutNanos()) : shareNanos,
               left -> hasEnded(ending, left, environment.self()));
       waited(ending, environment.clock().monotonicNanos() - beganNanos);

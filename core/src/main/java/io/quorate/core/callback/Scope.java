@@ -26,7 +26,7 @@ public final class Scope implements EventLoop {
   private final Clock clock;
   private final String name;
   private final Runnable closeOwner;
-  private final InFlight<Call<?>> calls;
+  private final InFlightTable<Call<?>> calls;
   private volatile boolean closed;
 
   /** The reason for {@link #close(OperationException)}; otherwise null. */
@@ -54,7 +54,8 @@ public final class Scope implements EventLoop {
     this.clock = clock;
     this.name = name;
     this.closeOwner = closeOwner;
-    this.calls = new InFlight<>(loop, arrived -> arrived.forEach(Call::begin), this::onLoopEnded);
+    this.calls =
+        new InFlightTable<>(loop, arrived -> arrived.forEach(Call::begin), this::onLoopEnded);
   }
 
   /** Runs {@code task} on the loop. If the loop has ended, drops the task and closes the scope. */
@@ -125,16 +126,16 @@ public final class Scope implements EventLoop {
 
   /**
    * Passes the result of {@code future} to {@code next}, as by {@link #finish}. The failure is null
-   * or {@linkplain Failures#cause unwrapped}.
+   * or {@linkplain FailureInspector#cause unwrapped}.
    */
   public <T> void then(CompletableFuture<T> future, BiConsumer<? super T, Throwable> next) {
     future.whenComplete(
-        (value, failure) -> finish(() -> next.accept(value, Failures.cause(failure))));
+        (value, failure) -> finish(() -> next.accept(value, FailureInspector.cause(failure))));
   }
 
   /**
    * Begins {@code work} on the loop, in the order of the calls. The result completes on the loop,
-   * so wrap it in a {@link Reply} for users. Copy mutable arguments before this call.
+   * so wrap it in a {@link ReplyFuture} for users. Copy mutable arguments before this call.
    *
    * @return fails with a {@link RefusedException} if the scope closes before the work begins, and
    *     as indeterminate if it closes during the work
@@ -185,7 +186,7 @@ public final class Scope implements EventLoop {
    * no further attempt, and like a {@linkplain #call call} if the scope closes.
    */
   public <T> CompletableFuture<T> repeat(
-      Supplier<? extends CompletableFuture<T>> step, Repetition rule) {
+      Supplier<? extends CompletableFuture<T>> step, StepRetryRule rule) {
     return call(
         () -> {
           CompletableFuture<T> result = new CompletableFuture<>();
@@ -196,12 +197,12 @@ public final class Scope implements EventLoop {
 
   private <T> void attempt(
       Supplier<? extends CompletableFuture<T>> step,
-      Repetition rule,
+      StepRetryRule rule,
       long beganNanos,
       long pauseNanos,
       CompletableFuture<T> result) {
     then(
-        Futures.begun(step),
+        FutureCombinators.begun(step),
         (value, failure) -> {
           long leftNanos = rule.patienceNanos() - (nowNanos() - beganNanos);
           if (failure == null) {
@@ -275,7 +276,7 @@ public final class Scope implements EventLoop {
     return cause == null ? name + " is closed" : cause.getMessage();
   }
 
-  private final class Call<T> extends InFlight.Operation {
+  private final class Call<T> extends InFlightTable.Operation {
     private final Supplier<? extends CompletableFuture<T>> work;
     private final CompletableFuture<T> result = new CompletableFuture<>();
     private boolean started;
@@ -290,7 +291,7 @@ public final class Scope implements EventLoop {
         return;
       }
       started = true;
-      Futures.begun(work)
+      FutureCombinators.begun(work)
           .whenComplete(
               (value, failure) -> {
                 if (inLoop()) {
@@ -303,7 +304,7 @@ public final class Scope implements EventLoop {
 
     private void settle(T value, Throwable failure) {
       if (calls.remove(this)) {
-        Futures.settle(result, value, failure);
+        FutureCombinators.settle(result, value, failure);
       }
     }
 

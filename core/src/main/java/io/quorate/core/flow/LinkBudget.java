@@ -57,7 +57,7 @@ public final class LinkBudget {
   private final LongSupplier wallMillis;
   private final long maxQueueBytes;
   private final boolean isPaced;
-  private final ByteLimit total = new ByteLimit(Long.MAX_VALUE);
+  private final AdaptiveByteLimit total = new AdaptiveByteLimit(Long.MAX_VALUE);
 
   /** The shares that have bytes in flight and are not stalled. */
   private final Set<Share> active = new LinkedHashSet<>();
@@ -153,7 +153,7 @@ public final class LinkBudget {
       return total.bytes() / TURNS;
     }
     boolean isBusy =
-        lastDelayNanos > ByteLimit.QUEUE_NANOS / 4
+        lastDelayNanos > AdaptiveByteLimit.QUEUE_NANOS / 4
             && clock.getAsLong() - answeredNanos < FIRST_NANOS;
     return isBusy ? total.bytes() : Long.MAX_VALUE;
   }
@@ -184,12 +184,13 @@ public final class LinkBudget {
     if (interval == before + 1 && hasRebased) {
       // Shares that mistake each other's queue for path latency would raise their limits forever.
       hasRebased = false;
-      drainBytes = 2 * ByteLimit.MIN_BYTES;
+      drainBytes = 2 * AdaptiveByteLimit.MIN_BYTES;
       drainEndNanos = answeredNanos + 2 * baseNanos + delayNanos;
-    } else if (interval == before + 1 && delayNanos > ByteLimit.queueNanos(baseNanos) / 2) {
+    } else if (interval == before + 1 && delayNanos > AdaptiveByteLimit.queueNanos(baseNanos) / 2) {
       // On a long path, half of the bytes would be much more than the queue.
-      double part = Math.max(0.5, 1 - 1.5 * ByteLimit.QUEUE_NANOS / (baseNanos + delayNanos));
-      drainBytes = Math.max(ByteLimit.MIN_BYTES, (long) (part * flyingBytes));
+      double part =
+          Math.max(0.5, 1 - 1.5 * AdaptiveByteLimit.QUEUE_NANOS / (baseNanos + delayNanos));
+      drainBytes = Math.max(AdaptiveByteLimit.MIN_BYTES, (long) (part * flyingBytes));
       drainEndNanos = answeredNanos + baseNanos + delayNanos;
     } else if (answeredNanos - drainEndNanos > 0) {
       drainBytes = Long.MAX_VALUE;
@@ -215,8 +216,8 @@ public final class LinkBudget {
   /** The part of the budget that one sender uses for one destination. */
   public final class Share {
     private final BooleanSupplier wake;
-    private final ByteLimit limit = new ByteLimit(maxQueueBytes);
-    private final Retransmissions losses = new Retransmissions(clock.getAsLong());
+    private final AdaptiveByteLimit limit = new AdaptiveByteLimit(maxQueueBytes);
+    private final RetransmissionDetector losses = new RetransmissionDetector(clock.getAsLong());
     private long flyingBytes;
 
     /** Batches of earlier generations no longer count. */
@@ -268,7 +269,7 @@ public final class LinkBudget {
     }
 
     private long ownRoomBytes() {
-      return (stalled ? ByteLimit.MIN_BYTES : limit.bytes()) - flyingBytes;
+      return (stalled ? AdaptiveByteLimit.MIN_BYTES : limit.bytes()) - flyingBytes;
     }
 
     /** Counts {@code bytes} until their batch ends, and ends the turn of this share. */
@@ -337,7 +338,7 @@ public final class LinkBudget {
     }
 
     private long patienceNanos() {
-      return 2 * ((recentNanos == 0 ? FIRST_NANOS : recentNanos) + ByteLimit.QUEUE_NANOS);
+      return 2 * ((recentNanos == 0 ? FIRST_NANOS : recentNanos) + AdaptiveByteLimit.QUEUE_NANOS);
     }
 
     private void queueUp() {
@@ -368,7 +369,7 @@ public final class LinkBudget {
       if (answered) {
         progressNanos = nowNanos;
         measure(batch, tookNanos, nowNanos);
-      } else if (batch.bytes >= ByteLimit.MIN_BYTES) {
+      } else if (batch.bytes >= AdaptiveByteLimit.MIN_BYTES) {
         // Large items get more time with each attempt, since a second copy adds to the queue.
         recentNanos = Math.max(recentNanos, tookNanos);
       }
@@ -379,7 +380,7 @@ public final class LinkBudget {
     /** Accepts a longer path, for example after the nearest follower has failed. */
     private void rebase(long tookNanos, long nowNanos) {
 
-      if (tookNanos - baseNanos <= ByteLimit.queueNanos(baseNanos)) {
+      if (tookNanos - baseNanos <= AdaptiveByteLimit.queueNanos(baseNanos)) {
         leastLateNanos = 0;
       } else if (leastLateNanos == 0) {
         leastLateNanos = tookNanos;
@@ -390,11 +391,11 @@ public final class LinkBudget {
         boolean hasShrunk =
             total.isSmall()
                 || line.isEmpty() && (limit.isSmall() || limit.bytes() < lateLimitBytes / 2);
-        boolean isFar = leastLateNanos - baseNanos > 2 * ByteLimit.queueNanos(baseNanos);
+        boolean isFar = leastLateNanos - baseNanos > 2 * AdaptiveByteLimit.queueNanos(baseNanos);
         if ((hasShrunk || isFar) && nowNanos - lateSinceNanos > REBASE_NANOS + 2 * tookNanos) {
           // Not all of the delay: it may be the queue of another node, which would then give way.
-          baseNanos = leastLateNanos - ByteLimit.QUEUE_NANOS / 2;
-          hasRebased |= totalBytes - flyingBytes > 2 * ByteLimit.MIN_BYTES;
+          baseNanos = leastLateNanos - AdaptiveByteLimit.QUEUE_NANOS / 2;
+          hasRebased |= totalBytes - flyingBytes > 2 * AdaptiveByteLimit.MIN_BYTES;
           leastLateNanos = 0;
         }
       }

@@ -35,12 +35,12 @@ final class SendPacer {
   }
 
   /** The bytes that may leave now; 0 or less after a burst. */
-  long roomBytes(ByteLimit limit, long flyingBytes, long nowNanos) {
+  long roomBytes(AdaptiveByteLimit limit, long flyingBytes, long nowNanos) {
     double mostBytes = Long.MAX_VALUE;
     if (baseNanos >= MIN_BASE_NANOS) {
       double part = limit.isGrowing() ? GROWING_PART : STEADY_PART;
       double rate = Math.max(limit.bytes(), flyingBytes) / (part * tookNanos);
-      mostBytes = Math.max(2 * ByteLimit.MIN_BYTES, rate * BURST_NANOS);
+      mostBytes = Math.max(2 * AdaptiveByteLimit.MIN_BYTES, rate * BURST_NANOS);
       creditBytes = Math.max(-flyingBytes, creditBytes) + rate * (nowNanos - creditNanos);
     }
     creditBytes =

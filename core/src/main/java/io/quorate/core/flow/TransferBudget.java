@@ -29,7 +29,7 @@ public final class TransferBudget {
    */
   private static final long QUEUE_NANOS = 20_000_000;
 
-  private static final long FAR_NANOS = ByteLimit.QUEUE_NANOS;
+  private static final long FAR_NANOS = AdaptiveByteLimit.QUEUE_NANOS;
   private static final int LARGE_BYTES = 64 << 10;
 
   /** Values cannot be divided. This many large ones may queue for longer, to fill a long link. */
@@ -54,7 +54,7 @@ public final class TransferBudget {
   private static final long POLL_NANOS = 50_000_000;
 
   private final LongSupplier clock;
-  private final Map<NodeId, Distance> distances = new TreeMap<>();
+  private final Map<NodeId, BaseRttEstimator> distances = new TreeMap<>();
 
   /** The lanes that may have bytes which count against the limit. */
   private final Set<Lane> active = new LinkedHashSet<>();
@@ -96,8 +96,8 @@ public final class TransferBudget {
     distance(peer).atMost(roundTripNanos, clock.getAsLong());
   }
 
-  private Distance distance(NodeId peer) {
-    return distances.computeIfAbsent(peer, unknown -> new Distance(clock.getAsLong()));
+  private BaseRttEstimator distance(NodeId peer) {
+    return distances.computeIfAbsent(peer, unknown -> new BaseRttEstimator(clock.getAsLong()));
   }
 
   private long limitBytes(long nowNanos) {
@@ -116,7 +116,7 @@ public final class TransferBudget {
     double delayNanos = Math.max(1, tookNanos - distanceNanos);
     double fewNanos =
         Math.min(FEW_PIECES * part * delayNanos, MAX_QUEUE_NANOS + distanceNanos / 2.0);
-    // Calls tolerate a longer queue on very long paths, see ByteLimit.queueNanos.
+    // Calls tolerate a longer queue on very long paths, see AdaptiveByteLimit.queueNanos.
     double farNanos = Math.max(0, distanceNanos - FAR_NANOS) * 0.75;
     double queueNanos = Math.max(QUEUE_NANOS + Math.max(farNanos, resendNanos / 2.0), fewNanos);
     // Most bytes of a long path travel, so a queue that is too long removes only a part of them.

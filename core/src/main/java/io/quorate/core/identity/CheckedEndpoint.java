@@ -3,7 +3,7 @@ package io.quorate.core.identity;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
@@ -18,14 +18,15 @@ import java.util.concurrent.TimeUnit;
 /** An endpoint that sends only to peers that have passed the handshake. Thread-safe. */
 final class CheckedEndpoint implements Endpoint {
   private final Endpoint endpoint;
-  private final Handshakes handshakes;
+  private final IdentityHandshakeHandler handshakes;
   private final Scope scope;
   private final Handler handler;
 
   /** The peers for which a message was refused during their handshake. */
   private final Set<NodeId> awaited = ConcurrentHashMap.newKeySet();
 
-  CheckedEndpoint(Endpoint endpoint, Handshakes handshakes, Scope scope, Handler handler) {
+  CheckedEndpoint(
+      Endpoint endpoint, IdentityHandshakeHandler handshakes, Scope scope, Handler handler) {
     this.endpoint = endpoint;
     this.handshakes = handshakes;
     this.scope = scope;
@@ -88,8 +89,8 @@ final class CheckedEndpoint implements Endpoint {
                     List.of(
                         Duration.ofMillis(1), timeout.minusNanos(scope.nowNanos() - beganNanos)));
             CompletableFuture<byte[]> sent =
-                Futures.begun(() -> endpoint.request(to, payload, left));
-            Futures.pipe(sent, result);
+                FutureCombinators.begun(() -> endpoint.request(to, payload, left));
+            FutureCombinators.pipe(sent, result);
             result.whenComplete((answer, cancelled) -> sent.cancel(false));
           }
         });

@@ -8,16 +8,16 @@ import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.OpenReplies;
+import io.quorate.core.callback.OpenReplyRegistry;
 import io.quorate.core.callback.OwnedComponents;
-import io.quorate.core.rights.Rights;
+import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Datagrams;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Transport;
-import io.quorate.core.transport.rpc.ChecksPeers;
+import io.quorate.core.transport.rpc.PeerCheckingTransport;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
@@ -64,7 +64,7 @@ public final class CheckedEnvironment implements Environment {
       SortedMap<NodeId, Address> founders,
       boolean durable) {
     Transport own = environment.transport();
-    if (own instanceof ChecksPeers) {
+    if (own instanceof PeerCheckingTransport) {
       // The transport checks peers against the identity and the rights of its own environment.
       if (!keepsComponents(environment)) {
         throw new IllegalArgumentException(
@@ -89,7 +89,10 @@ public final class CheckedEnvironment implements Environment {
     Optional<LineageDriver> lineage = durable ? Optional.of(load(checked)) : Optional.empty();
     checked.transport =
         new CheckedTransport(
-            own, new Handshakes(checked, own, cluster), Rights.of(checked), environment.clock());
+            own,
+            new IdentityHandshakeHandler(checked, own, cluster),
+            PeerAuthorizer.of(checked),
+            environment.clock());
     ActiveTransport.of(checked).replace(checked.transport);
     lineage.ifPresent(driver -> driver.start(checked));
     return checked;
@@ -97,9 +100,9 @@ public final class CheckedEnvironment implements Environment {
 
   /** Covers a real node whose files are in a user's storage. Simulated nodes have no settings. */
   private static Environment withLineage(Environment environment, Set<NodeId> founders) {
-    Identity identity = Identity.of(environment);
+    ClusterIdentityGate identity = ClusterIdentityGate.of(environment);
     if (!identity.settings().name().isEmpty()
-        && identity.lineages().own().equals(Lineage.UNKNOWN)) {
+        && identity.lineages().own().equals(DirectoryLineage.UNKNOWN)) {
       LineageDriver driver = load(environment);
       driver.start(environment);
       driver.announceTo(founders);
@@ -108,20 +111,21 @@ public final class CheckedEnvironment implements Environment {
   }
 
   private static LineageDriver load(Environment environment) {
-    Identity identity = Identity.of(environment);
+    ClusterIdentityGate identity = ClusterIdentityGate.of(environment);
     identity.load(environment.storage());
     return identity.lineageDriver(environment.storage(), NodeLocation.of(environment));
   }
 
   /** Returns whether the user's transport opens its services on one that checks the peers. */
   private static boolean delegates(Environment environment, Transport inner) {
-    if (!(inner instanceof ChecksPeers)) {
+    if (!(inner instanceof PeerCheckingTransport)) {
       return false;
     }
-    EventLoop loop = environment.eventLoop(Handshakes.SERVICE);
-    Endpoint probe = environment.transport().open(Handshakes.SERVICE, loop, Handler.NONE);
+    EventLoop loop = environment.eventLoop(IdentityHandshakeHandler.SERVICE);
+    Endpoint probe =
+        environment.transport().open(IdentityHandshakeHandler.SERVICE, loop, Handler.NONE);
     try (probe) {
-      inner.open(Handshakes.SERVICE, loop, Handler.NONE).close();
+      inner.open(IdentityHandshakeHandler.SERVICE, loop, Handler.NONE).close();
       return false;
     } catch (IllegalStateException alreadyOpen) {
       return true;
@@ -152,7 +156,7 @@ public final class CheckedEnvironment implements Environment {
     components.endUpTo(
         ClosingStage.COMPONENTS, inEventLoop() ? 0 : OwnedComponents.WORK_NANOS, this);
     environment.close();
-    OpenReplies.of(this).close(self());
+    OpenReplyRegistry.of(this).close(self());
   }
 
   @Override

@@ -4,34 +4,38 @@ import io.quorate.core.Clock;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.rights.Rights;
-import io.quorate.core.rights.ServesClients;
+import io.quorate.core.rights.ClientFacingHandler;
+import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.core.transport.Transport;
-import io.quorate.core.transport.rpc.ChecksPeers;
+import io.quorate.core.transport.rpc.PeerCheckingTransport;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /** A user's transport with the checks of identity and rights that the library's transports have. */
-record CheckedTransport(Transport transport, Handshakes handshakes, Rights rights, Clock clock)
-    implements Transport, ChecksPeers {
+record CheckedTransport(
+    Transport transport, IdentityHandshakeHandler handshakes, PeerAuthorizer rights, Clock clock)
+    implements Transport, PeerCheckingTransport {
   @Override
   public Endpoint open(String service, EventLoop loop, Handler handler) {
     Endpoint endpoint =
         transport.open(
             service,
             loop,
-            handler instanceof ServesClients ? handler : new Restricted(handler, rights, service));
+            handler instanceof ClientFacingHandler
+                ? handler
+                : new Restricted(handler, rights, service));
     handshakes.opened(service, endpoint);
     return new CheckedEndpoint(endpoint, handshakes, new Scope(loop, clock, service), handler);
   }
 
-  private record Restricted(Handler handler, Rights rights, String service) implements Handler {
+  private record Restricted(Handler handler, PeerAuthorizer rights, String service)
+      implements Handler {
     @Override
     public void onMessage(NodeId from, byte[] payload) {
       if (rights.refusal(from, service).isEmpty()) {

@@ -23,24 +23,24 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Advances the {@link Lineage} of a running node, and sends it to the connected members. They can
- * then recognize even a snapshot that was taken while the node ran. The messages include the
- * records of absent nodes, for members that have missed their last run. Owned by the scope.
+ * Advances the {@link DirectoryLineage} of a running node, and sends it to the connected members.
+ * They can then recognize even a snapshot that was taken while the node ran. The messages include
+ * the records of absent nodes, for members that have missed their last run. Owned by the scope.
  *
  * <pre>
  * int8 version 1 | own lineage | varint count | text absent node, lineage
  * </pre>
  */
 public final class LineageDriver implements Handler {
-  private static final Logger log = LoggerFactory.getLogger(Identity.class);
+  private static final Logger log = LoggerFactory.getLogger(ClusterIdentityGate.class);
   private static final String SERVICE = "quorate.lineage";
   private static final int VERSION = 1;
   private static final long TICK_NANOS = 1_000_000_000L;
   private static final int TICKS_PER_RENEWAL = 30;
   private static final int MAX_ABSENT = 64;
 
-  private final Identity identity;
-  private final Lineages lineages;
+  private final ClusterIdentityGate identity;
+  private final LineageRegistry lineages;
   private final Storage storage;
   private final Clock clock;
   private final long location;
@@ -64,7 +64,7 @@ public final class LineageDriver implements Handler {
    *
    * @param location differs between a directory and each copy that exists beside it
    */
-  LineageDriver(Identity identity, Storage storage, Clock clock, String location) {
+  LineageDriver(ClusterIdentityGate identity, Storage storage, Clock clock, String location) {
     this.identity = identity;
     this.lineages = identity.lineages();
     this.storage = storage;
@@ -104,7 +104,7 @@ public final class LineageDriver implements Handler {
   }
 
   private void renew() {
-    Lineage own = lineages.own();
+    DirectoryLineage own = lineages.own();
     lineages.store(
         storage, own.at(location, Math.max(clock.wallMillis(), own.millisAt(location) + 1)));
   }
@@ -186,13 +186,13 @@ public final class LineageDriver implements Handler {
     ByteReader in = new ByteReader(payload);
     in.expectVersion(VERSION, "lineage");
     boolean isNew = !lineages.knows(from);
-    if (!lineages.confirm(from, Lineage.read(in))) {
+    if (!lineages.confirm(from, DirectoryLineage.read(in))) {
       log.warn("connected peer runs on a copy of its directory peer={}", from);
       lineages.expose(from);
       return;
     }
     for (int left = in.varint(MAX_ABSENT, "absent nodes"); left > 0; left--) {
-      lineages.learn(NodeId.of(in.text()), Lineage.read(in));
+      lineages.learn(NodeId.of(in.text()), DirectoryLineage.read(in));
     }
     if (isNew && lineages.knows(from) || !connected.contains(from)) {
       onConnected(from);

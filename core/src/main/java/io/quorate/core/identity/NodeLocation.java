@@ -32,7 +32,7 @@ public final class NodeLocation {
 
   private static String of(String address, Storage storage) {
     Optional<Path> file =
-        storage.locate(Lineages.FILE).map(path -> path.toAbsolutePath().normalize());
+        storage.locate(LineageRegistry.FILE).map(path -> path.toAbsolutePath().normalize());
     return String.join(" ", hostName(), address, file.map(Path::toString).orElse(""));
   }
 

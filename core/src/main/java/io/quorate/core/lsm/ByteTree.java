@@ -12,8 +12,8 @@ import java.util.concurrent.atomic.AtomicInteger;
  * another thread may read the result of {@link #freeze}.
  *
  * <p>This is a B+-tree of {@link TreeNode}s. Small values are stored encoded, in their {@link
- * Cells}. Freezing costs nothing: while a frozen copy is open, the map copies each older node
- * before it changes it, and overwrites no cell.
+ * TreeCellFormat}. Freezing costs nothing: while a frozen copy is open, the map copies each older
+ * node before it changes it, and overwrites no cell.
  *
  * @param <V> the values, which must not change
  */
@@ -109,7 +109,7 @@ public final class ByteTree<V> {
       }
     }
     for (int i = 0; i < nodes.length; i++) {
-      sum += Cells.touch(nodes[i].cells[places[i]]);
+      sum += TreeCellFormat.touch(nodes[i].cells[places[i]]);
     }
     touched = sum;
   }
@@ -230,12 +230,13 @@ public final class ByteTree<V> {
       byte[] cell = node.cells[at];
       if (!node.leaf) {
         visitEncoded(node.child(at), large, visitor);
-      } else if (Cells.hasValue(cell)) {
-        visitor.visit(Cells.keyReader(cell), Cells.value(cell));
+      } else if (TreeCellFormat.hasValue(cell)) {
+        visitor.visit(TreeCellFormat.keyReader(cell), TreeCellFormat.value(cell));
       } else {
         large.clear();
         format.codec().write(large, value(node, at));
-        visitor.visit(Cells.keyReader(cell), new ByteReader(large.array(), 0, large.size()));
+        visitor.visit(
+            TreeCellFormat.keyReader(cell), new ByteReader(large.array(), 0, large.size()));
       }
     }
   }
@@ -244,7 +245,7 @@ public final class ByteTree<V> {
   private void touchCells(TreeNode node, int from) {
     long sum = 0;
     for (int at = from; node.leaf && at < node.count; at++) {
-      sum += Cells.touch(node.cells[at]);
+      sum += TreeCellFormat.touch(node.cells[at]);
     }
     touched = sum;
   }
@@ -276,12 +277,14 @@ public final class ByteTree<V> {
   @SuppressWarnings("unchecked") // The items of leaves are values.
   private V value(TreeNode leaf, int at) {
     byte[] cell = leaf.cells[at];
-    return Cells.hasValue(cell) ? format.codec().read(Cells.value(cell)) : (V) leaf.item(at);
+    return TreeCellFormat.hasValue(cell)
+        ? format.codec().read(TreeCellFormat.value(cell))
+        : (V) leaf.item(at);
   }
 
   private long heapBytes(TreeNode leaf, int at) {
     byte[] cell = leaf.cells[at];
-    long item = Cells.hasValue(cell) ? 0 : format.heapBytes().applyAsLong(value(leaf, at));
+    long item = TreeCellFormat.hasValue(cell) ? 0 : format.heapBytes().applyAsLong(value(leaf, at));
     return ENTRY_BYTES + cell.length + item;
   }
 
@@ -312,7 +315,7 @@ public final class ByteTree<V> {
 
   /** The key that stands beside {@code node} in its parent. */
   private static byte[] bound(TreeNode node) {
-    return Cells.withoutValue(node.cells[0]);
+    return TreeCellFormat.withoutValue(node.cells[0]);
   }
 
   /** Puts into an own node; returns the new node to its right if it was split, or null. */
@@ -326,19 +329,19 @@ public final class ByteTree<V> {
     if (at < 0) {
       return insert(node, -1 - at, key, small, large);
     }
-    if (large == null && copies.get() == 0 && Cells.fits(node.cells[at], small)) {
-      Cells.overwrite(node.cells[at], small);
+    if (large == null && copies.get() == 0 && TreeCellFormat.fits(node.cells[at], small)) {
+      TreeCellFormat.overwrite(node.cells[at], small);
       return null;
     }
     bytes -= heapBytes(node, at);
-    node.cells[at] = large == null ? Cells.of(key, small) : Cells.of(key);
+    node.cells[at] = large == null ? TreeCellFormat.of(key, small) : TreeCellFormat.of(key);
     node.setItem(at, large);
     bytes += heapBytes(node, at);
     return null;
   }
 
   private TreeNode insert(TreeNode leaf, int at, byte[] key, ByteWriter small, V large) {
-    byte[] cell = large == null ? Cells.of(key, small) : Cells.of(key);
+    byte[] cell = large == null ? TreeCellFormat.of(key, small) : TreeCellFormat.of(key);
     size++;
     bytes += ENTRY_BYTES + cell.length;
     bytes += large == null ? 0 : format.heapBytes().applyAsLong(large);
@@ -395,15 +398,15 @@ public final class ByteTree<V> {
         touchCells(node, at);
       }
       byte[] cell = node.cells[at];
-      if ((node.leaf || at > 0) && to != null && Cells.compare(cell, to) >= 0) {
+      if ((node.leaf || at > 0) && to != null && TreeCellFormat.compare(cell, to) >= 0) {
         return true;
       }
       if (!node.leaf) {
         if (!visit(node.child(at), from, to, visitor)) {
           return false;
         }
-      } else if ((at > first || Cells.compare(cell, from) >= 0)
-          && !visitor.visit(Cells.key(cell), value(node, at))) {
+      } else if ((at > first || TreeCellFormat.compare(cell, from) >= 0)
+          && !visitor.visit(TreeCellFormat.key(cell), value(node, at))) {
         return false;
       }
     }

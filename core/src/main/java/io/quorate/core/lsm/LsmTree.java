@@ -24,7 +24,7 @@ public final class LsmTree<V> implements AutoCloseable {
   private final RunFolder folder;
   private final ValueFormat<V> format;
   private final RunBlock block = new RunBlock();
-  private final DeletedRanges deleted = new DeletedRanges();
+  private final DeletedRangeCache deleted = new DeletedRangeCache();
   private ByteTree<V> memory;
 
   /**
@@ -88,7 +88,7 @@ public final class LsmTree<V> implements AutoCloseable {
    * Returns the value that {@code key} has now, or null. Never blocks: {@code readers} read the
    * files, and later changes, merges and closing do not affect the result.
    */
-  public CompletableFuture<V> get(byte[] key, RunReaders readers) {
+  public CompletableFuture<V> get(byte[] key, RunReaderPool readers) {
     V recent = getRecent(key);
     List<SortedRun<V>> candidates = new ArrayList<>(2);
     if (recent == null) {
@@ -198,7 +198,7 @@ public final class LsmTree<V> implements AutoCloseable {
 
   /** Visits {@code entries}, and remembers the deletions before the first value. */
   private void visitFrom(
-      Cursor<V> entries, byte[] from, byte[] to, ByteTree.Visitor<? super V> visitor) {
+      SortedEntryCursor<V> entries, byte[] from, byte[] to, ByteTree.Visitor<? super V> visitor) {
     int deletions = 0;
     V first = null;
     while (first == null && entries.next()) {
@@ -217,7 +217,7 @@ public final class LsmTree<V> implements AutoCloseable {
     }
   }
 
-  private void visit(Cursor<V> entries, ByteTree.Visitor<? super V> visitor) {
+  private void visit(SortedEntryCursor<V> entries, ByteTree.Visitor<? super V> visitor) {
     while (entries.next()) {
       V value = entries.value();
       if (value != format.deleted() && !visitor.visit(entries.key(), value)) {
@@ -226,9 +226,9 @@ public final class LsmTree<V> implements AutoCloseable {
     }
   }
 
-  private static <V> Cursor<V> cursor(
+  private static <V> SortedEntryCursor<V> cursor(
       ByteTree<V> memory, List<ByteTree<V>> full, List<SortedRun<V>> runs, byte[] from, byte[] to) {
-    List<Cursor<V>> sources = new ArrayList<>();
+    List<SortedEntryCursor<V>> sources = new ArrayList<>();
     sources.add(new TreeCursor<>(memory, from, to));
     full.forEach(each -> sources.add(new TreeCursor<>(each, from, to)));
     runs.forEach(each -> sources.add(each.cursor(from, to)));
@@ -369,12 +369,12 @@ public final class LsmTree<V> implements AutoCloseable {
     }
 
     private SortedRun<V> writeMemory() {
-      List<Cursor<V>> sources = new ArrayList<>();
+      List<SortedEntryCursor<V>> sources = new ArrayList<>();
       captured.forEach(each -> sources.add(new TreeCursor<>(each, new byte[0], null)));
       long keys = captured.stream().mapToLong(ByteTree::size).sum();
       RunWriter<V> writer = new RunWriter<>(folder.storage, folder.directory, name, format, keys);
       try {
-        Cursor<V> entries = new MergeCursor<>(sources);
+        SortedEntryCursor<V> entries = new MergeCursor<>(sources);
         while (entries.next()) {
           writer.add(entries.key(), entries.value());
         }
@@ -426,7 +426,7 @@ public final class LsmTree<V> implements AutoCloseable {
   private void merge(Optional<MergePolicy.Window> window) {
     if (window.isPresent() && merging == null && !closed) {
       merging = new CompletableFuture<>();
-      begin(new Merge<>(folder, format, runs, window.get(), () -> closed));
+      begin(new RunMergeTask<>(folder, format, runs, window.get(), () -> closed));
     }
   }
 
@@ -443,21 +443,21 @@ public final class LsmTree<V> implements AutoCloseable {
     }
     if (merging == null) {
       merging = new CompletableFuture<>();
-      DeadEntries.search(folder, runs, this::rewrite);
+      DeadEntryEstimator.search(folder, runs, this::rewrite);
     }
     return merging.copy();
   }
 
-  private synchronized void rewrite(DeadEntries.Found<V> found) {
+  private synchronized void rewrite(DeadEntryEstimator.Found<V> found) {
     if (found.run().isPresent() && !closed) {
-      begin(Merge.purging(folder, format, runs, found.run().get(), () -> closed));
+      begin(RunMergeTask.purging(folder, format, runs, found.run().get(), () -> closed));
     } else {
       searched = found.lacksRoom() ? List.of() : found.searched();
       endMerge(false, this::mergeIfDue);
     }
   }
 
-  private void begin(Merge<V> merge) {
+  private void begin(RunMergeTask<V> merge) {
     merge.begin(owedBytes, run -> merged(merge.inputs(), run), () -> notMerged(merge.inputs()));
   }
 

@@ -8,9 +8,9 @@ import java.util.PriorityQueue;
  * Reads several cursors as one. If a key is in more than one of them, the newest value counts. An
  * entry takes logarithmic time in the number of cursors.
  */
-final class MergeCursor<V> implements Cursor<V> {
+final class MergeCursor<V> implements SortedEntryCursor<V> {
   /** Ordered by the present key, and then the newest first. */
-  private record Source<V>(Cursor<V> entries, int age) implements Comparable<Source<V>> {
+  private record Source<V>(SortedEntryCursor<V> entries, int age) implements Comparable<Source<V>> {
     @Override
     public int compareTo(Source<V> other) {
       int order = Arrays.compareUnsigned(entries.key(), other.entries.key());
@@ -28,7 +28,7 @@ final class MergeCursor<V> implements Cursor<V> {
    *
    * @param newestFirst cursors before their first entry
    */
-  MergeCursor(List<? extends Cursor<V>> newestFirst) {
+  MergeCursor(List<? extends SortedEntryCursor<V>> newestFirst) {
     for (int age = 0; age < newestFirst.size(); age++) {
       advance(new Source<>(newestFirst.get(age), age));
     }

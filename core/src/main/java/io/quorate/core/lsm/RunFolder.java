@@ -118,7 +118,8 @@ public final class RunFolder {
   }
 
   /** Runs {@code read} on one of {@code readers}, then {@code release}, even if they refuse. */
-  <V> CompletableFuture<V> read(RunReaders readers, Function<RunBlock, V> read, Runnable release) {
+  <V> CompletableFuture<V> read(
+      RunReaderPool readers, Function<RunBlock, V> read, Runnable release) {
     try {
       return readers.submit(
           buffer -> {

@@ -22,7 +22,7 @@ import java.util.concurrent.atomic.AtomicInteger;
  * n      blocks. Each has entries and 4 bytes of CRC32C. An entry is the number of bytes that its key
  *        shares with the key before it in the block, the number of other bytes, these bytes; the
  *        length of the value and 1, or 0 for a deleted key; the value
- * n      number of keys, number of deleted ones, {@link BlockIndex}, {@link BloomFilter}
+ * n      number of keys, number of deleted ones, {@link RunBlockIndex}, {@link BloomFilter}
  * 4      length of index and filter
  * 4      CRC32C of index and filter
  * </pre>
@@ -39,7 +39,7 @@ final class SortedRun<V> {
   private final StorageFile file;
   private final ValueFormat<V> format;
   private final MergePolicy.Size size;
-  private final BlockIndex index;
+  private final RunBlockIndex index;
   private final BloomFilter filter;
   private final AtomicInteger users = new AtomicInteger(1);
 
@@ -48,7 +48,7 @@ final class SortedRun<V> {
       StorageFile file,
       ValueFormat<V> format,
       MergePolicy.Size size,
-      BlockIndex index,
+      RunBlockIndex index,
       BloomFilter filter) {
     this.id = id;
     this.file = file;
@@ -102,7 +102,7 @@ final class SortedRun<V> {
     try {
       ByteReader in = new ByteReader(tail);
       MergePolicy.Size sizes = new MergePolicy.Size(size, in.varint(), in.varint());
-      BlockIndex index = BlockIndex.read(in, FRONT_BYTES);
+      RunBlockIndex index = RunBlockIndex.read(in, FRONT_BYTES);
       BloomFilter filter = BloomFilter.read(in);
       in.expectEnd();
       if (index.end() != from) {
@@ -185,7 +185,7 @@ final class SortedRun<V> {
   }
 
   /** Reads the keys of {@code [from, to)}; {@code to} may be null for no end. */
-  Cursor<V> cursor(byte[] from, byte[] to) {
+  SortedEntryCursor<V> cursor(byte[] from, byte[] to) {
     return new RunCursor(from, to);
   }
 
@@ -201,7 +201,7 @@ final class SortedRun<V> {
     }
   }
 
-  private final class RunCursor implements Cursor<V> {
+  private final class RunCursor implements SortedEntryCursor<V> {
     private final byte[] from;
     private final byte[] to;
     private final RunBlock block = new RunBlock();

@@ -5,7 +5,7 @@ import java.util.Arrays;
 import java.util.List;
 
 /** Reads a {@link ByteTree} that does not change meanwhile, a few entries at a time. */
-final class TreeCursor<V> implements Cursor<V> {
+final class TreeCursor<V> implements SortedEntryCursor<V> {
   private static final int PAGE = 64;
 
   private final ByteTree<V> tree;

@@ -7,10 +7,10 @@ import java.nio.ByteOrder;
 import java.util.Arrays;
 
 /**
- * A node of a {@link ByteTree}: up to {@value #MAX_ITEMS} {@link Cells} in the order of their keys.
- * The node knows the bytes with which all of its keys begin, and has the next eight bytes of each
- * key in one array. So a search touches few cache lines, even if all keys begin with {@code
- * "user/"}.
+ * A node of a {@link ByteTree}: up to {@value #MAX_ITEMS} {@link TreeCellFormat} in the order of
+ * their keys. The node knows the bytes with which all of its keys begin, and has the next eight
+ * bytes of each key in one array. So a search touches few cache lines, even if all keys begin with
+ * {@code "user/"}.
  *
  * <p>The first key of an inner node counts as lower than all others. Each other key is a lower
  * bound of the child beside it.
@@ -140,7 +140,7 @@ final class TreeNode {
     int high = to;
     while (low < high) {
       int middle = (low + high) >>> 1;
-      int order = Cells.compare(cells[middle], key);
+      int order = TreeCellFormat.compare(cells[middle], key);
       if (order == 0) {
         return middle;
       }
@@ -208,7 +208,7 @@ final class TreeNode {
   }
 
   private static long prefix(byte[] cell, int skipped) {
-    return prefix(cell, Cells.KEY + skipped, Cells.keyEnd(cell));
+    return prefix(cell, TreeCellFormat.KEY + skipped, TreeCellFormat.keyEnd(cell));
   }
 
   /** Compares a key with the common beginning; rarely has to read the cell {@code other}. */
@@ -218,19 +218,25 @@ final class TreeNode {
     return order != 0 || common <= Long.BYTES
         ? order
         : Arrays.compareUnsigned(
-            array, from, Math.min(from + common, end), cells[other], Cells.KEY, Cells.KEY + common);
+            array,
+            from,
+            Math.min(from + common, end),
+            cells[other],
+            TreeCellFormat.KEY,
+            TreeCellFormat.KEY + common);
   }
 
   /** Writes an item to the free place {@code at}, which already counts. */
   private void set(int at, byte[] cell, Object item) {
     cells[at] = cell;
     setItem(at, item);
-    int keyEnd = Cells.keyEnd(cell);
+    int keyEnd = TreeCellFormat.keyEnd(cell);
     int other = at == 0 ? 1 : 0;
     if (count == 1) {
-      setCommon(keyEnd - Cells.KEY);
+      setCommon(keyEnd - TreeCellFormat.KEY);
     } else if (common > 0
-        && (keyEnd < Cells.KEY + common || compareToCommon(cell, Cells.KEY, keyEnd, other) != 0)) {
+        && (keyEnd < TreeCellFormat.KEY + common
+            || compareToCommon(cell, TreeCellFormat.KEY, keyEnd, other) != 0)) {
       setCommon(shared(cell, cells[other]));
     } else {
       prefixes[at] = prefix(cell, common);
@@ -258,9 +264,11 @@ final class TreeNode {
 
   /** The number of bytes with which the keys of both cells begin. */
   private static int shared(byte[] one, byte[] other) {
-    int end = Cells.keyEnd(one);
-    int differs = Arrays.mismatch(one, Cells.KEY, end, other, Cells.KEY, Cells.keyEnd(other));
-    return differs < 0 ? end - Cells.KEY : differs;
+    int end = TreeCellFormat.keyEnd(one);
+    int differs =
+        Arrays.mismatch(
+            one, TreeCellFormat.KEY, end, other, TreeCellFormat.KEY, TreeCellFormat.keyEnd(other));
+    return differs < 0 ? end - TreeCellFormat.KEY : differs;
   }
 
   private void move(int from, int to) {

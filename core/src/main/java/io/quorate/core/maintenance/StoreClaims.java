@@ -3,7 +3,7 @@ package io.quorate.core.maintenance;
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.ComponentId;
 import java.util.ArrayList;
@@ -78,7 +78,7 @@ public final class StoreClaims {
                 if (failure != null) {
                   end.close();
                 }
-                Futures.settle(result, opened, failure);
+                FutureCombinators.settle(result, opened, failure);
               });
       return result;
     }
@@ -128,7 +128,9 @@ public final class StoreClaims {
           }
         });
     return new Claim(
-        false, Futures.each(all, Claim::free), () -> all.forEach(each -> each.end().close()));
+        false,
+        FutureCombinators.each(all, Claim::free),
+        () -> all.forEach(each -> each.end().close()));
   }
 
   /** Returns whether the application has claimed the store. Never blocks. */

@@ -7,7 +7,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.Address;
@@ -88,7 +88,7 @@ final class SwimMembership implements Membership {
             1,
             boot,
             MemberState.ALIVE,
-            TransportNote.in(ownMetadata, announced));
+            TransportAddressMetadata.in(ownMetadata, announced));
     this.core =
         new SwimCore(
             self,
@@ -98,7 +98,7 @@ final class SwimMembership implements Membership {
             codec,
             random,
             scope.nowNanos());
-    this.view = new View(0, TransportNote.without(core.members()));
+    this.view = new View(0, TransportAddressMetadata.without(core.members()));
     environment.metrics().gauge("membership_present", () -> view.present().size());
   }
 
@@ -150,13 +150,13 @@ final class SwimMembership implements Membership {
   @Deprecated
   @Override
   public CompletableFuture<Void> joined() {
-    return Reply.of(environment, joined.copy());
+    return ReplyFuture.of(environment, joined.copy());
   }
 
   @Deprecated
   @Override
   public CompletableFuture<Void> stopped() {
-    return Reply.ofEnd(environment, stopped);
+    return ReplyFuture.ofEnd(environment, stopped);
   }
 
   @Override
@@ -173,7 +173,7 @@ final class SwimMembership implements Membership {
   private void announce(SortedMap<String, String> metadata) {
     ownMetadata = metadata;
     announced = transport.advertised();
-    step(new SwimCore.SetMetadata(TransportNote.in(metadata, announced)));
+    step(new SwimCore.SetMetadata(TransportAddressMetadata.in(metadata, announced)));
   }
 
   @Deprecated
@@ -242,7 +242,7 @@ final class SwimMembership implements Membership {
     }
     if (core.remembered() < view.members().size()) {
       // Forgetting a member is no event, so nothing else renews the view of a quiet cluster.
-      view = new View(view.version() + 1, TransportNote.without(core.members()));
+      view = new View(view.version() + 1, TransportAddressMetadata.without(core.members()));
     }
     if (!stopped.isDone()) {
       timer.cancel();
@@ -260,7 +260,7 @@ final class SwimMembership implements Membership {
       joined.complete(null);
     } else if (effect instanceof SwimCore.Departed) {
       // The last view shows that this node is no longer present.
-      view = new View(view.version() + 1, TransportNote.without(core.members()));
+      view = new View(view.version() + 1, TransportAddressMetadata.without(core.members()));
       stop(null);
     } else if (effect instanceof SwimCore.NameTaken taken) {
       stop(
@@ -273,14 +273,14 @@ final class SwimMembership implements Membership {
 
   private void change(SwimCore.Changed changed) {
     if (members.isEmpty()) {
-      members = Optional.of(TransportNote.without(core.members()));
+      members = Optional.of(TransportAddressMetadata.without(core.members()));
     }
     view = new View(view.version() + 1, members.get());
     if (changed.member().state().isPresent()) {
-      TransportNote.heed(changed.member(), transport);
+      TransportAddressMetadata.heed(changed.member(), transport);
     }
     MembershipEvent event =
-        new MembershipEvent(changed.kind(), TransportNote.without(changed.member()), view);
+        new MembershipEvent(changed.kind(), TransportAddressMetadata.without(changed.member()), view);
     log.info(
         "membership changed node={} kind={} member={} incarnation={}",
         self(),

@@ -6,8 +6,8 @@ import io.quorate.core.NodeId;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
-import io.quorate.core.rights.Rights;
-import io.quorate.core.rights.ServesClients;
+import io.quorate.core.rights.ClientFacingHandler;
+import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Endpoint;
@@ -96,7 +96,7 @@ public final class PeerFinder {
   private List<Address> remembered = List.of();
 
   private boolean saving;
-  private final Directory directory = new Directory(Directory.MAX_NODES);
+  private final PeerDirectory directory = new PeerDirectory(PeerDirectory.MAX_NODES);
   private final TreeSet<NodeId> connected = new TreeSet<>();
 
   /** Entries to be forwarded, by node. */
@@ -167,7 +167,7 @@ public final class PeerFinder {
             .open(
                 DEPARTURES,
                 loop,
-                new ServesClients() {
+                new ClientFacingHandler() {
                   @Override
                   public void onMessage(NodeId from, byte[] payload) {
                     read(from, payload, PeerFinder.this::departed);
@@ -375,7 +375,7 @@ public final class PeerFinder {
   }
 
   /** Handles connections and messages about live nodes. */
-  private final class Finding implements ServesClients {
+  private final class Finding implements ClientFacingHandler {
     @Override
     public void onConnected(NodeId peer) {
       connected.add(peer);
@@ -409,7 +409,7 @@ public final class PeerFinder {
     try {
       List<AnnouncedAddress> all = AnnouncedAddress.MESSAGE.decode(payload);
       // A client can speak only for itself.
-      boolean trusted = Rights.of(environment).isMember(from);
+      boolean trusted = PeerAuthorizer.of(environment).isMember(from);
       all.stream().filter(node -> trusted || node.id().equals(from)).forEach(consumer);
       return all;
     } catch (MalformedException e) {

@@ -3,7 +3,7 @@ package io.quorate.core.pubsub;
 import io.quorate.core.Text;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.pubsub.broker.BrokerCommandCodec;
-import io.quorate.core.pubsub.broker.Limits;
+import io.quorate.core.pubsub.broker.BrokerLimits;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -15,7 +15,7 @@ import java.util.Optional;
  */
 public sealed interface BrokerCommand {
   /** Versioned; a command it does not know is malformed. */
-  Codec<BrokerCommand> CODEC = new BrokerCommandCodec(MessageCodec.INSTANCE);
+  Codec<BrokerCommand> CODEC = new BrokerCommandCodec(BrokerMessageCodec.INSTANCE);
 
   /**
    * Returns whether the command that {@link #CODEC} has written as {@code bytes} may need more
@@ -337,7 +337,7 @@ public sealed interface BrokerCommand {
       Objects.requireNonNull(pattern, "pattern");
       Objects.requireNonNull(start, "start");
       group.ifPresent(name -> Text.requireName("group", name));
-      if (credits < 1 || credits > Limits.MAX_CREDITS) {
+      if (credits < 1 || credits > BrokerLimits.MAX_CREDITS) {
         throw new IllegalArgumentException("credits must be 1 to 65,536, was " + credits);
       }
     }
@@ -408,7 +408,7 @@ public sealed interface BrokerCommand {
 
     public Settlement {
       Objects.requireNonNull(verdict, "verdict");
-      if (count < 1 || count > (verdict == Verdict.ACK ? Limits.MAX_ACKS : 1)) {
+      if (count < 1 || count > (verdict == Verdict.ACK ? BrokerLimits.MAX_ACKS : 1)) {
         throw new IllegalArgumentException("count of " + verdict + " was " + count);
       }
       if (delayMillis < 0 || delayMillis > MAX_DELAY_MILLIS) {

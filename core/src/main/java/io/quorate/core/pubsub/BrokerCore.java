@@ -41,7 +41,7 @@ public final class BrokerCore {
   }
 
   private BrokerCore(Supplier<Optional<BrokerHistory>> histories, LongSupplier heapBytes) {
-    this.machine = new BrokerMachine(MessageCodec.INSTANCE, histories, heapBytes);
+    this.machine = new BrokerMachine(BrokerMessageCodec.INSTANCE, histories, heapBytes);
   }
 
   /**

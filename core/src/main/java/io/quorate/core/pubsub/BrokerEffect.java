@@ -13,7 +13,7 @@ import java.util.Optional;
  */
 public sealed interface BrokerEffect {
   /** Versioned; an effect it does not know is malformed. */
-  Codec<BrokerEffect> CODEC = new BrokerEffectCodec(MessageCodec.INSTANCE);
+  Codec<BrokerEffect> CODEC = new BrokerEffectCodec(BrokerMessageCodec.INSTANCE);
 
   /** The session that receives the effect. */
   String session();

@@ -4,7 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.pubsub.host.BrokerService;
 import java.util.concurrent.CompletableFuture;
 
@@ -44,13 +44,13 @@ public final class BrokerHost implements Lifecycle {
   /** Completes once this host accepts requests, and fails if it is closed. */
   @Override
   public CompletableFuture<Void> ready() {
-    return Reply.of(environment, service.ready());
+    return ReplyFuture.of(environment, service.ready());
   }
 
   /** Completes once this host or its environment is closed, and the name is free again. */
   @Override
   public CompletableFuture<Void> ended() {
-    return Reply.ofEnd(environment, ended);
+    return ReplyFuture.ofEnd(environment, ended);
   }
 
   /** Stops answering; the sessions of others end when their leases do. May be called twice. */

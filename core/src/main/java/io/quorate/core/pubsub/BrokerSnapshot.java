@@ -1,6 +1,6 @@
 package io.quorate.core.pubsub;
 
-import io.quorate.core.pubsub.broker.FrozenState;
+import io.quorate.core.pubsub.broker.FrozenBrokerState;
 import java.io.IOException;
 import java.io.OutputStream;
 
@@ -11,9 +11,9 @@ import java.io.OutputStream;
  * @hidden
  */
 public final class BrokerSnapshot {
-  private final FrozenState state;
+  private final FrozenBrokerState state;
 
-  BrokerSnapshot(FrozenState state) {
+  BrokerSnapshot(FrozenBrokerState state) {
     this.state = state;
   }
 

@@ -1,7 +1,7 @@
 package io.quorate.core.pubsub;
 
 import io.quorate.core.Text;
-import io.quorate.core.pubsub.broker.Limits;
+import io.quorate.core.pubsub.broker.BrokerLimits;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
@@ -113,9 +113,9 @@ public final class Message {
   }
 
   private static void requireKey(String key) {
-    if (key.length() > Limits.MAX_KEY_LENGTH) {
+    if (key.length() > BrokerLimits.MAX_KEY_LENGTH) {
       throw new IllegalArgumentException(
-          "key must have 1 to " + Limits.MAX_KEY_LENGTH + " characters, was " + Text.quote(key));
+          "key must have 1 to " + BrokerLimits.MAX_KEY_LENGTH + " characters, was " + Text.quote(key));
     }
   }
 
@@ -135,24 +135,24 @@ public final class Message {
     Text.requireWellFormed("header " + name, value);
     SortedMap<String, String> more = new TreeMap<>(headers);
     more.put(name, value);
-    if (more.size() > Limits.MAX_HEADERS) {
-      throw new IllegalArgumentException("more than " + Limits.MAX_HEADERS + " headers");
+    if (more.size() > BrokerLimits.MAX_HEADERS) {
+      throw new IllegalArgumentException("more than " + BrokerLimits.MAX_HEADERS + " headers");
     }
     return relabelled(more);
   }
 
   private static void requireHeader(String name, String value) {
-    if (name.isEmpty() || name.length() > Limits.MAX_HEADER_LENGTH) {
+    if (name.isEmpty() || name.length() > BrokerLimits.MAX_HEADER_LENGTH) {
       throw new IllegalArgumentException(
-          "the name of a header must have 1 to " + Limits.MAX_HEADER_LENGTH + " characters, was "
+          "the name of a header must have 1 to " + BrokerLimits.MAX_HEADER_LENGTH + " characters, was "
               + Text.quote(name));
     }
     // A character takes at most three bytes.
-    if (value.length() > Limits.MAX_HEADER_LENGTH) {
+    if (value.length() > BrokerLimits.MAX_HEADER_LENGTH) {
       int bytes = value.getBytes(StandardCharsets.UTF_8).length;
-      if (bytes > Limits.MAX_HEADER_BYTES) {
+      if (bytes > BrokerLimits.MAX_HEADER_BYTES) {
         throw new IllegalArgumentException(
-            "header " + Text.quote(name) + " must have at most " + Limits.MAX_HEADER_BYTES
+            "header " + Text.quote(name) + " must have at most " + BrokerLimits.MAX_HEADER_BYTES
                 + " bytes, had " + bytes);
       }
     }
@@ -170,9 +170,9 @@ public final class Message {
     if (!headers.isEmpty()) {
       headers.forEach(Message::requireHeader);
       // A dead letter has a few more than a publisher may give.
-      if (headers.size() > 2 * Limits.MAX_HEADERS) {
+      if (headers.size() > 2 * BrokerLimits.MAX_HEADERS) {
         throw new IllegalArgumentException(
-            "a message must have at most " + Limits.MAX_HEADERS + " headers, had "
+            "a message must have at most " + BrokerLimits.MAX_HEADERS + " headers, had "
                 + headers.size());
       }
     }

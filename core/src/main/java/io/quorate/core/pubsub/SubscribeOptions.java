@@ -1,7 +1,7 @@
 package io.quorate.core.pubsub;
 
 import io.quorate.core.Text;
-import io.quorate.core.pubsub.broker.Limits;
+import io.quorate.core.pubsub.broker.BrokerLimits;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
@@ -44,9 +44,9 @@ public record SubscribeOptions(
     Objects.requireNonNull(retryDelay, "retryDelay");
     Objects.requireNonNull(handlingLimit, "handlingLimit");
     group.ifPresent(name -> Text.requireName("group", name));
-    if (credits < 1 || credits > Limits.MAX_CREDITS) {
+    if (credits < 1 || credits > BrokerLimits.MAX_CREDITS) {
       throw new IllegalArgumentException(
-          "credits must be 1 to " + Limits.MAX_CREDITS + ", was " + credits);
+          "credits must be 1 to " + BrokerLimits.MAX_CREDITS + ", was " + credits);
     }
     if (retryDelay.isNegative() || retryDelay.compareTo(Duration.ofDays(1)) > 0) {
       throw new IllegalArgumentException("retryDelay must be 0 to 1 day, was " + retryDelay);

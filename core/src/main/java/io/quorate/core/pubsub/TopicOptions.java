@@ -1,6 +1,6 @@
 package io.quorate.core.pubsub;
 
-import io.quorate.core.argument.Bounds;
+import io.quorate.core.argument.ArgumentBounds;
 import java.util.Objects;
 
 /**
@@ -33,11 +33,11 @@ public record TopicOptions(
     Objects.requireNonNull(retention, "retention");
     Objects.requireNonNull(overflow, "overflow");
     Objects.requireNonNull(redelivery, "redelivery");
-    Bounds.requireRange("partitions", partitions, 1, 1_024);
-    Bounds.requireRange(
+    ArgumentBounds.requireRange("partitions", partitions, 1, 1_024);
+    ArgumentBounds.requireRange(
         "maxMessageBytes", maxMessageBytes, 1, (int) Math.min(1 << 30, retention.maxBytes()));
-    Bounds.requireRange("dedupWindow", dedupWindow, 1, 65_536);
-    Bounds.requireRange("maxProducers", maxProducers, 1, 1_000_000);
+    ArgumentBounds.requireRange("dedupWindow", dedupWindow, 1, 65_536);
+    ArgumentBounds.requireRange("maxProducers", maxProducers, 1, 1_000_000);
   }
 
   /**

@@ -2,10 +2,10 @@ package io.quorate.core.remote;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.PeerRefusedException;
 import io.quorate.core.transport.Request;
-import io.quorate.core.transport.rpc.Carrier;
+import io.quorate.core.transport.rpc.EndpointCarrier;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
@@ -36,7 +36,7 @@ public final class LevelProbe {
   public static boolean answer(Request request) {
     boolean isProbe = request.payload().length == 1 && request.payload()[0] == MARK;
     if (isProbe) {
-      request.respond(new byte[] {MARK, Carrier.NEWEST_LEVEL});
+      request.respond(new byte[] {MARK, EndpointCarrier.NEWEST_LEVEL});
     }
     return isProbe;
   }
@@ -51,7 +51,7 @@ public final class LevelProbe {
               if (failure != null
                   && Result.ofFailure(failure) instanceof Result.Unreachable<?> silent) {
                 throw new RefusedException(
-                    "the level of " + peer + " is unknown: " + Failures.reason(failure),
+                    "the level of " + peer + " is unknown: " + FailureInspector.reason(failure),
                     silent.failure());
               }
               // Any response proves a connection, so the transport has seen the peer's handshake.

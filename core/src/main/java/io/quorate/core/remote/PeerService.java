@@ -6,11 +6,11 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
-import io.quorate.core.flow.AnswerSize;
+import io.quorate.core.flow.AnswerSizeEstimator;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
@@ -41,7 +41,7 @@ public final class PeerService<Q, A> implements AutoCloseable {
   private final Map<RequestKind, Measurements> measurements = new LinkedHashMap<>();
 
   /** The measurements of one kind of request; {@code answers} is guarded by the service. */
-  private record Measurements(RequestTimeouts timeouts, AnswerSize answers) {}
+  private record Measurements(RequestTimeouts timeouts, AnswerSizeEstimator answers) {}
 
   private PeerService(
       Environment environment,
@@ -167,7 +167,7 @@ public final class PeerService<Q, A> implements AutoCloseable {
         kind,
         first -> {
           // The first requests of a kind go to many peers, and must not wait for each other.
-          AnswerSize answers = new AnswerSize();
+          AnswerSizeEstimator answers = new AnswerSizeEstimator();
           answers.saw(0);
           return new Measurements(
               new RequestTimeouts(clock, kind.minTimeout(), kind.maxTimeout()), answers);
@@ -196,7 +196,7 @@ public final class PeerService<Q, A> implements AutoCloseable {
       try {
         message = protocol.requests().decoder().apply(request.payload());
       } catch (MalformedException | IllegalArgumentException e) {
-        request.refuse(Failures.reason(e));
+        request.refuse(FailureInspector.reason(e));
         return;
       }
       CompletableFuture<A> answering;
@@ -211,7 +211,7 @@ public final class PeerService<Q, A> implements AutoCloseable {
           .whenComplete(
               (sent, failure) -> {
                 if (failure != null) {
-                  reject(request, Failures.cause(failure));
+                  reject(request, FailureInspector.cause(failure));
                 }
               });
     }
@@ -229,9 +229,9 @@ public final class PeerService<Q, A> implements AutoCloseable {
         // This reason is about a third node, and the sender must not take it for this node's.
         request.refuse("a further request was refused: " + failure.getMessage());
       } else if (OperationException.hadNoEffect(failure)) {
-        request.refuse(Failures.reason(failure));
+        request.refuse(FailureInspector.reason(failure));
       } else {
-        request.fail(Failures.reason(failure));
+        request.fail(FailureInspector.reason(failure));
       }
     }
 

@@ -4,12 +4,12 @@ import io.quorate.core.Environment;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.NotListeningException;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.flow.CongestionWindow;
 import io.quorate.core.flow.TransferBudget;
-import io.quorate.core.flow.Window;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -98,7 +98,7 @@ public final class RangeCopy {
   private final NodeId peer;
   private final TransferBudget budget;
   private final TransferBudget.Lane lane;
-  private final Window window;
+  private final CongestionWindow window;
   private final BooleanSupplier crowded;
   private final boolean ofArrays;
 
@@ -125,7 +125,7 @@ public final class RangeCopy {
     // A copy that waits for the budget must still end after its owner's scope has closed.
     Scope lasting = new Scope(scope, environment.clock(), "the copy");
     this.lane = budget.lane(peer, lasting, this::send);
-    this.window = Window.of(environment).within(lane);
+    this.window = CongestionWindow.of(environment).within(lane);
   }
 
   /**
@@ -214,7 +214,7 @@ public final class RangeCopy {
     if (!ofArrays) {
       return window.pieceBytes();
     }
-    long halfWindow = Long.highestOneBit((window.limitBytes() - Window.MIN_BYTES) / 2);
+    long halfWindow = Long.highestOneBit((window.limitBytes() - CongestionWindow.MIN_BYTES) / 2);
     int maxBytes = Math.min(MAX_PIECE_BYTES, Integer.highestOneBit(lane.pieceBytes()));
     return (int) Math.min(Math.max(window.pieceBytes(), halfWindow), maxBytes) / 1024 * 1024;
   }
@@ -281,7 +281,7 @@ public final class RangeCopy {
         }
       }
       reading = true;
-      CompletableFuture<byte[]> read = Futures.begun(() -> mover.read(next.piece));
+      CompletableFuture<byte[]> read = FutureCombinators.begun(() -> mover.read(next.piece));
       await(
           read,
           (content, failure) -> {
@@ -295,8 +295,9 @@ public final class RangeCopy {
     }
 
     private void request(PendingPiece next, byte[] content) {
-      Window.Piece flying = window.sent(next.piece.bytes(), scope.nowNanos());
-      CompletableFuture<byte[]> answer = Futures.begun(() -> mover.request(next.piece, content));
+      CongestionWindow.Piece flying = window.sent(next.piece.bytes(), scope.nowNanos());
+      CompletableFuture<byte[]> answer =
+          FutureCombinators.begun(() -> mover.request(next.piece, content));
       boolean unsent = answer.isCompletedExceptionally();
       await(
           answer,
@@ -322,7 +323,8 @@ public final class RangeCopy {
       while (localFailure == null && !pending.isEmpty() && pending.getFirst().received != null) {
         PendingPiece next = pending.removeFirst();
         gap = null;
-        CompletableFuture<Void> write = Futures.begun(() -> mover.write(next.piece, next.received));
+        CompletableFuture<Void> write =
+            FutureCombinators.begun(() -> mover.write(next.piece, next.received));
         await(
             write,
             (written, failure) -> {
@@ -345,7 +347,7 @@ public final class RangeCopy {
           (value, failure) ->
               onLoop(
                   () -> {
-                    next.accept(value, Failures.cause(failure));
+                    next.accept(value, FailureInspector.cause(failure));
                     if (--steps == 0) {
                       settle();
                     }
@@ -363,7 +365,7 @@ public final class RangeCopy {
       if (localFailure != null) {
         done.completeExceptionally(localFailure);
       } else if (missing != null) {
-        Futures.orFail(done, () -> resumeOrFail(missing.piece, missing.failure));
+        FutureCombinators.orFail(done, () -> resumeOrFail(missing.piece, missing.failure));
       } else if (range == ranges.size()) {
         done.complete(null);
       }

@@ -3,9 +3,9 @@ package io.quorate.core.remote;
 import io.quorate.core.Clock;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.PeerRefusedException;
-import io.quorate.core.flow.RoundTrip;
+import io.quorate.core.flow.RoundTripEstimator;
 import java.time.Duration;
 import java.util.Map;
 import java.util.TreeMap;
@@ -31,7 +31,7 @@ public final class RequestTimeouts {
   private final Map<NodeId, Peer> peers = new TreeMap<>();
 
   private static final class Peer {
-    final RoundTrip roundTrip;
+    final RoundTripEstimator roundTrip;
 
     /** 0 before the first answer. */
     long shortestNanos;
@@ -46,7 +46,7 @@ public final class RequestTimeouts {
     long round;
 
     Peer(long minNanos) {
-      this.roundTrip = new RoundTrip(minNanos);
+      this.roundTrip = new RoundTripEstimator(minNanos);
     }
   }
 
@@ -84,7 +84,8 @@ public final class RequestTimeouts {
         .whenComplete(
             (answer, failure) -> {
               long nanos = clock.monotonicNanos() - sentNanos;
-              if (failure == null || Failures.cause(failure) instanceof PeerRefusedException) {
+              if (failure == null
+                  || FailureInspector.cause(failure) instanceof PeerRefusedException) {
                 responded(to, peer, nanos, failure != null);
               } else if (nanos >= timeoutNanos - timeoutNanos / 16) {
                 // Timers may fire slightly early by this clock.

@@ -2,8 +2,8 @@ package io.quorate.core.remote;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.transport.Handler;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
@@ -28,10 +28,11 @@ public interface Responder<Q, A> {
 
   /** Turns each failure of {@code answer} into a refusal, for a request that is safe to repeat. */
   static <A> CompletableFuture<A> refusingOnFailure(Supplier<CompletableFuture<A>> answer) {
-    return Futures.begun(answer)
+    return FutureCombinators.begun(answer)
         .exceptionally(
             failure -> {
-              throw new RefusedException(Failures.reason(failure), Failures.cause(failure));
+              throw new RefusedException(
+                  FailureInspector.reason(failure), FailureInspector.cause(failure));
             });
   }
 

@@ -2,7 +2,7 @@ package io.quorate.core.remote;
 
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.callback.PeerRefusedException;
 import java.util.Optional;
@@ -43,7 +43,7 @@ public sealed interface Result<A> {
 
   /** Classifies the failure of a request on a {@link PeerChannel}. */
   static <A> Unanswered<A> ofFailure(Throwable failure) {
-    OperationException cause = Failures.ofOperation("the request failed", failure);
+    OperationException cause = FailureInspector.ofOperation("the request failed", failure);
     if (cause instanceof NoServiceException || cause instanceof LevelProbe.OlderPeerException) {
       return new NotOpen<>(cause);
     }
@@ -78,7 +78,7 @@ public sealed interface Result<A> {
     try {
       return new Answered<>(decoder.apply(answered.value()));
     } catch (RuntimeException e) {
-      String reason = "the peer's answer is malformed: " + Failures.reason(e);
+      String reason = "the peer's answer is malformed: " + FailureInspector.reason(e);
       return new Unreachable<>(new IndeterminateException(reason, e), false);
     }
   }

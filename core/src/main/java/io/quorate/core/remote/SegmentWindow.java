@@ -3,8 +3,8 @@ package io.quorate.core.remote;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.flow.CongestionWindow;
 import io.quorate.core.flow.TransferBudget;
-import io.quorate.core.flow.Window;
 
 /**
  * Limits the rounds that a collective transfer, such as an all-reduce, has in flight. A round is
@@ -17,7 +17,7 @@ import io.quorate.core.flow.Window;
 public final class SegmentWindow {
   private final Scope scope;
   private final int minRounds;
-  private final Window window;
+  private final CongestionWindow window;
   private final TransferBudget.Lane lane;
 
   /**
@@ -28,7 +28,7 @@ public final class SegmentWindow {
   public SegmentWindow(Environment environment, Scope scope, String path, int minRounds) {
     this.scope = scope;
     this.minRounds = minRounds;
-    this.window = Window.of(environment);
+    this.window = CongestionWindow.of(environment);
     // A refused sender has rounds in flight, and asks again when one of them ends.
     this.lane = TransferBudget.of(environment).lane(NodeId.of(path), scope, () -> {});
   }
@@ -40,14 +40,14 @@ public final class SegmentWindow {
   }
 
   /** Counts a round until it has {@linkplain #ended ended}. */
-  public Window.Piece sent(int roundBytes) {
-    Window.Piece round = window.sent(roundBytes, scope.nowNanos());
+  public CongestionWindow.Piece sent(int roundBytes) {
+    CongestionWindow.Piece round = window.sent(roundBytes, scope.nowNanos());
     lane.sent(round.number(), roundBytes);
     return round;
   }
 
   /** Ends a round; call it once for each. */
-  public void ended(Window.Piece round, boolean answered) {
+  public void ended(CongestionWindow.Piece round, boolean answered) {
     if (answered) {
       lane.answered(round.number(), round.bytes());
       window.answered(round, scope.nowNanos());

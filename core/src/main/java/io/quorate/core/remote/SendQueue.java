@@ -1,8 +1,8 @@
 package io.quorate.core.remote;
 
 import io.quorate.core.Environment;
+import io.quorate.core.callback.LoopWakeup;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.callback.Wakeup;
 import io.quorate.core.flow.BudgetClaim;
 import io.quorate.core.flow.LinkBudget;
 import java.util.ArrayDeque;
@@ -74,7 +74,7 @@ public final class SendQueue<T> {
   private SendQueue(LinkBudget budget, Scope scope, Sender<T> sender) {
     this.scope = scope;
     this.sender = sender;
-    Wakeup wakeup = new Wakeup(scope, this::resume);
+    LoopWakeup wakeup = new LoopWakeup(scope, this::resume);
     this.share = budget.share(() -> !scope.isClosed() && wakeup.wake());
   }
 

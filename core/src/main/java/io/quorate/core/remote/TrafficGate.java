@@ -3,7 +3,7 @@ package io.quorate.core.remote;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.flow.BudgetClaim;
 import io.quorate.core.flow.TransferLane;
@@ -107,7 +107,8 @@ final class TrafficGate {
 
     void transmit(Held held, BudgetClaim claim) {
       flying++;
-      Futures.begun(() -> held.send.apply(Math.max(1, held.deadlineNanos - scope.nowNanos())))
+      FutureCombinators.begun(
+              () -> held.send.apply(Math.max(1, held.deadlineNanos - scope.nowNanos())))
           .whenComplete(
               (answer, failure) -> {
                 claim.ended(failure == null);
@@ -115,7 +116,7 @@ final class TrafficGate {
                 if (--flying == 0 && failure != null && isEmpty()) {
                   lanes.remove(route, this);
                 }
-                Futures.settle(held.answer, answer, failure);
+                FutureCombinators.settle(held.answer, answer, failure);
               });
     }
   }

@@ -27,8 +27,8 @@ final class CallbackRouter implements CallbackRoutes {
   private final Executor ordinary;
   private final BooleanSupplier inLoop;
   private final Optional<Supplier<Executor>> context;
-  private final List<Bypass> bypasses = new ArrayList<>();
-  private final Bypass extensions;
+  private final List<CallbackBypass> bypasses = new ArrayList<>();
+  private final CallbackBypass extensions;
   private final Origin library;
 
   /** The origin for which the current thread works; null if there is none. */
@@ -50,15 +50,15 @@ final class CallbackRouter implements CallbackRoutes {
     this.library = new Origin(null, addBypass(pools.apply("step")), null);
   }
 
-  private Bypass addBypass(ElasticThreads reserve) {
-    Bypass bypass = new Bypass(ordinary, reserve);
+  private CallbackBypass addBypass(ElasticThreads reserve) {
+    CallbackBypass bypass = new CallbackBypass(ordinary, reserve);
     bypasses.add(bypass);
     return bypass;
   }
 
   /** Opens all bypasses, since the ordinary queue is congested. */
   void relieve() {
-    bypasses.forEach(Bypass::open);
+    bypasses.forEach(CallbackBypass::open);
   }
 
   @Override
@@ -96,7 +96,7 @@ final class CallbackRouter implements CallbackRoutes {
     return worker == null ? ordinary : new Origin(worker, around(worker.pool()), running(parent));
   }
 
-  private Bypass around(ElasticThreads pool) {
+  private CallbackBypass around(ElasticThreads pool) {
     for (int level = 0; level < LEVELS; level++) {
       if (bypasses.get(level).reserve() == pool) {
         return bypasses.get(Math.min(level + 1, LEVELS - 1));
@@ -120,12 +120,12 @@ final class CallbackRouter implements CallbackRoutes {
     private final ElasticThreads.Worker worker;
 
     private final long task;
-    private final Bypass bypass;
+    private final CallbackBypass bypass;
 
     /** The origin for which the task works; null if there is none. */
     private final Origin parent;
 
-    Origin(ElasticThreads.Worker worker, Bypass bypass, Origin parent) {
+    Origin(ElasticThreads.Worker worker, CallbackBypass bypass, Origin parent) {
       this.worker = worker;
       this.task = worker == null ? 0 : worker.task();
       this.bypass = bypass;

@@ -3,7 +3,7 @@ package io.quorate.core.runtime;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Metrics;
 import io.quorate.core.callback.CallbackRoutes;
-import io.quorate.core.callback.Wakeup;
+import io.quorate.core.callback.LoopWakeup;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -50,7 +50,7 @@ final class CallbackThreads implements Executor {
   private record Seen(long task, int looks) {}
 
   /** Wakes a thread for the callbacks of {@code loop}. */
-  private record Source(EventLoop loop, Wakeup attending) {}
+  private record Source(EventLoop loop, LoopWakeup attending) {}
 
   /** The first of {@code loops} schedules the checks for blocked callbacks. */
   CallbackThreads(String threadPrefix, List<? extends EventLoop> loops, Metrics metrics) {
@@ -75,7 +75,7 @@ final class CallbackThreads implements Executor {
     ordinary.whenCongested(router::relieve);
     this.sources =
         loops.stream()
-            .map(loop -> new Source(loop, new Wakeup(loop, ordinary::attend)))
+            .map(loop -> new Source(loop, new LoopWakeup(loop, ordinary::attend)))
             .toArray(Source[]::new);
     metrics.gauge("callbacks_blocked", () -> blocked);
   }

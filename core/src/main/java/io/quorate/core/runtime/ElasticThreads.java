@@ -1,7 +1,7 @@
 package io.quorate.core.runtime;
 
 import io.quorate.core.EventLoop;
-import io.quorate.core.callback.ApplicationClasses;
+import io.quorate.core.callback.ApplicationLoaderLookup;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -57,7 +57,7 @@ final class ElasticThreads implements Executor {
   private final int maxThreads;
   private final EventLoop timers;
   private final Consumer<Throwable> failed;
-  private final ClassLoader classes = ApplicationClasses.loader();
+  private final ClassLoader classes = ApplicationLoaderLookup.loader();
   private final Queue<Runnable> waiting = new ConcurrentLinkedQueue<>();
 
   /** Threads that take tasks: all but those that are idle or overtaken. */

@@ -12,17 +12,17 @@ import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
+import io.quorate.core.callback.BlockingWaitGuard;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.LoopPool;
-import io.quorate.core.callback.OpenReplies;
+import io.quorate.core.callback.OpenReplyRegistry;
 import io.quorate.core.callback.OwnedComponents;
-import io.quorate.core.callback.Waits;
-import io.quorate.core.flow.ClosingTime;
-import io.quorate.core.identity.Identity;
+import io.quorate.core.flow.ShutdownTimeLimit;
+import io.quorate.core.identity.ClusterIdentityGate;
 import io.quorate.core.identity.LineageDriver;
 import io.quorate.core.identity.NodeLocation;
 import io.quorate.core.peers.PeerFinder;
-import io.quorate.core.rights.Rights;
+import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.Datagrams;
 import io.quorate.core.transport.Network;
@@ -53,9 +53,9 @@ public final class RealEnvironment implements Environment {
   private static final long LISTENING_NANOS = 3_500_000_000L;
 
   /** The time that components may take to close before the environment does. */
-  private final ClosingTime closingTime;
+  private final ShutdownTimeLimit closingTime;
 
-  private final OpenReplies replies;
+  private final OpenReplyRegistry replies;
 
   private final EnvironmentOptions options;
   private final Clock clock = new SystemClock();
@@ -82,7 +82,7 @@ public final class RealEnvironment implements Environment {
   private final CompletableFuture<Void> heapIsFull = new CompletableFuture<>();
 
   private final CompletableFuture<Void> ended;
-  private final MemoryWatch memory = new MemoryWatch(this::endWithoutMemory);
+  private final HeapExhaustionMonitor memory = new HeapExhaustionMonitor(this::endWithoutMemory);
 
   /** Objects needed to shut down without memory, created while there still is some. */
   private final CompletionException noMemory;
@@ -107,15 +107,17 @@ public final class RealEnvironment implements Environment {
     components.shared(MemoryShares.class, () -> shares);
     components.shared(MemoryBudget.class, () -> budget);
     report(budget, options.metrics());
-    this.closingTime = ClosingTime.of(this);
-    this.replies = OpenReplies.of(this);
+    this.closingTime = ShutdownTimeLimit.of(this);
+    this.replies = OpenReplyRegistry.of(this);
     this.storage = storage;
-    Identity identity = new Identity(options.self(), clock, identitySettings(options));
-    components.shared(Identity.class, () -> identity);
+    ClusterIdentityGate identity =
+        new ClusterIdentityGate(options.self(), clock, identitySettings(options));
+    components.shared(ClusterIdentityGate.class, () -> identity);
     storage.ifPresent(identity::load);
-    Rights rights =
-        new Rights(options.self(), clock, options.transport().security() instanceof Security.Tls);
-    components.shared(Rights.class, () -> rights);
+    PeerAuthorizer rights =
+        new PeerAuthorizer(
+            options.self(), clock, options.transport().security() instanceof Security.Tls);
+    components.shared(PeerAuthorizer.class, () -> rights);
     Optional<RightsFile> rightsFile = RightsFile.read(options, rights);
     Optional<LineageDriver> lineage =
         storage.flatMap(
@@ -149,7 +151,8 @@ public final class RealEnvironment implements Environment {
     keeper.start(threadPrefix + "open");
   }
 
-  private record Checks(Identity identity, Rights rights) implements Network.Gate {
+  private record Checks(ClusterIdentityGate identity, PeerAuthorizer rights)
+      implements Network.Gate {
     @Override
     public boolean isPrivileged(NodeId peer) {
       return rights.isOperator(peer);
@@ -177,14 +180,14 @@ public final class RealEnvironment implements Environment {
     }
   }
 
-  private static Identity.Settings identitySettings(EnvironmentOptions options) {
+  private static ClusterIdentityGate.Settings identitySettings(EnvironmentOptions options) {
     TransportOptions transport = options.transport();
     long nanos =
         transport.security() instanceof Security.LoopbackOnly
             ? LOCAL_LISTENING_NANOS
             : LISTENING_NANOS;
     // No member can know a port that the system chooses at each start.
-    return new Identity.Settings(
+    return new ClusterIdentityGate.Settings(
         options.cluster(),
         transport.peers().orElse(List.of()),
         transport.listen().port() == 0 ? 0 : nanos);
@@ -366,7 +369,7 @@ public final class RealEnvironment implements Environment {
       // A shutdown hook that returned now would end the process in the middle of the first close.
       if (!inEventLoop() && Thread.currentThread() != closingThread) {
         long workNanos = OwnedComponents.haveStages(this) ? OwnedComponents.WORK_NANOS : 0;
-        Waits.await(disconnected, workNanos + 2 * closingTime.totalNanos());
+        BlockingWaitGuard.await(disconnected, workNanos + 2 * closingTime.totalNanos());
       }
       return;
     }

@@ -25,6 +25,6 @@ public final class RealLauncher implements Launcher {
 
   @Override
   public <E> List<E> startLocal(Class<E> type, Path directory, List<String> names) {
-    return LocalNodes.start(directory, names).stream().map(type::cast).toList();
+    return LocalNodeStarter.start(directory, names).stream().map(type::cast).toList();
   }
 }

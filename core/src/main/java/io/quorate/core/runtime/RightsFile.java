@@ -3,8 +3,8 @@ package io.quorate.core.runtime;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.rights.Rights;
-import io.quorate.core.rights.Rules;
+import io.quorate.core.rights.AccessRules;
+import io.quorate.core.rights.PeerAuthorizer;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -17,18 +17,18 @@ import org.slf4j.LoggerFactory;
  * Reads a node's file of rights, and reads it again when it changes. Used by one thread at a time.
  */
 final class RightsFile {
-  private static final Logger log = LoggerFactory.getLogger(Rights.class);
+  private static final Logger log = LoggerFactory.getLogger(PeerAuthorizer.class);
   private static final String PROPERTY = "quorate.rights";
   private static final long RELOAD_NANOS = 2_000_000_000L;
 
   private final Path file;
-  private final Rights rights;
+  private final PeerAuthorizer rights;
   private final EnvironmentOptions options;
 
   /** The text or the error of the last reading, so that each is logged once. */
   private String last;
 
-  private RightsFile(Path file, Rights rights, EnvironmentOptions options) {
+  private RightsFile(Path file, PeerAuthorizer rights, EnvironmentOptions options) {
     this.file = file;
     this.rights = rights;
     this.options = options;
@@ -39,7 +39,7 @@ final class RightsFile {
    *
    * @throws IllegalArgumentException if the file cannot be used
    */
-  static Optional<RightsFile> read(EnvironmentOptions options, Rights rights) {
+  static Optional<RightsFile> read(EnvironmentOptions options, PeerAuthorizer rights) {
     Optional<RightsFile> found =
         options
             .rights()
@@ -85,7 +85,7 @@ final class RightsFile {
     }
     last = text;
     try {
-      rights.use(checked(Rules.parse(text)));
+      rights.use(checked(AccessRules.parse(text)));
     } catch (IllegalArgumentException e) {
       throw new IllegalArgumentException("rights " + file + ": " + e.getMessage(), e);
     }
@@ -99,13 +99,13 @@ final class RightsFile {
   }
 
   /** A file that is half written, or meant for another cluster, must not open or split this one. */
-  private Rules checked(Rules rules) {
+  private AccessRules checked(AccessRules rules) {
     if (rules.members().isEmpty() && rights.needGrants()) {
       throw new IllegalArgumentException("only a restart can remove the line 'members'");
     }
-    boolean isNamed = Rules.names(rules.members(), options.self().value());
+    boolean isNamed = AccessRules.names(rules.members(), options.self().value());
     // A process that shares its certificate is a client, even if it has a scratch folder.
-    boolean isClient = !Rights.nameOf(options.self()).equals(options.self().value());
+    boolean isClient = !PeerAuthorizer.nameOf(options.self()).equals(options.self().value());
     if (!rules.members().isEmpty()
         && !isNamed
         && !isClient

@@ -1,6 +1,6 @@
 package io.quorate.core.sim;
 
-import io.quorate.core.transport.rpc.Carrier;
+import io.quorate.core.transport.rpc.EndpointCarrier;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.LinkedHashSet;
@@ -27,8 +27,8 @@ final class Link {
   private boolean cut;
   private long cloggedUntilNanos;
   private long blockedSinceNanos;
-  private final Capacity own = new Capacity(BITS_PER_SECOND);
-  private Geography.Route route;
+  private final SharedBandwidth own = new SharedBandwidth(BITS_PER_SECOND);
+  private SimZoneTopology.Route route;
 
   /** The time at which the last frame of a connection has passed all capacities. */
   private long passedNanos;
@@ -60,7 +60,7 @@ final class Link {
     return options;
   }
 
-  void route(Geography.Route route) {
+  void route(SimZoneTopology.Route route) {
     this.route = route;
   }
 
@@ -75,7 +75,7 @@ final class Link {
   /** The bytes that the way between two zones holds. They no longer wait at their sender. */
   long travellingBytes() {
     long bytes = own.bytesIn(route.distanceNanos());
-    for (Capacity capacity : route.shared()) {
+    for (SharedBandwidth capacity : route.shared()) {
       bytes = Math.min(bytes, capacity.bytesIn(route.distanceNanos()));
     }
     return bytes;
@@ -114,7 +114,7 @@ final class Link {
 
   /** When a segment of a connection that leaves now arrives, sent again until it does. */
   long streamArrivalNanos(long nowNanos, int bytes) {
-    long slowNanos = Math.max(nowNanos, passedNanos) + Carrier.SLOW_FRAME_NANOS;
+    long slowNanos = Math.max(nowNanos, passedNanos) + EndpointCarrier.SLOW_FRAME_NANOS;
     passedNanos = transferNanos(nowNanos, bytes, passedNanos);
     if (passedNanos > slowNanos) {
       dropArrivedFrames(nowNanos);
@@ -178,7 +178,7 @@ final class Link {
     sentBytes += bytes;
     long nanos = Math.max(earlierNanos, own.pass(nowNanos, bytes));
     boolean overtakes = bytes <= PACKET_BYTES && earlierNanos <= nowNanos;
-    for (Capacity capacity : route.shared()) {
+    for (SharedBandwidth capacity : route.shared()) {
       long queuedNanos = capacity.pass(nowNanos, bytes);
       nanos = Math.max(nanos, overtakes ? nowNanos + capacity.nanosFor(bytes) : queuedNanos);
     }

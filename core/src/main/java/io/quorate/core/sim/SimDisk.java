@@ -36,7 +36,7 @@ public final class SimDisk {
   private final Runnable crasher;
   private SimFiles files;
   private final LocksHeld locks = new LocksHeld();
-  private final Capacity medium = new Capacity(0);
+  private final SharedBandwidth medium = new SharedBandwidth(0);
   private long capacityBytes;
   private long calls;
   private long crashBeforeCall = -1;

@@ -9,9 +9,9 @@ import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
-import io.quorate.core.callback.OpenReplies;
+import io.quorate.core.callback.OpenReplyRegistry;
 import io.quorate.core.callback.OwnedComponents;
-import io.quorate.core.callback.Waits;
+import io.quorate.core.callback.BlockingWaitGuard;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.Datagrams;
 import io.quorate.core.transport.Transport;
@@ -38,8 +38,8 @@ final class SimEnvironment implements Environment {
   private final Faults faults;
   private final SimDatagrams datagrams;
   private final Metrics metrics = new MetricsRegistry();
-  private final Executor callbacks = new SimCallbacks(this);
-  private final Executor urgentCallbacks = new SimCallbacks(this);
+  private final Executor callbacks = new SimCallbackExecutor(this);
+  private final Executor urgentCallbacks = new SimCallbackExecutor(this);
   private final OwnedComponents components = new OwnedComponents();
   private SimTransport transport;
   private boolean alive = true;
@@ -54,7 +54,7 @@ final class SimEnvironment implements Environment {
     this.storage = node.disk().storage(this::requireAlive);
     this.faults = new ChaosFaults(simulation, stream("buggify"));
     this.datagrams = new SimDatagrams(this);
-    components.shared(Waits.class, () -> new Waits(simulation::waitProblem));
+    components.shared(BlockingWaitGuard.class, () -> new BlockingWaitGuard(simulation::waitProblem));
   }
 
   Simulation simulation() {
@@ -254,7 +254,7 @@ final class SimEnvironment implements Environment {
       }
       die(false);
       node.disk().releaseLocks();
-      OpenReplies.of(this).close(self());
+      OpenReplyRegistry.of(this).close(self());
       ended.complete(null);
     }
   }

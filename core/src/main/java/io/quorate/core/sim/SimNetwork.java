@@ -27,7 +27,7 @@ public final class SimNetwork {
   private final TreeMap<String, SimNode<?>> hosts = new TreeMap<>();
   private final TreeMap<String, List<NodeId>> names = new TreeMap<>();
   private final Set<Connection> connections = new LinkedHashSet<>();
-  private final Geography geography = new Geography();
+  private final SimZoneTopology geography = new SimZoneTopology();
   private NetworkOptions options;
 
   SimNetwork(Simulation simulation, NetworkOptions options) {

@@ -4,13 +4,13 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.Text;
 import io.quorate.core.callback.NoServiceException;
-import io.quorate.core.identity.Identity;
+import io.quorate.core.identity.ClusterIdentityGate;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Transport;
 import io.quorate.core.transport.TransportLimits;
-import io.quorate.core.transport.rpc.ChecksPeers;
+import io.quorate.core.transport.rpc.PeerCheckingTransport;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
@@ -21,7 +21,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** The transport of one process: connections to its peers, and the services that it has opened. */
-final class SimTransport implements Transport, ChecksPeers {
+final class SimTransport implements Transport, PeerCheckingTransport {
   private static final Pattern SERVICE = Pattern.compile("[a-zA-Z0-9._-]{1,64}");
   private static final long MIN_BACKOFF_NANOS = 50_000_000;
   private static final long MAX_BACKOFF_NANOS = 1_000_000_000;
@@ -136,8 +136,8 @@ final class SimTransport implements Transport, ChecksPeers {
 
   /** The reason why the handshake with {@code called} fails; empty if it succeeds. */
   private String refusalBy(SimEnvironment called) {
-    Identity own = Identity.of(owner);
-    Identity other = Identity.of(called);
+    ClusterIdentityGate own = ClusterIdentityGate.of(owner);
+    ClusterIdentityGate other = ClusterIdentityGate.of(called);
     String refusal = other.refusal(self(), own.credentials(), true);
     return refusal.isEmpty() ? own.refusal(called.self(), other.credentials(), false) : refusal;
   }

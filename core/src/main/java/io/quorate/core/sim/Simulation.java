@@ -73,7 +73,7 @@ public final class Simulation implements AutoCloseable {
   private final Digest digest = new Digest();
   private final Probes probes = new Probes();
   private final SimNetwork network;
-  private final OneThread thread = new OneThread();
+  private final SimThreadGuard thread = new SimThreadGuard();
 
   private long timeNanos;
   private long elapsedNanos;
@@ -353,7 +353,7 @@ public final class Simulation implements AutoCloseable {
     enqueue(new Task(kind, owner, action), dueNanos);
   }
 
-  /** See {@link OneThread#require}. */
+  /** See {@link SimThreadGuard#require}. */
   void requireDriver() {
     thread.require();
   }

@@ -12,18 +12,18 @@ import java.util.TreeMap;
 
 /** Finds foreign nodes, and components that some or all members do not serve in two surveys. */
 final class ComponentRules {
-  private final Survey before;
-  private final Survey now;
-  private final List<Finding> findings = new ArrayList<>();
+  private final ClusterSurvey before;
+  private final ClusterSurvey now;
+  private final List<HealthFinding> findings = new ArrayList<>();
 
-  ComponentRules(Survey before, Survey now) {
+  ComponentRules(ClusterSurvey before, ClusterSurvey now) {
     this.before = before;
     this.now = now;
   }
 
-  List<Finding> findings() {
+  List<HealthFinding> findings() {
     checkForeign();
-    for (Gap gap : now.gaps()) {
+    for (ComponentCoverageGap gap : now.gaps()) {
       // Groups have findings of their own, with more causes.
       if (!gap.id().kind().equals("group")) {
         checkUnopened(gap);
@@ -36,7 +36,7 @@ final class ComponentRules {
   }
 
   /** The problems that components report themselves. Their remedies need a cluster that works. */
-  List<Finding> reported() {
+  List<HealthFinding> reported() {
     return now.up().stream()
         .flatMap(node -> node.parts().stream())
         .flatMap(part -> part.status().problems().stream())
@@ -45,8 +45,8 @@ final class ComponentRules {
   }
 
   private void noteUnopened(ComponentId id) {
-    Finding finding =
-        new Finding(
+    HealthFinding finding =
+        new HealthFinding(
             "The " + id.kind() + " " + id.name() + " is not open on any node that answers.",
             "Only the application can open it, so its data can be neither moved nor saved.",
             "Open it on all nodes.");
@@ -54,7 +54,7 @@ final class ComponentRules {
     findings.add(
         !now.silent().isEmpty()
             ? finding
-            : new Finding(
+            : new HealthFinding(
                     finding.problem(),
                     finding.cause(),
                     finding.remedy() + " If its data is no longer needed, delete it:")
@@ -62,21 +62,22 @@ final class ComponentRules {
   }
 
   /** A component that has not begun has no members, so it leaves no gap. */
-  private void checkPending(List<Part> parts) {
-    Part first = parts.get(0);
+  private void checkPending(List<ReportedComponent> parts) {
+    ReportedComponent first = parts.get(0);
     if (now.gap(first.id()).unopened().isEmpty()) {
       findings.add(
-          new Finding(
+          new HealthFinding(
               "The " + first.kind() + " " + first.name() + " has not begun.",
               "Only "
-                  + Words.names(parts.stream().map(Part::node).sorted().toList())
+                  + PhraseFormatter.names(
+                      parts.stream().map(ReportedComponent::node).sorted().toList())
                   + " have opened it.",
               "Open the same components on all nodes, or finish the update."));
     }
   }
 
   /** The nodes that are not ready. Other findings give better causes, if there are any. */
-  List<Finding> unready() {
+  List<HealthFinding> unready() {
     return now.up().stream().flatMap(node -> checkReady(node).stream()).toList();
   }
 
@@ -94,8 +95,10 @@ final class ComponentRules {
               .orElse(List.of());
       if (!copies.isEmpty()) {
         findings.add(
-            new Finding(
-                "Copies of this cluster's nodes are refused: " + Words.names(copies) + ".",
+            new HealthFinding(
+                "Copies of this cluster's nodes are refused: "
+                    + PhraseFormatter.names(copies)
+                    + ".",
                 "Each runs on a copy of its directory, such as a snapshot at a new address, or in a"
                     + " copy of the cluster that runs separately.",
                 "If the original is gone, stop the copy, delete its file cluster-lineage, and start"
@@ -105,8 +108,8 @@ final class ComponentRules {
     byCluster.forEach(
         (id, nodes) ->
             findings.add(
-                new Finding(
-                    "Nodes of another cluster are refused: " + Words.names(nodes) + ".",
+                new HealthFinding(
+                    "Nodes of another cluster are refused: " + PhraseFormatter.names(nodes) + ".",
                     "They belong to cluster "
                         + id
                         + ". They have its directories, copied directories or former addresses of"
@@ -115,14 +118,14 @@ final class ComponentRules {
                         + " them with their own or with empty directories.")));
   }
 
-  private void checkUnopened(Gap gap) {
+  private void checkUnopened(ComponentCoverageGap gap) {
     String component = gap.id().kind() + " " + gap.id().name();
     List<String> nodes = new ArrayList<>(gap.unopened());
     nodes.retainAll(before.gap(gap.id()).unopened());
     if (!nodes.isEmpty()) {
       findings.add(
-          new Finding(
-              "The " + component + " is not open on " + Words.names(nodes) + ".",
+          new HealthFinding(
+              "The " + component + " is not open on " + PhraseFormatter.names(nodes) + ".",
               (gap.outage() ? "It has no quorum. " : "")
                   + "The application does not open it on these members, or an update is adding it.",
               "Open the same components on all nodes, or finish the update."));
@@ -130,7 +133,7 @@ final class ComponentRules {
   }
 
   /** Names a component that does not serve on {@code node}. */
-  private Optional<Finding> checkReady(NodeStatus node) {
+  private Optional<HealthFinding> checkReady(NodeStatus node) {
     // A node that was silent in the first survey was not ready either.
     List<ComponentId> unready = new ArrayList<>(ProbeRules.notServing(node));
     if (before.isUp(node.name())) {
@@ -143,9 +146,9 @@ final class ComponentRules {
         .map(ComponentRules::notReady);
   }
 
-  private static Finding notReady(Part part) {
-    String reason = part.status().condition(Aspect.SERVING).message();
-    return new Finding(
+  private static HealthFinding notReady(ReportedComponent part) {
+    String reason = part.status().condition(HealthAspect.SERVING).message();
+    return new HealthFinding(
         "The " + part.kind() + " " + part.name() + " is not ready on " + part.node() + ".",
         reason.isEmpty() ? "The node does not have all its data yet." : reason,
         "Keep all nodes running, and wait. If this persists, read the log of " + part.node() + ".");
@@ -155,7 +158,7 @@ final class ComponentRules {
   List<String> warnings() {
     Map<String, List<String>> groupsByZone = new TreeMap<>();
     boolean spread = now.up().stream().map(NodeStatus::zone).distinct().count() > 1;
-    for (Group group : now.groups()) {
+    for (ReportedRaftGroup group : now.groups()) {
       Map<String, Integer> voters = new TreeMap<>();
       group
           .voters()
@@ -170,7 +173,7 @@ final class ComponentRules {
     List<String> warnings = new ArrayList<>(openAccess());
     warnings.addAll(missingGrants());
 
-    now.group(Kinds.COORDINATION_GROUP.name())
+    now.group(ComponentKinds.COORDINATION_GROUP.name())
         .filter(group -> group.members().size() == 2)
         .ifPresent(
             group -> warnings.add("With two nodes, the cluster survives no failure. Add a third."));
@@ -181,7 +184,7 @@ final class ComponentRules {
                 warnings.add(
                     id
                         + " is dropped, but still has files on "
-                        + Words.names(entry.holders())
+                        + PhraseFormatter.names(entry.holders())
                         + ".");
               }
             });
@@ -191,7 +194,7 @@ final class ComponentRules {
                 "Without zone "
                     + each.getKey()
                     + ", there would be no majority for "
-                    + Words.names(each.getValue())
+                    + PhraseFormatter.names(each.getValue())
                     + ". Use three zones with equally many nodes.")
         .forEach(warnings::add);
     return warnings;
@@ -200,7 +203,7 @@ final class ComponentRules {
   private List<String> missingGrants() {
     return now.ofKind("topics").stream()
         .flatMap(List::stream)
-        .flatMap(part -> part.detail(Detail.Topics.class).stream())
+        .flatMap(part -> part.detail(ComponentDetail.Topics.class).stream())
         .flatMap(topics -> topics.missingGrants().stream())
         .distinct()
         .map(
@@ -221,7 +224,7 @@ final class ComponentRules {
         ? List.of()
         : List.of(
             "Every admitted peer may read and write all data on "
-                + Words.names(open)
+                + PhraseFormatter.names(open)
                 + ", and may add itself as a node. A file of rights limits that.");
   }
 }

@@ -13,50 +13,50 @@ final class GroupRules {
   private static final String GROUPS = "{groups}";
 
   private static final List<String> CLUSTER_GROUPS =
-      List.of(Kinds.COORDINATION_GROUP.name(), "quorate-topics");
+      List.of(ComponentKinds.COORDINATION_GROUP.name(), "quorate-topics");
 
-  private final Survey before;
-  private final Survey now;
-  private final Map<Finding, List<String>> found = new LinkedHashMap<>();
+  private final ClusterSurvey before;
+  private final ClusterSurvey now;
+  private final Map<HealthFinding, List<String>> found = new LinkedHashMap<>();
 
   /** The groups without a majority, by the node that has the most of their logs. */
-  private final Map<String, List<Group>> lost = new TreeMap<>();
+  private final Map<String, List<ReportedRaftGroup>> lost = new TreeMap<>();
 
-  GroupRules(Survey before, Survey now) {
+  GroupRules(ClusterSurvey before, ClusterSurvey now) {
     this.before = before;
     this.now = now;
   }
 
-  List<Finding> findings() {
-    for (Group group : now.groups()) {
+  List<HealthFinding> findings() {
+    for (ReportedRaftGroup group : now.groups()) {
       before.group(group.name()).ifPresent(earlier -> check(earlier, group));
     }
     now.ofKind("sharded").forEach(parts -> checkShards(parts.get(0)));
-    List<Finding> findings = new ArrayList<>();
+    List<HealthFinding> findings = new ArrayList<>();
     lost.forEach((survivor, groups) -> findings.add(majorityLost(survivor, groups)));
     found.forEach(
         (finding, groups) ->
             findings.add(
-                new Finding(
-                    finding.problem().replace(GROUPS, Words.names(groups)),
+                new HealthFinding(
+                    finding.problem().replace(GROUPS, PhraseFormatter.names(groups)),
                     finding.cause(),
                     finding.remedy(),
                     finding.command())));
     return findings;
   }
 
-  private void add(String group, Finding finding) {
+  private void add(String group, HealthFinding finding) {
     found.computeIfAbsent(finding, first -> new ArrayList<>()).add(group);
   }
 
-  private void check(Group earlier, Group group) {
-    for (Part replica : group.replicas()) {
+  private void check(ReportedRaftGroup earlier, ReportedRaftGroup group) {
+    for (ReportedComponent replica : group.replicas()) {
       if (replica.status().failure().isPresent()) {
         add(group.name(), stopped(group, replica));
-      } else if (Group.hangs(replica)) {
+      } else if (ReportedRaftGroup.hangs(replica)) {
         add(
             group.name(),
-            new Finding(
+            new HealthFinding(
                 replica.node() + " stores no writes of " + GROUPS + ".",
                 "Its disk has not answered for seconds, or is full.",
                 "Check the disk of " + replica.node() + ", or replace the node."));
@@ -73,7 +73,7 @@ final class GroupRules {
     } else if (leaders(group) > 1 && leaders(earlier) > 1) {
       add(
           group.name(),
-          new Finding(
+          new HealthFinding(
               "Two nodes lead " + GROUPS + ".",
               "Nodes with directories from before a recovery form a second cluster.",
               "Stop these nodes, and start them with empty directories."));
@@ -82,7 +82,7 @@ final class GroupRules {
       if (awaitsVoters(group)) {
         add(
             group.name(),
-            new Finding(
+            new HealthFinding(
                 "Only " + group.voters().get(0) + " votes in " + GROUPS + ".",
                 "The other members have not been promoted yet, as after a recovery.",
                 "Keep all nodes running, and wait."));
@@ -91,56 +91,56 @@ final class GroupRules {
   }
 
   /** A cluster never leaves its own groups with one voter among three members by choice. */
-  private boolean awaitsVoters(Group group) {
+  private boolean awaitsVoters(ReportedRaftGroup group) {
     return CLUSTER_GROUPS.contains(group.name())
-        && !now.parts(Kinds.CLUSTER).isEmpty()
+        && !now.parts(ComponentKinds.CLUSTER).isEmpty()
         && group.voters().size() == 1
         && group.members().stream().filter(now::isUp).count() >= 3;
   }
 
-  private static boolean isStopped(Group group) {
+  private static boolean isStopped(ReportedRaftGroup group) {
     return group.replicas().stream().allMatch(part -> part.status().failure().isPresent());
   }
 
-  private static long leaders(Group group) {
+  private static long leaders(ReportedRaftGroup group) {
     return group.replicas().stream().filter(part -> part.replica().leads()).count();
   }
 
   /** Among equal logs the first name wins, so that one command covers many groups. */
-  private static String survivorOf(Group group) {
-    Detail.Replica newest = group.newest().replica();
+  private static String survivorOf(ReportedRaftGroup group) {
+    ComponentDetail.Replica newest = group.newest().replica();
     return group.replicas().stream()
         .filter(part -> part.replica().lastTerm() == newest.lastTerm())
         .filter(part -> part.replica().lastIndex() == newest.lastIndex())
-        .map(Part::node)
+        .map(ReportedComponent::node)
         .min(String::compareTo)
         .orElseThrow();
   }
 
-  private void check(Group earlier, Group group, String node) {
-    Optional<Part> replica = group.on(node);
+  private void check(ReportedRaftGroup earlier, ReportedRaftGroup group, String node) {
+    Optional<ReportedComponent> replica = group.on(node);
     if (replica.isEmpty()) {
       if (before.isUp(node) && earlier.on(node).isEmpty()) {
         add(
             group.name(),
-            new Finding(
+            new HealthFinding(
                 node + " has not opened " + GROUPS + ".",
                 "It is a member, but its application does not use these groups, or is starting.",
                 "Open the same components on all nodes."));
       }
       return;
     }
-    Detail.Replica report = replica.get().replica();
-    Optional<Part> former = earlier.on(node);
+    ComponentDetail.Replica report = replica.get().replica();
+    Optional<ReportedComponent> former = earlier.on(node);
     if (report.driver().isEmpty()
-        || !replica.get().status().is(Aspect.RUNNING)
+        || !replica.get().status().is(HealthAspect.RUNNING)
         || former.isEmpty()) {
       return;
     }
     if (report.obstacle().isPresent()) {
       add(
           group.name(),
-          new Finding(
+          new HealthFinding(
               node + " cannot lead " + GROUPS + ".",
               report.obstacle().get(),
               "Check the disk of " + node + ": free space, delete data, or replace the node."));
@@ -150,50 +150,50 @@ final class GroupRules {
     }
   }
 
-  private static boolean isCutOff(Detail.Replica replica) {
+  private static boolean isCutOff(ComponentDetail.Replica replica) {
     return replica.driver().isPresent() && replica.leader().isEmpty();
   }
 
-  private static Finding behind(Part earlier, Part replica) {
+  private static HealthFinding behind(ReportedComponent earlier, ReportedComponent replica) {
     String node = replica.node();
     String problem = node + " is behind in " + GROUPS + ".";
     if (replica.replica().leader().isEmpty()) {
-      return new Finding(
+      return new HealthFinding(
           problem, "It does not hear the leader.", "Repair the links of " + node + ".");
     }
     return replica.replica().appliedIndex() > earlier.replica().appliedIndex()
-        ? new Finding(
+        ? new HealthFinding(
             problem,
             "It is catching up, or is slower than the writes.",
             "If this persists, check its disk, its links and its CPU.")
-        : new Finding(
+        : new HealthFinding(
             problem,
             "It applies nothing: it receives a snapshot, or its disk, link or state machine hangs.",
             "If this persists, take a thread dump of " + node + ", and restart it.");
   }
 
-  private static Finding stopped(Group group, Part replica) {
-    return new Finding(
+  private static HealthFinding stopped(ReportedRaftGroup group, ReportedComponent replica) {
+    return new HealthFinding(
         replica.node() + " has stopped in " + GROUPS + ".",
         replica.status().failure().orElseThrow().replaceFirst("^\\Q" + group.name() + "\\E: ", ""),
         "Restart " + replica.node() + ". If its disk is broken, start it with an empty directory.");
   }
 
-  private Finding notBegun() {
+  private HealthFinding notBegun() {
     List<String> silent = now.silent();
     return silent.isEmpty()
-        ? new Finding(
+        ? new HealthFinding(
             "No node has data of " + GROUPS + ".",
             "Too few nodes have opened these groups, or the nodes name different founders.",
             "Run all nodes with the same components and founders.")
-        : new Finding(
+        : new HealthFinding(
             "No node that answers has data of " + GROUPS + ".",
             "A new cluster begins once its founders run, and an existing one needs its disks.",
-            "Start " + Words.names(silent) + ".");
+            "Start " + PhraseFormatter.names(silent) + ".");
   }
 
-  private static Finding leaderless(Group group) {
-    return new Finding(
+  private static HealthFinding leaderless(ReportedRaftGroup group) {
+    return new HealthFinding(
         "There is no leader for " + GROUPS + ".",
         group.replicas().stream()
             .filter(part -> part.replica().obstacle().isPresent())
@@ -203,10 +203,10 @@ final class GroupRules {
         "Check the disks of the voters, and the links between them.");
   }
 
-  private Finding majorityLost(String survivor, List<Group> groups) {
+  private HealthFinding majorityLost(String survivor, List<ReportedRaftGroup> groups) {
     List<String> missing =
         groups.stream().flatMap(group -> group.missing().stream()).distinct().sorted().toList();
-    List<String> names = groups.stream().map(Group::name).toList();
+    List<String> names = groups.stream().map(ReportedRaftGroup::name).toList();
     List<String> command = new ArrayList<>(List.of("recover", now.directoryOf(survivor)));
     boolean all =
         now.groups().stream()
@@ -215,10 +215,10 @@ final class GroupRules {
     if (!all) {
       command.addAll(List.of("--group", String.join(",", names)));
     }
-    return new Finding(
-            "There is no majority for " + Words.names(names) + ".",
+    return new HealthFinding(
+            "There is no majority for " + PhraseFormatter.names(names) + ".",
             "These voters are silent, have stopped or have lost their data: "
-                + Words.names(missing)
+                + PhraseFormatter.names(missing)
                 + ".",
             "Start them with their directories. Only if these are lost for good: stop "
                 + survivor
@@ -226,17 +226,21 @@ final class GroupRules {
         .run(command.toArray(String[]::new));
   }
 
-  private void checkShards(Part store) {
+  private void checkShards(ReportedComponent store) {
     for (int shard = 0;
-        shard < store.detail(Detail.Shards.class).map(Detail.Shards::shards).orElse(0L);
+        shard
+            < store
+                .detail(ComponentDetail.Shards.class)
+                .map(ComponentDetail.Shards::shards)
+                .orElse(0L);
         shard++) {
       String name = store.name() + "." + shard;
-      if (now.group(name).filter(Group::hasLog).isEmpty()
-          && before.group(name).filter(Group::hasLog).isEmpty()
+      if (now.group(name).filter(ReportedRaftGroup::hasLog).isEmpty()
+          && before.group(name).filter(ReportedRaftGroup::hasLog).isEmpty()
           && now.older().isEmpty()) {
         add(
             name,
-            new Finding(
+            new HealthFinding(
                 "No node that answers has the shards " + GROUPS + ".",
                 "All their replicas are silent, or have lost their data.",
                 "Start these nodes with their directories, or restore a backup into a new"

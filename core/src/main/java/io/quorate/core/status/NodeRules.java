@@ -17,25 +17,25 @@ final class NodeRules {
   /** Far more than the time that the reports of one survey are apart. */
   private static final Duration MAX_CLOCK_OFFSET = Duration.ofSeconds(10);
 
-  private final Survey before;
-  private final Survey now;
+  private final ClusterSurvey before;
+  private final ClusterSurvey now;
   private final long nowMillis;
-  private final List<Finding> findings = new ArrayList<>();
+  private final List<HealthFinding> findings = new ArrayList<>();
 
-  NodeRules(Survey before, Survey now, long nowMillis) {
+  NodeRules(ClusterSurvey before, ClusterSurvey now, long nowMillis) {
     this.before = before;
     this.now = now;
     this.nowMillis = nowMillis;
   }
 
-  List<Finding> findings() {
+  List<HealthFinding> findings() {
     now.nodes().stream().filter(this::staysSilent).forEach(this::silent);
     now.up().forEach(this::checkCertificate);
     checkClocks();
     now.ofKind("list").forEach(parts -> checkList(now.best(parts)));
     now.ofKind("quorum").forEach(this::checkQuorum);
     now.ofKind("coordination").forEach(this::checkJobs);
-    for (List<Part> parts : now.components(any -> true)) {
+    for (List<ReportedComponent> parts : now.components(any -> true)) {
       parts.forEach(this::checkPart);
     }
     return findings;
@@ -49,15 +49,15 @@ final class NodeRules {
 
   private void silent(NodeStatus report) {
     String node = report.name();
-    Finding finding =
-        new Finding(
+    HealthFinding finding =
+        new HealthFinding(
             node + " does not answer.",
             "It is down, frozen or cut off: " + report.reason(),
             "Start " + node + ", or repair its links.");
     Optional<String> predecessor = leavingNode();
     if (predecessor.isPresent() && listed().contains(node)) {
       findings.add(
-          new Finding(
+          new HealthFinding(
                   finding.problem(),
                   finding.cause(),
                   finding.remedy()
@@ -68,10 +68,11 @@ final class NodeRules {
       return;
     }
     boolean removable =
-        !now.ofKind("list").isEmpty() && now.groups().stream().allMatch(Group::hasQuorum);
+        !now.ofKind("list").isEmpty()
+            && now.groups().stream().allMatch(ReportedRaftGroup::hasQuorum);
     findings.add(
         removable
-            ? new Finding(
+            ? new HealthFinding(
                     finding.problem(),
                     finding.cause(),
                     finding.remedy() + " If it is gone for good, replace it, or remove it:")
@@ -85,8 +86,8 @@ final class NodeRules {
         .map(now::best)
         .filter(
             list ->
-                list.detail(Detail.Membership.class)
-                    .filter(Detail.Membership::changing)
+                list.detail(ComponentDetail.Membership.class)
+                    .filter(ComponentDetail.Membership::changing)
                     .isPresent())
         .flatMap(list -> list.status().members().stream())
         .toList();
@@ -95,7 +96,7 @@ final class NodeRules {
   /** A node that runs, and is still in the list's group although it is no longer listed. */
   private Optional<String> leavingNode() {
     List<String> listed = listed();
-    return now.group(Kinds.COORDINATION_GROUP.name()).stream()
+    return now.group(ComponentKinds.COORDINATION_GROUP.name()).stream()
         .flatMap(group -> group.members().stream())
         .filter(node -> !listed.isEmpty() && !listed.contains(node) && now.isUp(node))
         .findFirst();
@@ -106,7 +107,7 @@ final class NodeRules {
     if (expiryMillis.isPresent()
         && expiryMillis.get() - nowMillis < CERTIFICATE_WARNING.toMillis()) {
       findings.add(
-          new Finding(
+          new HealthFinding(
               "The certificate of " + node.name() + " expires soon.",
               "It is valid until " + Instant.ofEpochMilli(expiryMillis.get()) + ".",
               "Replace its files; the node reloads them within a minute."));
@@ -125,7 +126,7 @@ final class NodeRules {
       long offset = clocks.get(node) - sorted.get(sorted.size() / 2);
       if (Math.abs(offset) > MAX_CLOCK_OFFSET.toMillis()) {
         findings.add(
-            new Finding(
+            new HealthFinding(
                 "The clock of " + node + " is wrong.",
                 "It is "
                     + Math.round(Math.abs(offset) / 1_000.0)
@@ -136,15 +137,15 @@ final class NodeRules {
     }
   }
 
-  private void checkList(Part list) {
+  private void checkList(ReportedComponent list) {
     String problem =
-        list.detail(Detail.Membership.class)
-            .filter(Detail.Membership::changing)
-            .map(Detail.Membership::problem)
+        list.detail(ComponentDetail.Membership.class)
+            .filter(ComponentDetail.Membership::changing)
+            .map(ComponentDetail.Membership::problem)
             .orElse("");
     if (!problem.isEmpty()) {
       findings.add(
-          new Finding(
+          new HealthFinding(
               "A change of the nodes is not complete.",
               problem,
               "The change continues by itself. If this persists, mend its cause, or undo it with"
@@ -154,17 +155,17 @@ final class NodeRules {
   }
 
   /** Returns whether keys wait for a quorum that silent nodes and new disks cannot form. */
-  private boolean checkLoss(List<Part> parts) {
+  private boolean checkLoss(List<ReportedComponent> parts) {
     List<String> silent = now.silentMembers(parts);
     boolean stuck =
         parts.stream().anyMatch(part -> persists(part, status -> isStuck(status, silent.size())));
     if (stuck && !silent.isEmpty()) {
       String store = parts.get(0).name();
       findings.add(
-          new Finding(
+          new HealthFinding(
                   "Keys of " + store + " cannot reach their new replicas.",
                   "Most of their replicas are silent, or have new disks. Silent: "
-                      + Words.names(silent)
+                      + PhraseFormatter.names(silent)
                       + ".",
                   "Start these nodes. If they are gone for good, give up the writes that only they"
                       + " have:")
@@ -173,27 +174,27 @@ final class NodeRules {
     return stuck && !silent.isEmpty();
   }
 
-  private static boolean isStuck(Status status, int silent) {
-    return status.detail() instanceof Detail.Quorum quorum
+  private static boolean isStuck(ComponentStatus status, int silent) {
+    return status.detail() instanceof ComponentDetail.Quorum quorum
         && (quorum.lacksSources() || quorum.moving() && silent > status.spare().orElse(0L));
   }
 
-  private void checkQuorum(List<Part> parts) {
+  private void checkQuorum(List<ReportedComponent> parts) {
     if (checkLoss(parts)) {
       return;
     }
     List<String> waiting =
         parts.stream()
-            .filter(part -> persists(part, status -> status.isNot(Aspect.CAUGHT_UP)))
-            .map(Part::node)
+            .filter(part -> persists(part, status -> status.isNot(HealthAspect.CAUGHT_UP)))
+            .map(ReportedComponent::node)
             .toList();
     if (waiting.isEmpty()) {
       return;
     }
     String store = parts.get(0).name();
-    Finding finding =
-        new Finding(
-            "Store " + store + " has not caught up on " + Words.names(waiting) + ".",
+    HealthFinding finding =
+        new HealthFinding(
+            "Store " + store + " has not caught up on " + PhraseFormatter.names(waiting) + ".",
             "A replica with a new disk serves once it has synced with enough intact replicas.",
             "Start all nodes, and wait.");
     // A node that the placement does not include yet has lost nothing.
@@ -205,7 +206,7 @@ final class NodeRules {
             .count();
     findings.add(
         replicas > parts.get(0).status().spare().orElse(0L)
-            ? new Finding(
+            ? new HealthFinding(
                     finding.problem(),
                     finding.cause(),
                     "Start all nodes. If several disks are lost for good, give up their writes:")
@@ -213,12 +214,14 @@ final class NodeRules {
             : finding);
   }
 
-  private void checkJobs(List<Part> parts) {
-    record LastRun(String node, Detail.Run run) {}
+  private void checkJobs(List<ReportedComponent> parts) {
+    record LastRun(String node, ComponentDetail.Run run) {}
     Map<String, LastRun> latest = new TreeMap<>();
-    for (Part part : parts) {
-      for (Detail.Run run :
-          part.detail(Detail.DailyJobs.class).map(Detail.DailyJobs::runs).orElse(List.of())) {
+    for (ReportedComponent part : parts) {
+      for (ComponentDetail.Run run :
+          part.detail(ComponentDetail.DailyJobs.class)
+              .map(ComponentDetail.DailyJobs::runs)
+              .orElse(List.of())) {
         latest.merge(
             run.job(),
             new LastRun(part.node(), run),
@@ -228,7 +231,7 @@ final class NodeRules {
     for (LastRun last : latest.values()) {
       if (last.run.failed()) {
         findings.add(
-            new Finding(
+            new HealthFinding(
                 "The daily job " + last.run.job() + " has failed.",
                 "Its last run threw an exception on " + last.node + ".",
                 "Find \"daily job failed\" in that node's log. The run is not repeated."));
@@ -236,17 +239,17 @@ final class NodeRules {
     }
   }
 
-  private void checkPart(Part part) {
+  private void checkPart(ReportedComponent part) {
     String where = part.kind() + " " + part.name() + " on " + part.node();
     if (persists(part, status -> status.unreported().isPresent())) {
       findings.add(
-          new Finding(
+          new HealthFinding(
               "There is no report of " + where + ".",
               part.status().unreported().orElseThrow(),
               "Check the disk and the CPU of " + part.node() + ", and take a thread dump."));
-    } else if (persists(part, status -> status.isNot(Aspect.WRITABLE))) {
+    } else if (persists(part, status -> status.isNot(HealthAspect.WRITABLE))) {
       findings.add(
-          new Finding(
+          new HealthFinding(
               "No writes reach " + where + ".",
               "Its disk is full, or has failed.",
               "Free space on " + part.node() + "; after a failure, restart it."));
@@ -254,7 +257,7 @@ final class NodeRules {
         && part.status().failure().isPresent()
         && !repeatsFailure(part)) {
       findings.add(
-          new Finding(
+          new HealthFinding(
               "The " + where + " has stopped.",
               part.status().failure().orElseThrow(),
               "Restart " + part.node() + "."));
@@ -262,12 +265,13 @@ final class NodeRules {
   }
 
   /** The cluster fails with any of its components, which then has the better report. */
-  private boolean repeatsFailure(Part part) {
-    return part.id().equals(Kinds.CLUSTER) && Judge.stopped(now.node(part.node())).size() > 1;
+  private boolean repeatsFailure(ReportedComponent part) {
+    return part.id().equals(ComponentKinds.CLUSTER)
+        && HealthEvaluator.stopped(now.node(part.node())).size() > 1;
   }
 
   /** Returns whether both reports of a component on a node pass {@code test}. */
-  private boolean persists(Part part, Predicate<Status> test) {
+  private boolean persists(ReportedComponent part, Predicate<ComponentStatus> test) {
     return test.test(part.status())
         && before.parts(part.id()).stream()
             .anyMatch(earlier -> earlier.node().equals(part.node()) && test.test(earlier.status()));

@@ -18,7 +18,7 @@ public record NodeStatus(
     State state,
     String reason,
     Optional<Host> host,
-    List<Part> parts,
+    List<ReportedComponent> parts,
     Map<String, Object> fields) {
   /** The outcome of a request for a node's report. */
   public enum State {
@@ -67,25 +67,25 @@ public record NodeStatus(
     return host.flatMap(Host::cluster);
   }
 
-  public Optional<Part> part(ComponentId id) {
+  public Optional<ReportedComponent> part(ComponentId id) {
     return parts.stream().filter(part -> part.id().equals(id)).findFirst();
   }
 
   /** Empty for a node without a {@code Cluster}, or without a report of it. */
-  public Optional<Detail.Cluster> membership() {
-    return part(Kinds.CLUSTER).flatMap(part -> part.detail(Detail.Cluster.class));
+  public Optional<ComponentDetail.Cluster> membership() {
+    return part(ComponentKinds.CLUSTER).flatMap(part -> part.detail(ComponentDetail.Cluster.class));
   }
 
   /** The entries that the application has not opened; none for an earlier release. */
-  public Detail.Closed closed() {
-    return membership().map(Detail.Cluster::closed).orElse(Detail.Closed.NONE);
+  public ComponentDetail.Closed closed() {
+    return membership().map(ComponentDetail.Cluster::closed).orElse(ComponentDetail.Closed.NONE);
   }
 
   /** Returns whether the node has opened {@code id}, or the store of this shard, by itself. */
   public boolean maintains(ComponentId id) {
     List<ComponentId> maintained = closed().maintained();
     return maintained.contains(id)
-        || id.kind().equals("group") && maintained.contains(Kinds.storeOfShard(id));
+        || id.kind().equals("group") && maintained.contains(ComponentKinds.storeOfShard(id));
   }
 
   /**

@@ -17,9 +17,9 @@ record StopRules(String node) {
   private static final List<String> HANDING_OFF =
       List.of("quorum", "eventual", "merging", "checkpoints");
 
-  List<String> risks(Survey survey) {
+  List<String> risks(ClusterSurvey survey) {
     List<String> reasons = new ArrayList<>(groupsAtRisk(survey));
-    for (List<Part> parts : survey.ofKind("quorum")) {
+    for (List<ReportedComponent> parts : survey.ofKind("quorum")) {
       if (matters(survey, parts)) {
         addKeysAtRisk(survey, parts, reasons);
       }
@@ -28,17 +28,17 @@ record StopRules(String node) {
     return reasons;
   }
 
-  /** See {@link Judge#handoffRisks}. */
-  List<String> handoffRisks(Survey survey, NodeStatus answer) {
+  /** See {@link HealthEvaluator#handoffRisks}. */
+  List<String> handoffRisks(ClusterSurvey survey, NodeStatus answer) {
     List<String> reasons = new ArrayList<>();
-    Optional<SortedMap<String, String>> failures = StatusCodec.handoff(answer);
-    for (List<Part> parts :
+    Optional<SortedMap<String, String>> failures = StatusReportCodec.handoff(answer);
+    for (List<ReportedComponent> parts :
         survey.components(part -> !List.of("group", "cluster", "sharded").contains(part.kind()))) {
-      Part first = parts.get(0);
+      ReportedComponent first = parts.get(0);
       if (!matters(survey, parts)) {
         continue;
       } else if (answer.state() == NodeStatus.State.SILENT) {
-        if (Kinds.WEAK.contains(first.kind()) && first.status().members().contains(node)) {
+        if (ComponentKinds.WEAK.contains(first.kind()) && first.status().members().contains(node)) {
           reasons.add(node + " may have the only copy of writes to " + first.title() + ".");
         }
       } else if (failures.isPresent() && failures.get().containsKey(first.title())) {
@@ -60,8 +60,8 @@ record StopRules(String node) {
     return reasons;
   }
 
-  /** See {@link Judge#stopWarnings}. */
-  List<String> warnings(Survey survey, NodeStatus answer) {
+  /** See {@link HealthEvaluator#stopWarnings}. */
+  List<String> warnings(ClusterSurvey survey, NodeStatus answer) {
     List<String> warnings = new ArrayList<>();
     List<ComponentId> closed =
         survey.entries().entrySet().stream()
@@ -73,13 +73,13 @@ record StopRules(String node) {
     if (answer.isUp() && !closed.isEmpty()) {
       warnings.add(
           "This does not cover "
-              + Words.names(closed)
+              + PhraseFormatter.names(closed)
               + ", which the application leaves closed on some nodes. Keep the directory of "
               + node
               + " unless you drop that data.");
     }
-    if (StatusCodec.handoff(answer).isEmpty()
-        && answer.parts().stream().anyMatch(part -> Kinds.WEAK.contains(part.kind()))) {
+    if (StatusReportCodec.handoff(answer).isEmpty()
+        && answer.parts().stream().anyMatch(part -> ComponentKinds.WEAK.contains(part.kind()))) {
       warnings.add(
           node
               + " runs an earlier release, and cannot prove that other nodes have its writes. Keep"
@@ -92,14 +92,15 @@ record StopRules(String node) {
    * A component loses nothing with a node that has not opened it, or before it has begun. A
    * deployment that closes a component can only end without its quorum.
    */
-  private boolean matters(Survey survey, List<Part> parts) {
+  private boolean matters(ClusterSurvey survey, List<ReportedComponent> parts) {
     return !survey.isPending(parts.get(0).title())
         && !survey.isRetired(parts.get(0).id())
         && (!survey.isUp(node) || parts.stream().anyMatch(part -> part.node().equals(node)));
   }
 
   /** Without a handoff, a member that is still fetching its data may need this node's copy. */
-  private void addUnreadyMembers(Survey survey, Part component, List<String> reasons) {
+  private void addUnreadyMembers(
+      ClusterSurvey survey, ReportedComponent component, List<String> reasons) {
     List<String> unready = survey.gap(component.id()).unready();
     if (!unready.isEmpty() && !unready.contains(node) && survey.isUp(node)) {
       reasons.add(
@@ -108,13 +109,13 @@ record StopRules(String node) {
               + " "
               + component.name()
               + " is not ready on "
-              + Words.names(unready)
+              + PhraseFormatter.names(unready)
               + ".");
     }
   }
 
   /** Data that cannot be examined may be at risk. */
-  private void addUnknown(Survey survey, List<String> reasons) {
+  private void addUnknown(ClusterSurvey survey, List<String> reasons) {
     if (survey.isEmpty()) {
       reasons.add("No node has opened a component yet.");
     }
@@ -122,22 +123,25 @@ record StopRules(String node) {
         survey.components(part -> List.of("group", "quorum").contains(part.kind())).stream()
             .flatMap(List::stream)
             .filter(part -> part.status().unreported().isPresent())
-            .map(Part::node)
+            .map(ReportedComponent::node)
             .distinct()
             .toList();
     if (!late.isEmpty()) {
-      reasons.add("The reports of " + Words.names(late) + " are incomplete; try again.");
+      reasons.add("The reports of " + PhraseFormatter.names(late) + " are incomplete; try again.");
     }
     List<String> silent = survey.silent().stream().filter(other -> !other.equals(node)).toList();
     if (survey.isOlder(node) && !silent.isEmpty()) {
       reasons.add(
-          node + " runs an older release, and may share data with " + Words.names(silent) + ".");
+          node
+              + " runs an older release, and may share data with "
+              + PhraseFormatter.names(silent)
+              + ".");
     }
   }
 
-  private List<String> groupsAtRisk(Survey survey) {
+  private List<String> groupsAtRisk(ClusterSurvey survey) {
     Map<String, List<String>> byCause = new TreeMap<>();
-    for (Group group : survey.groups()) {
+    for (ReportedRaftGroup group : survey.groups()) {
       boolean votes =
           group.voters().contains(node) || group.newest().replica().outgoing().contains(node);
       // A learner may have to replace a voter, and cannot become ready again without a majority.
@@ -151,21 +155,24 @@ record StopRules(String node) {
     return byCause.entrySet().stream()
         .map(
             each ->
-                Words.names(each.getValue()) + " would have no majority: " + each.getKey() + ".")
+                PhraseFormatter.names(each.getValue())
+                    + " would have no majority: "
+                    + each.getKey()
+                    + ".")
         .toList();
   }
 
-  private Optional<String> whyNoMajority(Survey survey, Group group) {
+  private Optional<String> whyNoMajority(ClusterSurvey survey, ReportedRaftGroup group) {
     if (!group.hasQuorumWithout(node)) {
       List<String> others = group.missing().stream().filter(each -> !each.equals(node)).toList();
       return Optional.of(
           others.isEmpty()
-              ? "there are only " + Words.count(group.voters().size(), "voter")
-              : Words.names(others) + " cannot vote");
+              ? "there are only " + PhraseFormatter.count(group.voters().size(), "voter")
+              : PhraseFormatter.names(others) + " cannot vote");
     }
     // A voter with a full disk still votes, but writes cannot rely on it.
     List<String> absent = new ArrayList<>(List.of(node));
-    for (Part part : group.replicas()) {
+    for (ReportedComponent part : group.replicas()) {
       Optional<String> obstacle = part.replica().obstacle().or(() -> replay(survey, group, part));
       if (obstacle.isPresent()) {
         absent.add(part.node());
@@ -178,7 +185,8 @@ record StopRules(String node) {
   }
 
   /** A replica that is not ready since its start, and lacks committed entries, serves nothing. */
-  private static Optional<String> replay(Survey survey, Group group, Part part) {
+  private static Optional<String> replay(
+      ClusterSurvey survey, ReportedRaftGroup group, ReportedComponent part) {
     return survey
         .node(part.node())
         .membership()
@@ -186,20 +194,22 @@ record StopRules(String node) {
         .map(starting -> "the state is still catching up");
   }
 
-  private void addKeysAtRisk(Survey survey, List<Part> parts, List<String> reasons) {
+  private void addKeysAtRisk(
+      ClusterSurvey survey, List<ReportedComponent> parts, List<String> reasons) {
     // A replica that is still opening knows no placement.
-    List<Part> placed = parts.stream().filter(part -> part.status().spare().isPresent()).toList();
+    List<ReportedComponent> placed =
+        parts.stream().filter(part -> part.status().spare().isPresent()).toList();
     if (placed.isEmpty()) {
       return;
     }
-    Status store = placed.get(0).status();
+    ComponentStatus store = placed.get(0).status();
     // A node without a report may share keys with any member.
     List<String> partners =
         placed.stream()
             .filter(part -> part.node().equals(node))
             .findFirst()
-            .flatMap(own -> own.detail(Detail.Quorum.class))
-            .map(Detail.Quorum::partners)
+            .flatMap(own -> own.detail(ComponentDetail.Quorum.class))
+            .map(ComponentDetail.Quorum::partners)
             .orElse(store.members());
     List<String> down =
         partners.stream()
@@ -213,20 +223,20 @@ record StopRules(String node) {
               + " would have no quorum: "
               + (down.isEmpty()
                   ? "they have too few replicas"
-                  : Words.names(down) + " cannot serve")
+                  : PhraseFormatter.names(down) + " cannot serve")
               + ".");
     }
   }
 
-  private static boolean serves(Part part, String node) {
+  private static boolean serves(ReportedComponent part, String node) {
     return part.node().equals(node)
-        && part.status().is(Aspect.RUNNING)
-        && part.status().is(Aspect.CAUGHT_UP)
-        && part.status().is(Aspect.WRITABLE);
+        && part.status().is(HealthAspect.RUNNING)
+        && part.status().is(HealthAspect.CAUGHT_UP)
+        && part.status().is(HealthAspect.WRITABLE);
   }
 
   /** Some voters that stay. They must reach each other, which no other node can tell. */
-  List<String> witnesses(Survey survey) {
+  List<String> witnesses(ClusterSurvey survey) {
     return survey.groups().stream()
         .filter(group -> group.voters().contains(node))
         .flatMap(group -> group.voters().stream())

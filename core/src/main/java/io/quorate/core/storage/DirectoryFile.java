@@ -24,7 +24,7 @@ final class DirectoryFile implements StorageFile {
   private final Set<FileChannel> open;
 
   /** Empty if the file is only read. */
-  private final Optional<OpenNames.Name> name;
+  private final Optional<OpenFileMonitor.Name> name;
 
   /** Takes itself out of {@code open} when it is closed. */
   DirectoryFile(String path, Path file, FileChannel channel, Set<FileChannel> open) {
@@ -36,7 +36,7 @@ final class DirectoryFile implements StorageFile {
       Path file,
       FileChannel channel,
       Set<FileChannel> open,
-      Optional<OpenNames.Name> name) {
+      Optional<OpenFileMonitor.Name> name) {
     this.name = name;
     this.path = path;
     this.file = file;
@@ -54,7 +54,7 @@ final class DirectoryFile implements StorageFile {
     try {
       return channel.size();
     } catch (IOException e) {
-      throw DirectoryFailure.reading("ask for the size of", file, e);
+      throw StorageFailureMapper.reading("ask for the size of", file, e);
     }
   }
 
@@ -73,7 +73,7 @@ final class DirectoryFile implements StorageFile {
       }
       return target.position() - before;
     } catch (IOException e) {
-      throw DirectoryFailure.reading(
+      throw StorageFailureMapper.reading(
           at("read", position + target.position() - before), file, e);
     } finally {
       target.limit(limit);
@@ -96,7 +96,7 @@ final class DirectoryFile implements StorageFile {
     } catch (NonWritableChannelException e) {
       throw toBeReadOnly("write");
     } catch (IOException e) {
-      throw DirectoryFailure.changing(
+      throw StorageFailureMapper.changing(
           at("write", position + source.position() - before), file, e);
     } finally {
       source.limit(limit);
@@ -111,7 +111,7 @@ final class DirectoryFile implements StorageFile {
     } catch (NonWritableChannelException e) {
       throw toBeReadOnly("truncate");
     } catch (IOException e) {
-      throw DirectoryFailure.changing(at("truncate", size), file, e);
+      throw StorageFailureMapper.changing(at("truncate", size), file, e);
     }
   }
 
@@ -121,22 +121,22 @@ final class DirectoryFile implements StorageFile {
     try {
       channel.force(metadata);
     } catch (ClosedChannelException e) {
-      throw DirectoryFailure.changing("force", file, e);
+      throw StorageFailureMapper.changing("force", file, e);
     } catch (IOException e) {
       name.ifPresent(its -> its.syncFailed(e));
-      throw DirectoryFailure.changing("force", file, e);
+      throw StorageFailureMapper.changing("force", file, e);
     }
-    name.ifPresent(OpenNames.Name::check);
+    name.ifPresent(OpenFileMonitor.Name::check);
   }
 
   @Override
   public void close() {
     open.remove(channel);
-    name.ifPresent(OpenNames.Name::close);
+    name.ifPresent(OpenFileMonitor.Name::close);
     try {
       channel.close();
     } catch (IOException e) {
-      throw DirectoryFailure.changing("close", file, e);
+      throw StorageFailureMapper.changing("close", file, e);
     }
   }
 

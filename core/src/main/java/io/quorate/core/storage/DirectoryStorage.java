@@ -51,7 +51,7 @@ final class DirectoryStorage implements Storage {
   private final Set<FileChannel> channels = Collections.synchronizedSet(new LinkedHashSet<>());
 
   private final Set<DirectoryLock> locks = Collections.synchronizedSet(new LinkedHashSet<>());
-  private final OpenNames names;
+  private final OpenFileMonitor names;
   private volatile boolean closed;
 
   DirectoryStorage(Path root) {
@@ -59,7 +59,7 @@ final class DirectoryStorage implements Storage {
   }
 
   DirectoryStorage(Path root, LongSupplier nanos) {
-    this.names = new OpenNames(nanos);
+    this.names = new OpenFileMonitor(nanos);
     this.root = root.toAbsolutePath().normalize();
     this.posix = this.root.getFileSystem().supportedFileAttributeViews().contains("posix");
     this.ownerOnlyFile = posix ? rights("rw-------") : new FileAttribute<?>[0];
@@ -67,7 +67,7 @@ final class DirectoryStorage implements Storage {
     try {
       createRoot();
     } catch (IOException e) {
-      throw DirectoryFailure.changing("create directory", this.root, e);
+      throw StorageFailureMapper.changing("create directory", this.root, e);
     }
   }
 
@@ -118,8 +118,8 @@ final class DirectoryStorage implements Storage {
           : writable(path, file, channel, false);
     } catch (IOException e) {
       throw how == READ
-          ? DirectoryFailure.reading("read", file, e)
-          : DirectoryFailure.changing("open", file, e);
+          ? StorageFailureMapper.reading("read", file, e)
+          : StorageFailureMapper.changing("open", file, e);
     }
   }
 
@@ -129,14 +129,14 @@ final class DirectoryStorage implements Storage {
     try {
       return writable(path, file, opened(FileChannel.open(file, CREATE, ownerOnlyFile)), true);
     } catch (IOException e) {
-      throw DirectoryFailure.changing("create", file, e);
+      throw StorageFailureMapper.changing("create", file, e);
     }
   }
 
   private StorageFile writable(String path, Path file, FileChannel channel, boolean created)
       throws IOException {
     try {
-      OpenNames.Name name = created ? names.addCreated(file) : names.add(file);
+      OpenFileMonitor.Name name = created ? names.addCreated(file) : names.add(file);
       return new DirectoryFile(path, file, channel, channels, Optional.of(name));
     } catch (IOException e) {
       closeAfter(e, channel);
@@ -161,9 +161,9 @@ final class DirectoryStorage implements Storage {
     } catch (NoSuchFileException e) {
       return List.of();
     } catch (IOException e) {
-      throw DirectoryFailure.reading("list", path, e);
+      throw StorageFailureMapper.reading("list", path, e);
     } catch (UncheckedIOException e) {
-      throw DirectoryFailure.reading("list", path, e.getCause());
+      throw StorageFailureMapper.reading("list", path, e.getCause());
     }
   }
 
@@ -178,7 +178,7 @@ final class DirectoryStorage implements Storage {
         forceDirectory(p.getParent());
       }
     } catch (IOException e) {
-      throw DirectoryFailure.changing("create directory", path, e);
+      throw StorageFailureMapper.changing("create directory", path, e);
     }
   }
 
@@ -189,7 +189,7 @@ final class DirectoryStorage implements Storage {
     if (Files.isDirectory(source) || Files.isDirectory(target)) {
       throw new StorageException("cannot rename " + source + " to " + target + ": a directory");
     }
-    List<OpenNames.Name> moved = names.detach(source);
+    List<OpenFileMonitor.Name> moved = names.detach(source);
     names.detach(target);
     try {
       Files.move(
@@ -197,7 +197,7 @@ final class DirectoryStorage implements Storage {
       moved.forEach(name -> name.attach(target));
     } catch (IOException e) {
       moved.forEach(name -> name.attach(source));
-      throw DirectoryFailure.changing("rename to " + target, source, e);
+      throw StorageFailureMapper.changing("rename to " + target, source, e);
     }
   }
 
@@ -208,7 +208,7 @@ final class DirectoryStorage implements Storage {
     try {
       Files.deleteIfExists(file);
     } catch (IOException e) {
-      throw DirectoryFailure.changing("delete", file, e);
+      throw StorageFailureMapper.changing("delete", file, e);
     }
   }
 
@@ -218,13 +218,13 @@ final class DirectoryStorage implements Storage {
     try {
       forceDirectory(path);
     } catch (IOException e) {
-      throw DirectoryFailure.changing("sync directory", path, e);
+      throw StorageFailureMapper.changing("sync directory", path, e);
     }
   }
 
   @Override
   public long usableBytes() {
-    return DirectoryFailure.usableBytes(root);
+    return StorageFailureMapper.usableBytes(root);
   }
 
   @Override
@@ -235,7 +235,7 @@ final class DirectoryStorage implements Storage {
           ? OptionalLong.of(((Number) Files.getAttribute(file, "unix:ino")).longValue())
           : OptionalLong.empty();
     } catch (IOException e) {
-      throw DirectoryFailure.reading("ask for the number of", file, e);
+      throw StorageFailureMapper.reading("ask for the number of", file, e);
     }
   }
 
@@ -250,7 +250,7 @@ final class DirectoryStorage implements Storage {
     try {
       return OptionalLong.of(Files.getLastModifiedTime(file).toMillis());
     } catch (IOException e) {
-      throw DirectoryFailure.reading("ask for the time of", file, e);
+      throw StorageFailureMapper.reading("ask for the time of", file, e);
     }
   }
 
@@ -274,7 +274,7 @@ final class DirectoryStorage implements Storage {
         throw e;
       }
     } catch (IOException e) {
-      throw DirectoryFailure.changing("lock", file, e);
+      throw StorageFailureMapper.changing("lock", file, e);
     }
   }
 
@@ -346,7 +346,7 @@ final class DirectoryStorage implements Storage {
     try {
       channel.close();
     } catch (IOException e) {
-      throw DirectoryFailure.changing("close a file of", root, e);
+      throw StorageFailureMapper.changing("close a file of", root, e);
     }
   }
 

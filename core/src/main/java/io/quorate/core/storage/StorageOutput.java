@@ -8,8 +8,8 @@ import java.util.zip.CRC32C;
 /**
  * Writes a file from its beginning in large pieces, and computes its checksum. Syncs the file after
  * every megabyte: other files share the disk, and their syncs would otherwise wait for all
- * unwritten data. Yields the processor often, see {@link Yielding}. Closing it leaves the file
- * open. Belongs to one thread at a time.
+ * unwritten data. Yields the processor often, see {@link WriterYieldPolicy}. Closing it leaves the
+ * file open. Belongs to one thread at a time.
  *
  * @hidden
  */
@@ -20,7 +20,7 @@ public final class StorageOutput extends OutputStream {
   private final StorageFile file;
   private final CRC32C crc = new CRC32C();
   private final ByteBuffer buffer = ByteBuffer.allocate(BUFFER_BYTES);
-  private final Yielding yielding = new Yielding();
+  private final WriterYieldPolicy yielding = new WriterYieldPolicy();
   private long flushedBytes;
   private long syncedBytes;
 

@@ -3,7 +3,7 @@ package io.quorate.core.transport;
 import io.quorate.core.Clock;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.core.transport.rpc.Carrier;
+import io.quorate.core.transport.rpc.EndpointCarrier;
 import io.quorate.core.transport.rpc.OutgoingRequest;
 import io.quorate.core.transport.rpc.ServiceEndpoint;
 import io.quorate.core.transport.rpc.Services;
@@ -14,7 +14,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 /** The transport of one node within one JVM. Thread-safe. */
-final class InMemoryTransport implements Transport, Carrier, AutoCloseable {
+final class InMemoryTransport implements Transport, EndpointCarrier, AutoCloseable {
   private final InMemoryNetwork network;
   private final NodeId self;
   private final String cluster;

@@ -5,7 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
 import io.quorate.core.Text;
-import io.quorate.core.transport.tcp.Background;
+import io.quorate.core.transport.tcp.TransportBackgroundExecutor;
 import io.quorate.core.transport.tcp.NettyLoops;
 import io.quorate.core.transport.tcp.TcpTransport;
 import io.quorate.core.transport.tcp.UdpDatagrams;
@@ -135,7 +135,7 @@ public final class Network implements AutoCloseable {
     TransportOptions options =
         given.withLimits(given.limits().fittedTo(Runtime.getRuntime().maxMemory()));
     NettyLoops loops = startLoops(node);
-    Background background = new Background("quorate-" + node.self() + "-background");
+    TransportBackgroundExecutor background = new TransportBackgroundExecutor("quorate-" + node.self() + "-background");
     try {
       TcpTransport transport = new TcpTransport(node, options, loops, background);
       UdpDatagrams datagrams = new UdpDatagrams(loops, background, options.security());

@@ -1,6 +1,6 @@
 package io.quorate.core.transport;
 
-import io.quorate.core.argument.Bounds;
+import io.quorate.core.argument.ArgumentBounds;
 
 /**
  * Limits above which a transport refuses messages. In a heap of less than a gigabyte it takes less
@@ -31,14 +31,14 @@ public record TransportLimits(
   private static final int LEAST_WATER_BYTES = 256 << 10;
 
   public TransportLimits {
-    Bounds.requireRange("maxPayloadBytes", maxPayloadBytes, 1 << 10, 1 << 30);
-    Bounds.requireRange("highWaterBytes", highWaterBytes, 1, 1 << 30);
-    Bounds.requireRange("lowWaterBytes", lowWaterBytes, 1, highWaterBytes);
-    Bounds.requireRange("maxRequestsInFlight", maxRequestsInFlight, 1, 1 << 24);
-    Bounds.requireRange(
+    ArgumentBounds.requireRange("maxPayloadBytes", maxPayloadBytes, 1 << 10, 1 << 30);
+    ArgumentBounds.requireRange("highWaterBytes", highWaterBytes, 1, 1 << 30);
+    ArgumentBounds.requireRange("lowWaterBytes", lowWaterBytes, 1, highWaterBytes);
+    ArgumentBounds.requireRange("maxRequestsInFlight", maxRequestsInFlight, 1, 1 << 24);
+    ArgumentBounds.requireRange(
         "maxRequestBytesInFlight", maxRequestBytesInFlight, maxPayloadBytes, 1 << 30);
-    Bounds.requireRange("maxConnections", maxConnections, 1, 1 << 20);
-    Bounds.requireRange("maxHandshakesPerAddress", maxHandshakesPerAddress, 1, maxConnections);
+    ArgumentBounds.requireRange("maxConnections", maxConnections, 1, 1 << 20);
+    ArgumentBounds.requireRange("maxHandshakesPerAddress", maxHandshakesPerAddress, 1, maxConnections);
   }
 
   /**

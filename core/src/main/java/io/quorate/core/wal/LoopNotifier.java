@@ -1,7 +1,7 @@
 package io.quorate.core.wal;
 
 import io.quorate.core.EventLoop;
-import io.quorate.core.callback.Wakeup;
+import io.quorate.core.callback.LoopWakeup;
 import io.quorate.core.storage.StorageException;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -20,7 +20,7 @@ final class LoopNotifier {
 
   private final EventLoop loop;
   private final WriteAheadLog log;
-  private final Wakeup news;
+  private final LoopWakeup news;
   private final List<DurabilityListener> listeners = new ArrayList<>();
   private final PriorityQueue<Waiter> waiters =
       new PriorityQueue<>(Comparator.comparingLong(Waiter::position));
@@ -31,7 +31,7 @@ final class LoopNotifier {
   LoopNotifier(EventLoop loop, WriteAheadLog log) {
     this.loop = loop;
     this.log = log;
-    this.news = new Wakeup(loop, this::tell);
+    this.news = new LoopWakeup(loop, this::tell);
     this.told = log.durablePosition();
     this.toldFull = log.isFull();
   }

@@ -4,7 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.MemoryShares;
 import io.quorate.core.Text;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
 import java.util.Objects;
@@ -54,7 +54,7 @@ final class Opening {
             MemoryShares.of(environment).join(options.cacheBytes() + options.maxPendingBytes()));
     long nonce = environment.random("wal." + directory).nextLong();
     CompletableFuture<WriteAheadLog> future = new CompletableFuture<>();
-    Reply<Void> open = new Reply<>(environment);
+    ReplyFuture<Void> open = new ReplyFuture<>(environment);
     open.whenComplete(
         (nothing, ended) -> {
           if (ended != null) {
@@ -77,7 +77,7 @@ final class Opening {
     return future;
   }
 
-  private static SharedLog recover(WalWorld world, long nonce, Reply<Void> open) {
+  private static SharedLog recover(WalWorld world, long nonce, ReplyFuture<Void> open) {
     SharedLog opened =
         new Recovery(world.storage(), world.directory(), world.options(), nonce).run(world);
     opened.endWith(open);

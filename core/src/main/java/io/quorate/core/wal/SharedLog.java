@@ -2,7 +2,7 @@ package io.quorate.core.wal;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
@@ -512,7 +512,7 @@ final class SharedLog implements WriteAheadLog {
    *
    * @param open settled by the environment's end, and by this log's
    */
-  void endWith(Reply<Void> open) {
+  void endWith(ReplyFuture<Void> open) {
     closed.whenComplete(
         (nothing, problem) -> {
           open.complete(null);

@@ -101,7 +101,7 @@ class AdminTest {
 
     Admin.of(node).allow(List.of(NodeId.of("ada")));
     Report transfer = ask(ada, "backup", VAULT);
-    assertThat(ask(ada, "read", transfer).bytes("chunk")).hasSize(Pipe.CHUNK_BYTES);
+    assertThat(ask(ada, "read", transfer).bytes("chunk")).hasSize(ChunkPipe.CHUNK_BYTES);
 
     for (String action : List.of("get", "put", "backup", "restore", "read", "write", "cancel")) {
       assertThatThrownBy(() -> ask(client, action, VAULT.with(transfer).with("operator", "ada")))

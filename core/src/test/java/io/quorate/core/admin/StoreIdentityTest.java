@@ -6,12 +6,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.checksum.ChecksummedFile;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.identity.ClusterId;
-import io.quorate.core.identity.Identity;
+import io.quorate.core.identity.ClusterIdentityGate;
 import io.quorate.core.storage.Storage;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -61,8 +61,12 @@ class StoreIdentityTest {
     for (Environment node : nodes) {
       new Scope(node.eventLoop("test"), node.clock(), "test")
           .repeat(
-              () -> CompletableFuture.completedFuture(Identity.of(node).id().orElseThrow()),
-              Repetition.pausing(5_000_000, 5_000_000).within(TIMEOUT.toNanos()).after(any -> true))
+              () ->
+                  CompletableFuture.completedFuture(
+                      ClusterIdentityGate.of(node).id().orElseThrow()),
+              StepRetryRule.pausing(5_000_000, 5_000_000)
+                  .within(TIMEOUT.toNanos())
+                  .after(any -> true))
           .join();
     }
     return nodes;
@@ -90,18 +94,19 @@ class StoreIdentityTest {
     List<Environment> stores = found("production", "a", "b");
     List<Environment> others = found("production", "c", "d");
 
-    assertThat(Identity.of(stores.get(1)).id()).isNotEqualTo(Identity.of(others.get(1)).id());
+    assertThat(ClusterIdentityGate.of(stores.get(1)).id())
+        .isNotEqualTo(ClusterIdentityGate.of(others.get(1)).id());
     assertThat(ask(others.get(1), stores.get(1)).text("node")).isEqualTo("b");
   }
 
   @Test
   void an_empty_node_takes_the_id_of_the_other_members() {
     List<Environment> first = found("production", "a", "b");
-    Optional<ClusterId> id = Identity.of(first.get(1)).id();
+    Optional<ClusterId> id = ClusterIdentityGate.of(first.get(1)).id();
     first.forEach(Environment::close);
     Storage.directory(directory.resolve("production/a")).delete("cluster-id");
 
-    assertThat(Identity.of(found("production", "a", "b").get(0)).id()).isEqualTo(id);
+    assertThat(ClusterIdentityGate.of(found("production", "a", "b").get(0)).id()).isEqualTo(id);
   }
 
   @Test

@@ -122,7 +122,7 @@ class ScopeTest {
               millis.add(Math.round(simulation.nowNanos() / 1e6));
               return failedFuture(new RefusedException("attempt " + millis.size()));
             },
-            Repetition.pausing(100 * MILLI, 400 * MILLI).within(1_200 * MILLI));
+            StepRetryRule.pausing(100 * MILLI, 400 * MILLI).within(1_200 * MILLI));
 
     assertThat(failureOf(result)).hasMessage("attempt 6");
     assertThat(millis).containsExactly(0L, 100L, 300L, 700L, 1_100L, 1_200L);
@@ -134,7 +134,7 @@ class ScopeTest {
     CompletableFuture<Void> result =
         scope.repeat(
             () -> failedFuture(new IllegalStateException("attempt " + attempts.incrementAndGet())),
-            Repetition.pausing(MILLI, MILLI));
+            StepRetryRule.pausing(MILLI, MILLI));
 
     assertThat(failureOf(result)).hasMessage("attempt 1");
   }

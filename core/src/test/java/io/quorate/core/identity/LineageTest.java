@@ -20,24 +20,24 @@ class LineageTest {
   private static final NodeId PEER = NodeId.of("a");
   private static final long HOME = 1;
   private static final long ELSEWHERE = 2;
-  private static final Lineage EARLIER = Lineage.UNKNOWN.at(HOME, 10);
-  private static final Lineage LATER = EARLIER.at(HOME, 20);
+  private static final DirectoryLineage EARLIER = DirectoryLineage.UNKNOWN.at(HOME, 10);
+  private static final DirectoryLineage LATER = EARLIER.at(HOME, 20);
 
   @Test
   void only_an_outdated_directory_at_a_new_location_is_a_copy() {
     assertThat(EARLIER.at(ELSEWHERE, 30).isCopyOf(LATER)).isTrue();
     assertThat(LATER.at(ELSEWHERE, 5).isCopyOf(LATER)).as("moved").isFalse();
     assertThat(EARLIER.isCopyOf(LATER)).as("put back").isFalse();
-    assertThat(Lineage.UNKNOWN.at(ELSEWHERE, 1).isCopyOf(LATER)).as("empty").isFalse();
+    assertThat(DirectoryLineage.UNKNOWN.at(ELSEWHERE, 1).isCopyOf(LATER)).as("empty").isFalse();
     assertThat(LATER.isCopyOf(LATER.at(ELSEWHERE, 30))).as("the original returns").isFalse();
   }
 
   @Test
   void no_sequence_of_moves_looks_like_a_copy_whatever_the_clocks_say() {
     SplittableRandom random = new SplittableRandom(1);
-    List<Lineage> history = new ArrayList<>(List.of(EARLIER));
+    List<DirectoryLineage> history = new ArrayList<>(List.of(EARLIER));
     for (int i = 0; i < 200; i++) {
-      Lineage next = history.get(i).at(random.nextInt(8), random.nextInt(1_000));
+      DirectoryLineage next = history.get(i).at(random.nextInt(8), random.nextInt(1_000));
       assertThat(history).noneMatch(next::isCopyOf);
       history.add(next);
     }
@@ -51,8 +51,8 @@ class LineageTest {
 
   private static Environment start(Simulation simulation, NodeId id, Storage storage) {
     Environment node = simulation.environment(id);
-    Identity.of(node).adopt(new ClusterId("", 1, 0, 0));
-    new LineageDriver(Identity.of(node), storage, node.clock(), id.value()).start(node);
+    ClusterIdentityGate.of(node).adopt(new ClusterId("", 1, 0, 0));
+    new LineageDriver(ClusterIdentityGate.of(node), storage, node.clock(), id.value()).start(node);
     return node;
   }
 
@@ -67,14 +67,16 @@ class LineageTest {
           .open("test", original.eventLoop("test"), Handler.NONE)
           .send(judge.self(), new byte[1]);
       simulation.run(Duration.ofSeconds(10));
-      Lineage snapshot = Identity.of(original).lineages().own();
+      DirectoryLineage snapshot = ClusterIdentityGate.of(original).lineages().own();
       simulation.run(Duration.ofMinutes(1));
 
-      Lineages restarted = new Lineages();
+      LineageRegistry restarted = new LineageRegistry();
       restarted.load(disk);
 
       assertThat(restarted.admit(PEER, snapshot.at(ELSEWHERE, 1))).isFalse();
-      assertThat(restarted.admit(PEER, Identity.of(original).lineages().own().at(ELSEWHERE, 1)))
+      assertThat(
+              restarted.admit(
+                  PEER, ClusterIdentityGate.of(original).lineages().own().at(ELSEWHERE, 1)))
           .isTrue();
     }
   }
@@ -92,15 +94,15 @@ class LineageTest {
       Environment original = start(simulation, PEER, Storage.inMemory());
       Environment witness = start(simulation, NodeId.of("b"), Storage.inMemory());
       connect(simulation, original, witness);
-      Lineages files = Identity.of(original).lineages();
-      Lineage snapshot = files.own().at(ELSEWHERE, 1);
+      LineageRegistry files = ClusterIdentityGate.of(original).lineages();
+      DirectoryLineage snapshot = files.own().at(ELSEWHERE, 1);
       original.close();
       simulation.run(Duration.ofSeconds(5));
       Environment newcomer = start(simulation, NodeId.of("c"), Storage.inMemory());
       connect(simulation, newcomer, witness);
 
       for (Environment judge : List.of(witness, newcomer)) {
-        Lineages known = Identity.of(judge).lineages();
+        LineageRegistry known = ClusterIdentityGate.of(judge).lineages();
         assertThat(known.admit(PEER, snapshot)).as("the snapshot at %s", judge.self()).isFalse();
         assertThat(known.admit(PEER, files.own().at(ELSEWHERE, 1))).as("a move").isTrue();
       }
@@ -109,18 +111,18 @@ class LineageTest {
 
   @Test
   void an_empty_directory_at_the_former_location_does_not_lock_out_a_moved_node() {
-    Lineages known = new Lineages();
-    Lineage moved = LATER.at(ELSEWHERE, 30);
+    LineageRegistry known = new LineageRegistry();
+    DirectoryLineage moved = LATER.at(ELSEWHERE, 30);
     known.confirm(PEER, moved);
 
-    known.admit(PEER, Lineage.UNKNOWN.at(HOME, 40));
+    known.admit(PEER, DirectoryLineage.UNKNOWN.at(HOME, 40));
 
     assertThat(known.admit(PEER, moved)).isTrue();
   }
 
   @Test
   void the_record_of_a_third_node_counts_only_if_it_is_newer() {
-    Lineage copy = EARLIER.at(ELSEWHERE, 30);
+    DirectoryLineage copy = EARLIER.at(ELSEWHERE, 30);
     assertThat(LATER.supersedes(EARLIER)).isTrue();
     assertThat(LATER.supersedes(copy)).isTrue();
     assertThat(EARLIER.supersedes(LATER)).isFalse();

@@ -314,7 +314,8 @@ class LsmTreeTest {
           throw new RejectedExecutionException("too many tasks");
         };
 
-    CompletableFuture<byte[]> read = tree.get(bytes("key"), new RunReaders(name -> full, () -> 0));
+    CompletableFuture<byte[]> read =
+        tree.get(bytes("key"), new RunReaderPool(name -> full, () -> 0));
     tree.close();
 
     assertThatThrownBy(read::join).hasCauseInstanceOf(RefusedException.class);
@@ -327,8 +328,8 @@ class LsmTreeTest {
     List<String> used = new ArrayList<>();
     AtomicLong clock = new AtomicLong();
     AtomicLong readNanos = new AtomicLong(5_000);
-    RunReaders readers =
-        new RunReaders(
+    RunReaderPool readers =
+        new RunReaderPool(
             name ->
                 task -> {
                   used.add(name);

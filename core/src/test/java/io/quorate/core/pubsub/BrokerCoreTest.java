@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.pubsub.BrokerCommand.Verdict;
 import io.quorate.core.pubsub.BrokerEffect.Deliver;
-import io.quorate.core.pubsub.broker.StatusCodec;
+import io.quorate.core.pubsub.broker.TopicStatusCodec;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -557,7 +557,7 @@ class BrokerCoreTest {
         .isEqualTo(new GroupStatus(1, List.of(new GroupStatus.Position(0, 4, 2))));
     assertThat(bench.core.topics(TopicPattern.of("other.*"))).isEmpty();
     List<TopicStatus> all = bench.core.topics(TopicPattern.of("t"));
-    assertThat(StatusCodec.INSTANCE.decode(StatusCodec.INSTANCE.encode(all))).isEqualTo(all);
+    assertThat(TopicStatusCodec.INSTANCE.decode(TopicStatusCodec.INSTANCE.encode(all))).isEqualTo(all);
   }
 
   @Test

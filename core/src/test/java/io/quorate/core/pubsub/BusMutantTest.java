@@ -122,7 +122,7 @@ class BusMutantTest {
             "p31_a_poison_message_becomes_a_dead_letter_with_its_reason_and_does_not_block"),
         bug(
             "a message that must not be lost is dropped",
-            "broker.Topic",
+            "broker.BrokerTopic",
             "&& log.oldestSequence() < floor(index);",
             ";",
             "a_full_topic_that_must_not_lose_refuses_until_the_slowest_group_has_settled"),
@@ -140,13 +140,13 @@ class BusMutantTest {
             "a_group_goes_on_where_it_was_when_all_its_members_have_gone"),
         bug(
             "a rebalance does not raise the generation",
-            "broker.Group",
+            "broker.BrokerConsumerGroup",
             "generation++;",
             "",
             "p31_a_fenced_member_cannot_settle_what_another_member_has_now"),
         bug(
             "partitions move for nothing",
-            "broker.Group",
+            "broker.BrokerConsumerGroup",
             "if (load < least || (load == least && more > 0)) {",
             "if (false) {",
             "a_member_hears_of_its_partitions_when_it_joins_and_when_they_change"),
@@ -222,7 +222,7 @@ class BusMutantTest {
             "at most once, but again"),
         bug(
             "a batch of unknown fate is sent under new sequences",
-            "bus.Publisher",
+            "bus.BatchingPublisher",
             "loop.schedule(RETRY_NANOS, () -> send(lane, batch, command));",
             "loop.schedule(RETRY_NANOS, () -> send(lane, batch, new"
                 + " BrokerCommand.Publish(lane.topic, Optional.of(new"
@@ -230,25 +230,25 @@ class BusMutantTest {
             "a_message_whose_answer_was_lost_is_sent_again_under_its_sequence_and_stored_once"),
         bug(
             "later messages of a refused key are handled at once",
-            "bus.Rewinds",
+            "bus.KeyRewindTracker",
             "return all.get(keyOf(effect));",
             "return null;",
             "a_refused_message_that_comes_again_before_the_answer_waits_for_it_and_is_handled"),
         bug(
             "a message is called refused although an attempt may have stored it",
-            "bus.Publisher",
+            "bus.BatchingPublisher",
             "batch.uncertain && !problem.mayHaveTakenEffect()",
             "false",
             "a_message_that_may_have_been_stored_is_not_reported_as_refused_by_a_later_attempt"),
         bug(
             "a delivery that comes before the answer to a rewind is given back",
-            "bus.Rewinds",
+            "bus.KeyRewindTracker",
             "} else if (rewind.pending > 0) {\n      rewind.waiting.add(delivery);",
             "} else if (false) {",
             "a_refused_message_that_comes_again_before_the_answer_waits_for_it_and_is_handled"),
         bug(
             "what waits behind something given back outlives its session",
-            "bus.Rewinds",
+            "bus.KeyRewindTracker",
             "if (untilTag < 0 &&",
             "if (false &&",
             "what_waits_behind_messages_that_were_given_back_is_not_handled_once_its_session"),
@@ -278,7 +278,7 @@ class BusMutantTest {
             "each_of_several_acknowledged_as_one_learns_whether_it_counted"),
         bug(
             "a group without a member begins with what comes",
-            "bus.Subscriptions",
+            "bus.BusSubscriptionRegistry",
             "topic, member, member.start())",
             "topic, member, io.quorate.core.pubsub.StartPosition.LATEST)",
             "not within"),

@@ -3,7 +3,7 @@ package io.quorate.core.pubsub;
 import io.quorate.core.lsm.RunFolder;
 import io.quorate.core.pubsub.BrokerCommand.Settlement;
 import io.quorate.core.pubsub.BrokerCommand.Verdict;
-import io.quorate.core.pubsub.host.HistoryFiles;
+import io.quorate.core.pubsub.host.FileBrokerHistory;
 import io.quorate.core.storage.Storage;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -32,7 +32,7 @@ public final class CoreBench {
   /** A core whose messages leave the heap from {@code heapBytes} on. */
   static BrokerCore withFiles(RunFolder folder, long heapBytes) {
     return BrokerCore.withHistory(
-        () -> new HistoryFiles(folder, List.of(), false), () -> heapBytes);
+        () -> new FileBrokerHistory(folder, List.of(), false), () -> heapBytes);
   }
 
   List<Outcome> step(BrokerCommand command) {

@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.lsm.RunFile;
 import io.quorate.core.lsm.RunFolder;
-import io.quorate.core.pubsub.host.HistoryFiles;
+import io.quorate.core.pubsub.host.FileBrokerHistory;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;
@@ -32,7 +32,7 @@ class HistoryFilesTest {
   private final Storage storage = Storage.inMemory();
   private final CoreBench bench = new CoreBench();
   private RunFolder folder = CoreBench.folder(storage);
-  private HistoryFiles history;
+  private FileBrokerHistory history;
 
   HistoryFilesTest() {
     bench.core = core(List.of(), 10_000);
@@ -41,7 +41,7 @@ class HistoryFilesTest {
 
   private BrokerCore core(List<RunFile> restored, long heapBytes) {
     return BrokerCore.withHistory(
-        () -> history = new HistoryFiles(folder, restored, true), () -> heapBytes);
+        () -> history = new FileBrokerHistory(folder, restored, true), () -> heapBytes);
   }
 
   private void publish(int messages) {
@@ -51,7 +51,7 @@ class HistoryFilesTest {
   }
 
   private Snapshot snapshot() throws IOException {
-    HistoryFiles.Sealed sealed = history.seal();
+    FileBrokerHistory.Sealed sealed = history.seal();
     BrokerSnapshot state = bench.core.freeze();
     sealed.force();
     ByteArrayOutputStream out = new ByteArrayOutputStream();

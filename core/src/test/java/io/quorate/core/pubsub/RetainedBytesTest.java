@@ -2,7 +2,7 @@ package io.quorate.core.pubsub;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.quorate.core.pubsub.host.HistoryFiles;
+import io.quorate.core.pubsub.host.FileBrokerHistory;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;
 import java.io.ByteArrayOutputStream;
@@ -21,7 +21,7 @@ class RetainedBytesTest {
   private static final Message MESSAGE = Message.of(new byte[4 << 10]);
 
   private final CoreBench bench = new CoreBench();
-  private HistoryFiles history;
+  private FileBrokerHistory history;
   private long writtenBytes;
   private long readBytes;
 
@@ -29,7 +29,7 @@ class RetainedBytesTest {
     Storage storage = counting(Storage.class, Storage.inMemory());
     bench.core =
         BrokerCore.withHistory(
-            () -> history = new HistoryFiles(CoreBench.folder(storage), List.of(), true),
+            () -> history = new FileBrokerHistory(CoreBench.folder(storage), List.of(), true),
             () -> HEAP_BYTES);
   }
 
@@ -65,7 +65,7 @@ class RetainedBytesTest {
     for (int i = 1; i <= mebibytes * 256; i++) {
       bench.publish(topics[i % topics.length], MESSAGE);
       if (i % 1_024 == 0) {
-        HistoryFiles.Sealed sealed = history.seal();
+        FileBrokerHistory.Sealed sealed = history.seal();
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         bench.core.freeze().writeTo(out);
         sealed.durable();

@@ -7,7 +7,7 @@ import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
@@ -219,7 +219,7 @@ class PeerServiceTest {
     }
 
     assertThat(millisOfProbe()).isLessThan(400);
-    assertThat(sim.await(Futures.values(sent), LONG))
+    assertThat(sim.await(FutureCombinators.values(sent), LONG))
         .containsOnly(new Result.Answered<>("a sent 70000"));
   }
 

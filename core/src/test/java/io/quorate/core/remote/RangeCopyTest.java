@@ -7,7 +7,7 @@ import io.quorate.core.IndeterminateException;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.NotListeningException;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.remote.RangeCopy.Gap;
@@ -143,7 +143,7 @@ class RangeCopyTest {
     distanceNanos = MILLI;
     List<CompletableFuture<Void>> all =
         IntStream.range(0, 8).mapToObj(i -> new Download().from("p" + i, pieces(10))).toList();
-    sim.await(Futures.all(all), LIMIT);
+    sim.await(FutureCombinators.all(all), LIMIT);
 
     // One piece of each copy would take eight times as long as a piece.
     assertThat(longestQueueNanos).isLessThanOrEqualTo(2 * pieceNanos);
@@ -217,7 +217,7 @@ class RangeCopyTest {
           nanos - sim.nowNanos(),
           () -> {
             openSteps--;
-            Futures.settle(step, value, failure);
+            FutureCombinators.settle(step, value, failure);
           });
       return step;
     }

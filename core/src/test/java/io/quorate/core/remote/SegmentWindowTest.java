@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.flow.Window;
+import io.quorate.core.flow.CongestionWindow;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import java.time.Duration;
@@ -25,7 +25,7 @@ class SegmentWindowTest {
       CompletableFuture<Void> checked =
           scope.call(
               () -> {
-                Window.Piece round = relays.sent(ROUND_BYTES);
+                CongestionWindow.Piece round = relays.sent(ROUND_BYTES);
                 assertThat(sums.admits(2, ROUND_BYTES)).isTrue();
                 assertThat(sums.admits(3, ROUND_BYTES)).isFalse();
                 relays.ended(round, true);

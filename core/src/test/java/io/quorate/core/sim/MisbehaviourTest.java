@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Listeners;
+import io.quorate.core.callback.ListenerRegistry;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -60,7 +60,7 @@ class MisbehaviourTest {
   void a_listener_that_misbehaves_costs_the_others_nothing() {
     try (Simulation sim = Simulation.seeded(3)) {
       Environment environment = sim.environment(A);
-      Listeners<Integer> listeners = Listeners.ofState(environment, "test");
+      ListenerRegistry<Integer> listeners = ListenerRegistry.ofState(environment, "test");
       List<Integer> heard = new ArrayList<>();
       listeners.add(new Misbehaviour(sim, "listener", 1).consumer(event -> {}));
       listeners.add(heard::add);

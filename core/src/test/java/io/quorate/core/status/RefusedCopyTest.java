@@ -7,7 +7,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class RefusedCopyTest {
-  private static List<Finding> findings(String refusedCluster) {
+  private static List<HealthFinding> findings(String refusedCluster) {
     Map<String, Object> report =
         Map.of(
             "node",
@@ -18,20 +18,20 @@ class RefusedCopyTest {
             "00aa",
             "foreign",
             List.of(Map.of("node", "b", "cluster", refusedCluster + " of today")));
-    Survey survey = new Survey(List.of(StatusCodec.node(report)), "a");
-    return Judge.assess(survey, survey, 0).problems();
+    ClusterSurvey survey = new ClusterSurvey(List.of(StatusReportCodec.node(report)), "a");
+    return HealthEvaluator.assess(survey, survey, 0).problems();
   }
 
   @Test
   void a_refused_node_with_the_own_id_is_a_copy_and_not_another_cluster() {
     assertThat(findings("00aa"))
         .singleElement()
-        .extracting(Finding::remedy)
+        .extracting(HealthFinding::remedy)
         .asString()
         .contains("cluster-lineage");
     assertThat(findings("00bb"))
         .singleElement()
-        .extracting(Finding::problem)
+        .extracting(HealthFinding::problem)
         .asString()
         .contains("another cluster");
   }

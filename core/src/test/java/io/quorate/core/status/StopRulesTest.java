@@ -16,33 +16,39 @@ class StopRulesTest {
   private static final List<NodeId> ALL = Stream.of("a", "b", "c").map(NodeId::of).toList();
   private static final long COMMIT_INDEX = 2_000;
 
-  private static Report report(String kind, String name, Status status) {
-    return Report.from(StatusCodec.encode(status)).with("kind", kind).with("name", name);
+  private static Report report(String kind, String name, ComponentStatus status) {
+    return Report.from(StatusReportCodec.encode(status)).with("kind", kind).with("name", name);
   }
 
   /** A voter; {@code starting} is true if the node has not been ready since its start. */
   private static NodeStatus voter(String name, long appliedIndex, boolean starting) {
-    Detail replica =
-        new Detail.Replica(
+    ComponentDetail replica =
+        new ComponentDetail.Replica(
             name.equals("a") ? "leader" : "follower",
             Optional.of("a"),
             1,
             COMMIT_INDEX,
             appliedIndex,
             COMMIT_INDEX,
-            Status.names(ALL),
+            ComponentStatus.names(ALL),
             List.of(),
             true,
-            Optional.of(new Detail.Driver(true, 0, 0, 1, Optional.empty())));
+            Optional.of(new ComponentDetail.Driver(true, 0, 0, 1, Optional.empty())));
     List<ComponentId> awaited = starting ? List.of(GROUP) : List.of();
-    Detail cluster =
-        new Detail.Cluster(
-            Detail.Standing.MEMBER, List.of(), List.of(GROUP), awaited, List.of(), Catalog.EMPTY);
+    ComponentDetail cluster =
+        new ComponentDetail.Cluster(
+            ComponentDetail.Standing.MEMBER,
+            List.of(),
+            List.of(GROUP),
+            awaited,
+            List.of(),
+            Catalog.EMPTY);
     List<Report> parts =
         List.of(
-            report("cluster", "cluster", Status.of(List.of(), cluster)),
-            report("group", "x", Status.of(ALL, replica).with(Aspect.SERVING, true)));
-    return StatusCodec.node(
+            report("cluster", "cluster", ComponentStatus.of(List.of(), cluster)),
+            report(
+                "group", "x", ComponentStatus.of(ALL, replica).with(HealthAspect.SERVING, true)));
+    return StatusReportCodec.node(
         Report.of("node", name).with("state", "up").with("components", parts).toMap());
   }
 
@@ -50,7 +56,7 @@ class StopRulesTest {
   private static List<String> risks(String stopped, NodeStatus b) {
     NodeStatus a = voter("a", COMMIT_INDEX, false);
     NodeStatus c = voter("c", COMMIT_INDEX, false);
-    return Judge.stopRisks(new Survey(List.of(a, b, c), "a"), stopped);
+    return HealthEvaluator.stopRisks(new ClusterSurvey(List.of(a, b, c), "a"), stopped);
   }
 
   @Test

@@ -91,7 +91,7 @@ class DirectoryStorageTest extends StorageConformance {
   }
 
   private static boolean isFull(String reason, String learned, long usableBytes) {
-    return FullDevice.isMeant(
+    return DiskFullDetector.isMeant(
         reason,
         () -> Optional.of(learned).filter(words -> !words.isEmpty()),
         () -> usableBytes);
@@ -197,7 +197,7 @@ class DirectoryStorageTest extends StorageConformance {
       Files.move(root, directory.resolve("old"));
       // Syncs in quick succession share a check.
       file.force(false);
-      nanos.addAndGet(OpenNames.CHECK_NANOS);
+      nanos.addAndGet(OpenFileMonitor.CHECK_NANOS);
 
       assertThatThrownBy(() -> file.force(false))
           .isInstanceOf(StorageException.class)

@@ -33,12 +33,13 @@ final class ClosedLoop {
   }
 
   /** Runs {@code callers} threads, each with {@code depth} operations in flight. */
-  static Outcome run(int callers, int depth, double seconds, Supplier<CompletionStage<?>> operation)
+  static SpeedMeasurement run(
+      int callers, int depth, double seconds, Supplier<CompletionStage<?>> operation)
       throws InterruptedException, ExecutionException {
     ClosedLoop loop = new ClosedLoop(operation);
     ExecutorService threads = Executors.newFixedThreadPool(callers);
     try {
-      Usage before = Usage.now();
+      ProductResourceUsage before = ProductResourceUsage.now();
       long begin = System.nanoTime();
       Callable<Void> caller = () -> loop.call(depth, begin + (long) (seconds * 1e9));
       long limit = (long) seconds + PATIENCE_SECONDS;
@@ -49,7 +50,7 @@ final class ClosedLoop {
         }
         ended.get();
       }
-      return loop.outcome((System.nanoTime() - begin) / 1e9, before, Usage.now());
+      return loop.outcome((System.nanoTime() - begin) / 1e9, before, ProductResourceUsage.now());
     } finally {
       threads.shutdown();
     }
@@ -79,11 +80,12 @@ final class ClosedLoop {
     return null;
   }
 
-  private Outcome outcome(double seconds, Usage before, Usage after) {
+  private SpeedMeasurement outcome(
+      double seconds, ProductResourceUsage before, ProductResourceUsage after) {
     int count = Math.max(1, done.get());
     long[] sorted = Arrays.copyOf(nanos, Math.min(count, MOST_TIMES));
     Arrays.sort(sorted);
-    return new Outcome(
+    return new SpeedMeasurement(
         done.get() / seconds,
         sorted[sorted.length / 2] / 1e3,
         sorted[(int) (0.99 * (sorted.length - 1))] / 1e3,

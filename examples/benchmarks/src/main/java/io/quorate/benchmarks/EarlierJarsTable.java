@@ -25,19 +25,19 @@ public final class EarlierJarsTable {
   private static final List<String> MODULES =
       List.of("core", "partitioning", "resilience", "consensus", "replication");
 
-  private record Case(Subject subject, String product) {}
+  private record Case(BenchmarkSubject subject, String product) {}
 
   private static final List<Case> CASES =
       List.of(
-          new Case(Subject.TOPICS_TUNED, "quorate-16-mib"),
-          new Case(Subject.RETENTION, "quorate-tuned"),
-          new Case(Subject.PROCESSES, "cluster"),
-          new Case(Subject.LEADER, "cluster-leader"),
-          new Case(Subject.FOLLOWER, "cluster-follower"),
-          new Case(Subject.CLUSTER_SHARDS, "cluster-sharded"),
-          new Case(Subject.CLUSTER_SHARDS, "cluster-store"),
-          new Case(Subject.RAFT, "quorate"),
-          new Case(Subject.STORE, "forced"));
+          new Case(BenchmarkSubject.TOPICS_TUNED, "quorate-16-mib"),
+          new Case(BenchmarkSubject.RETENTION, "quorate-tuned"),
+          new Case(BenchmarkSubject.PROCESSES, "cluster"),
+          new Case(BenchmarkSubject.LEADER, "cluster-leader"),
+          new Case(BenchmarkSubject.FOLLOWER, "cluster-follower"),
+          new Case(BenchmarkSubject.CLUSTER_SHARDS, "cluster-sharded"),
+          new Case(BenchmarkSubject.CLUSTER_SHARDS, "cluster-store"),
+          new Case(BenchmarkSubject.RAFT, "quorate"),
+          new Case(BenchmarkSubject.STORE, "forced"));
 
   private final Path directory;
   private final String earlierClassPath;
@@ -102,11 +102,11 @@ public final class EarlierJarsTable {
   }
 
   private void compare(Case each) throws IOException {
-    Subject subject = each.subject();
+    BenchmarkSubject subject = each.subject();
     Disk.delete(directory);
     Files.createDirectories(directory);
-    List<List<Outcome>> ours = new ArrayList<>();
-    List<List<Outcome>> theirs = new ArrayList<>();
+    List<List<SpeedMeasurement>> ours = new ArrayList<>();
+    List<List<SpeedMeasurement>> theirs = new ArrayList<>();
     for (int row = 0; row < subject.rows().size(); row++) {
       ours.add(new ArrayList<>());
       theirs.add(new ArrayList<>());
@@ -140,22 +140,22 @@ public final class EarlierJarsTable {
   }
 
   private static void print(
-      String product, SpeedRow row, List<Outcome> ours, List<Outcome> theirs) {
-    Ratio ratio = Ratio.of(ours, theirs);
+      String product, SpeedRow row, List<SpeedMeasurement> ours, List<SpeedMeasurement> theirs) {
+    ThroughputRatio ratio = ThroughputRatio.of(ours, theirs);
     System.out.printf(
         Locale.ROOT,
         "| %s | %s | %d | %s | %s | %s | %s | %s |%n",
         product,
         row.name(),
         row.depth(),
-        Outcome.median(ours),
-        Outcome.median(theirs),
+        SpeedMeasurement.median(ours),
+        SpeedMeasurement.median(theirs),
         ratio,
-        Ratio.ofRates(perCpuMicro(ours), perCpuMicro(theirs)),
+        ThroughputRatio.ofRates(perCpuMicro(ours), perCpuMicro(theirs)),
         ratio.high() < 1 ? "SLOWER" : ratio.low() > 1 ? "faster" : "tie");
   }
 
-  private static List<Double> perCpuMicro(List<Outcome> outcomes) {
+  private static List<Double> perCpuMicro(List<SpeedMeasurement> outcomes) {
     return outcomes.stream().map(outcome -> 1 / outcome.cpu()).toList();
   }
 }

@@ -21,7 +21,7 @@ import java.util.logging.Logger;
  * Three members, each in a process of its own. The leader's process makes the puts, and reports its
  * own CPU time and allocation.
  */
-final class MemberProcesses implements Workloads.Workload, AutoCloseable {
+final class MemberProcesses implements WorkloadFactory.Workload, AutoCloseable {
   /** The system property that shifts all ports, so that two builds can run at once. */
   static final String PORT_OFFSET = "port-offset";
 
@@ -34,7 +34,7 @@ final class MemberProcesses implements Workloads.Workload, AutoCloseable {
   private final Path data;
   private final List<Process> members = new ArrayList<>();
 
-  MemberProcesses(Subject subject, String product, Path directory) throws IOException {
+  MemberProcesses(BenchmarkSubject subject, String product, Path directory) throws IOException {
     data = Files.createTempDirectory(directory, "members");
     TlsCluster.prepare(data, 3);
     int port = FIRST_PORT + PORTS_PER_PRODUCT * subject.products.indexOf(product);
@@ -47,9 +47,10 @@ final class MemberProcesses implements Workloads.Workload, AutoCloseable {
   }
 
   /** Starts new processes for each measurement, which follows eight seconds of load. */
-  static Workloads.Workload young(String product, Path directory) {
+  static WorkloadFactory.Workload young(String product, Path directory) {
     return (row, seconds) -> {
-      try (MemberProcesses members = new MemberProcesses(Subject.YOUNG, product, directory)) {
+      try (MemberProcesses members =
+          new MemberProcesses(BenchmarkSubject.YOUNG, product, directory)) {
         members.measure(row, YOUNG_SECONDS);
         return members.measure(row, seconds);
       }
@@ -86,23 +87,28 @@ final class MemberProcesses implements Workloads.Workload, AutoCloseable {
       SpeedRow row =
           new SpeedRow(SpeedRow.What.PUT, Integer.parseInt(words[0]), Integer.parseInt(words[1]));
       byte[] value = row.value();
-      Outcome outcome =
+      SpeedMeasurement outcome =
           ClosedLoop.run(
               1,
               row.depth(),
               Double.parseDouble(words[2]),
-              () -> member.put().apply(Workloads.key(random.nextLong(Workloads.FEW_KEYS)), value));
+              () ->
+                  member
+                      .put()
+                      .apply(
+                          WorkloadFactory.key(random.nextLong(WorkloadFactory.FEW_KEYS)), value));
       System.out.println(ProductMain.RESULT + outcome.encode());
     }
   }
 
   @Override
-  public Outcome measure(SpeedRow row, double seconds) throws IOException, InterruptedException {
+  public SpeedMeasurement measure(SpeedRow row, double seconds)
+      throws IOException, InterruptedException {
     for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
       Process member = members.get(attempt % members.size());
       member.outputWriter().write(row.valueBytes() + " " + row.depth() + " " + seconds + "\n");
       member.outputWriter().flush();
-      Optional<Outcome> outcome = answer(member.inputReader());
+      Optional<SpeedMeasurement> outcome = answer(member.inputReader());
       if (outcome.isPresent()) {
         return outcome.get();
       }
@@ -111,12 +117,12 @@ final class MemberProcesses implements Workloads.Workload, AutoCloseable {
     throw new IOException("the members in " + data + " have elected no leader");
   }
 
-  private static Optional<Outcome> answer(BufferedReader out) throws IOException {
+  private static Optional<SpeedMeasurement> answer(BufferedReader out) throws IOException {
     for (String line = out.readLine(); line != null; line = out.readLine()) {
       if (line.equals(FOLLOWS)) {
         return Optional.empty();
       } else if (line.startsWith(ProductMain.RESULT)) {
-        return Optional.of(Outcome.decode(line.substring(ProductMain.RESULT.length())));
+        return Optional.of(SpeedMeasurement.decode(line.substring(ProductMain.RESULT.length())));
       }
     }
     throw new EOFException("a member has ended without a result");

@@ -29,8 +29,8 @@ final class ProductMain {
     PEERS.setLevel(Level.OFF);
     int status = 0;
     try {
-      Subject subject = Subject.valueOf(arguments[0]);
-      serve(subject, Workloads.start(subject, arguments[1], Path.of(arguments[2])));
+      BenchmarkSubject subject = BenchmarkSubject.valueOf(arguments[0]);
+      serve(subject, WorkloadFactory.start(subject, arguments[1], Path.of(arguments[2])));
     } catch (Exception | LinkageError e) {
       e.printStackTrace();
       status = 1;
@@ -39,13 +39,14 @@ final class ProductMain {
     System.exit(status);
   }
 
-  private static void serve(Subject subject, Workloads.Workload workload) throws Exception {
+  private static void serve(BenchmarkSubject subject, WorkloadFactory.Workload workload)
+      throws Exception {
     BufferedReader in =
         new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
     for (String line = in.readLine(); line != null; line = in.readLine()) {
       String[] words = line.split(" ");
       SpeedRow row = subject.rows().get(Integer.parseInt(words[0]));
-      Outcome outcome = workload.measure(row, Double.parseDouble(words[1]));
+      SpeedMeasurement outcome = workload.measure(row, Double.parseDouble(words[1]));
       if (Boolean.parseBoolean(words[2])) {
         settle();
       }
@@ -54,10 +55,10 @@ final class ProductMain {
   }
 
   /** Skips the other output of a process, and returns its next result. */
-  static Outcome readResult(BufferedReader out) throws IOException {
+  static SpeedMeasurement readResult(BufferedReader out) throws IOException {
     for (String line = out.readLine(); line != null; line = out.readLine()) {
       if (line.startsWith(RESULT)) {
-        return Outcome.decode(line.substring(RESULT.length()));
+        return SpeedMeasurement.decode(line.substring(RESULT.length()));
       }
     }
     throw new EOFException("the process has ended without a result");
@@ -66,9 +67,9 @@ final class ProductMain {
   /** Waits until background work has ended, so that it does not slow down the next product. */
   private static void settle() throws InterruptedException {
     for (int i = 0; i < MAX_PAUSES; i++) {
-      long before = Usage.cpuNanosNow();
+      long before = ProductResourceUsage.cpuNanosNow();
       Thread.sleep(PAUSE_MILLIS);
-      if (Usage.cpuNanosNow() - before <= IDLE_CPU_NANOS) {
+      if (ProductResourceUsage.cpuNanosNow() - before <= IDLE_CPU_NANOS) {
         return;
       }
     }

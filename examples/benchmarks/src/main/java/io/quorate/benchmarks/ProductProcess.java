@@ -18,12 +18,16 @@ final class ProductProcess implements AutoCloseable {
   private final Writer in;
   private final BufferedReader out;
 
-  ProductProcess(Subject subject, String product, Path directory) throws IOException {
+  ProductProcess(BenchmarkSubject subject, String product, Path directory) throws IOException {
     this(subject, product, directory, CLASS_PATH, List.of());
   }
 
   ProductProcess(
-      Subject subject, String product, Path directory, String classPath, List<String> flags)
+      BenchmarkSubject subject,
+      String product,
+      Path directory,
+      String classPath,
+      List<String> flags)
       throws IOException {
     log = Path.of(directory + ".log");
     List<String> command =
@@ -56,7 +60,7 @@ final class ProductProcess implements AutoCloseable {
    * Warms up processes at the same time. Runs the rows twice, since a new row makes the compiler
    * discard some code.
    */
-  static void warmUp(Subject subject, String product, List<ProductProcess> processes)
+  static void warmUp(BenchmarkSubject subject, String product, List<ProductProcess> processes)
       throws IOException {
     int rows = subject.rows().size();
     double seconds = Integer.getInteger("warm-up", subject.warmUpSeconds(product));
@@ -72,7 +76,7 @@ final class ProductProcess implements AutoCloseable {
   }
 
   /** Measures the row with this number; with {@code settle}, then waits for background work. */
-  Outcome measure(int row, double seconds, boolean settle) throws IOException {
+  SpeedMeasurement measure(int row, double seconds, boolean settle) throws IOException {
     request(row, seconds, settle);
     return result();
   }
@@ -82,7 +86,7 @@ final class ProductProcess implements AutoCloseable {
     in.flush();
   }
 
-  private Outcome result() throws IOException {
+  private SpeedMeasurement result() throws IOException {
     try {
       return ProductMain.readResult(out);
     } catch (EOFException e) {

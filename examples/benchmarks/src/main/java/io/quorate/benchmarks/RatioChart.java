@@ -27,7 +27,7 @@ final class RatioChart {
   private static final int TOP = 56;
   private static final int STEP = 20;
 
-  private record Bar(String peer, Ratio ratio) {}
+  private record Bar(String peer, ThroughputRatio ratio) {}
 
   private final StringBuilder svg = new StringBuilder();
   private final Map<String, Bar> bars;
@@ -50,12 +50,13 @@ final class RatioChart {
 
   static void draw(Path directory) throws IOException {
     Map<String, Bar> bars = new LinkedHashMap<>();
-    for (Subject subject : Subject.values()) {
+    for (BenchmarkSubject subject : BenchmarkSubject.values()) {
       Path table = directory.resolve(subject.word() + ".md");
       for (String line : Files.exists(table) ? Files.readAllLines(table) : List.<String>of()) {
         Matcher row = ROW.matcher(line);
         if (row.matches()) {
-          Ratio ratio = new Ratio(number(row, 4), number(row, 5), number(row, 6));
+          ThroughputRatio ratio =
+              new ThroughputRatio(number(row, 4), number(row, 5), number(row, 6));
           bars.put(
               subject.title + ": " + row.group(1) + ", " + row.group(2) + " in flight",
               new Bar(row.group(3), ratio));
@@ -90,7 +91,7 @@ final class RatioChart {
     }
     int y = TOP + STEP / 2;
     for (Map.Entry<String, Bar> bar : bars.entrySet()) {
-      Ratio ratio = bar.getValue().ratio;
+      ThroughputRatio ratio = bar.getValue().ratio;
       String color = ratio.median() < 1 ? "#bc4c00" : "#0969da";
       add("<text x='12' y='%d'>%s</text>", y + 4, bar.getKey());
       add("<text x='%d' y='%d' text-anchor='end'>%s</text>", LEFT - 10, y + 4, bar.getValue().peer);

@@ -95,7 +95,8 @@ public final class RowsTable {
 
   private static void printRatio(String copies, List<Double> ours, List<Double> theirs) {
     if (ours != null && theirs != null) {
-      System.out.printf("%nRatio to Hazelcast with %s: %s.%n", copies, Ratio.ofRates(ours, theirs));
+      System.out.printf(
+          "%nRatio to Hazelcast with %s: %s.%n", copies, ThroughputRatio.ofRates(ours, theirs));
     }
   }
 }

@@ -26,10 +26,10 @@ import java.util.function.Function;
 public final class SpeedTable {
   private record Cell(SpeedRow row, String product) {}
 
-  private final Subject subject;
-  private final Map<Cell, List<Outcome>> outcomes = new HashMap<>();
+  private final BenchmarkSubject subject;
+  private final Map<Cell, List<SpeedMeasurement>> outcomes = new HashMap<>();
 
-  private SpeedTable(Subject subject) {
+  private SpeedTable(BenchmarkSubject subject) {
     this.subject = subject;
   }
 
@@ -37,14 +37,15 @@ public final class SpeedTable {
     Path directory = Files.createDirectories(Path.of(arguments[0]).toAbsolutePath());
     double seconds = Double.parseDouble(arguments[1]);
     int rounds = Integer.parseInt(arguments[2]);
-    List<Subject> named = Arrays.stream(arguments).skip(3).map(Subject::named).toList();
-    for (Subject subject : named.isEmpty() ? List.of(Subject.values()) : named) {
+    List<BenchmarkSubject> named =
+        Arrays.stream(arguments).skip(3).map(BenchmarkSubject::named).toList();
+    for (BenchmarkSubject subject : named.isEmpty() ? List.of(BenchmarkSubject.values()) : named) {
       String machine =
           String.format(
               Locale.ROOT,
               "fsync %.0f µs, round trip %.0f µs, load %.1f before",
               Disk.fsyncMicros(directory),
-              RoundTrip.medianMicros(),
+              LoopbackRoundTrip.medianMicros(),
               Load.loadAverage());
       SpeedTable table = new SpeedTable(subject);
       table.measure(directory.resolve(subject.word()), seconds, rounds);
@@ -93,7 +94,7 @@ public final class SpeedTable {
 
   /** Deletes a product's files, unless they are only read and later runs reuse them. */
   private void discard(Path files) {
-    if (subject != Subject.DISK) {
+    if (subject != BenchmarkSubject.DISK) {
       Disk.delete(files);
     }
   }
@@ -108,8 +109,9 @@ public final class SpeedTable {
 
   /** The best peer has the lowest ratio. The bare program is a bound, and comes last. */
   private String line(SpeedRow row) {
-    List<Outcome> ours = outcomes.get(new Cell(row, subject.products.get(0)));
-    Function<String, Ratio> ratio = peer -> Ratio.of(ours, outcomes.get(new Cell(row, peer)));
+    List<SpeedMeasurement> ours = outcomes.get(new Cell(row, subject.products.get(0)));
+    Function<String, ThroughputRatio> ratio =
+        peer -> ThroughputRatio.of(ours, outcomes.get(new Cell(row, peer)));
     List<String> peers =
         subject.products.stream()
             .skip(1)
@@ -119,7 +121,7 @@ public final class SpeedTable {
             .toList();
     List<String> others = new ArrayList<>();
     for (String peer : peers.subList(1, peers.size())) {
-      long failed = Outcome.median(outcomes.get(new Cell(row, peer))).failed();
+      long failed = SpeedMeasurement.median(outcomes.get(new Cell(row, peer))).failed();
       others.add(peer + " " + ratio.apply(peer) + (failed == 0 ? "" : " FAILED " + failed));
     }
     String best = peers.get(0);
@@ -128,9 +130,9 @@ public final class SpeedTable {
         "| %s | %d | %s | %s: %s | %s | %s |\n",
         row.name(),
         row.depth(),
-        Outcome.median(ours),
+        SpeedMeasurement.median(ours),
         best,
-        Outcome.median(outcomes.get(new Cell(row, best))),
+        SpeedMeasurement.median(outcomes.get(new Cell(row, best))),
         ratio.apply(best),
         String.join(", ", others));
   }

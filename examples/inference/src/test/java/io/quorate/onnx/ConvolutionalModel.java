@@ -11,7 +11,7 @@ public final class ConvolutionalModel {
   /** The height and width of the input {@code x}, which has three channels. */
   public static final int SIDE = 224;
 
-  private final Protobuf graph = new Protobuf().text(2, "convolutions");
+  private final OnnxProtoBuilder graph = new OnnxProtoBuilder().text(2, "convolutions");
   private final Random random = new Random(1);
   private String last = "x";
   private int channels = 3;
@@ -36,10 +36,10 @@ public final class ConvolutionalModel {
         .message(1, operator("Flatten", model.last).text(2, "y"))
         .message(11, value("x", 3, SIDE, SIDE))
         .message(12, value("y", model.channels));
-    return new Protobuf()
+    return new OnnxProtoBuilder()
         .number(1, 8)
         .message(7, model.graph)
-        .message(8, new Protobuf().number(2, 13))
+        .message(8, new OnnxProtoBuilder().number(2, 13))
         .toByteArray();
   }
 
@@ -50,8 +50,12 @@ public final class ConvolutionalModel {
       weights.putFloat((float) (random.nextGaussian() * Math.sqrt(2.0 / inputs)));
     }
     String name = "weights" + nodes;
-    Protobuf tensor =
-        new Protobuf().number(1, filters).number(1, channels).number(1, size).number(1, size);
+    OnnxProtoBuilder tensor =
+        new OnnxProtoBuilder()
+            .number(1, filters)
+            .number(1, channels)
+            .number(1, size)
+            .number(1, size);
     graph.message(5, tensor.number(2, 1).text(8, name).bytes(9, weights.array()));
     add(
         operator("Conv", last)
@@ -62,29 +66,32 @@ public final class ConvolutionalModel {
     channels = filters;
   }
 
-  private void add(Protobuf node) {
+  private void add(OnnxProtoBuilder node) {
     last = "value" + nodes++;
     graph.message(1, node.text(2, last));
   }
 
-  private static Protobuf operator(String type, String input) {
-    return new Protobuf().text(1, input).text(4, type);
+  private static OnnxProtoBuilder operator(String type, String input) {
+    return new OnnxProtoBuilder().text(1, input).text(4, type);
   }
 
-  private static Protobuf numbers(String name, int value, int count) {
-    Protobuf attribute = new Protobuf().text(1, name).number(20, 7);
+  private static OnnxProtoBuilder numbers(String name, int value, int count) {
+    OnnxProtoBuilder attribute = new OnnxProtoBuilder().text(1, name).number(20, 7);
     for (int i = 0; i < count; i++) {
       attribute.number(8, value);
     }
     return attribute;
   }
 
-  private static Protobuf value(String name, int... row) {
-    Protobuf shape = new Protobuf().message(1, new Protobuf().text(2, "rows"));
+  private static OnnxProtoBuilder value(String name, int... row) {
+    OnnxProtoBuilder shape =
+        new OnnxProtoBuilder().message(1, new OnnxProtoBuilder().text(2, "rows"));
     for (int dimension : row) {
-      shape.message(1, new Protobuf().number(1, dimension));
+      shape.message(1, new OnnxProtoBuilder().number(1, dimension));
     }
-    Protobuf tensor = new Protobuf().number(1, 1).message(2, shape);
-    return new Protobuf().text(1, name).message(2, new Protobuf().message(1, tensor));
+    OnnxProtoBuilder tensor = new OnnxProtoBuilder().number(1, 1).message(2, shape);
+    return new OnnxProtoBuilder()
+        .text(1, name)
+        .message(2, new OnnxProtoBuilder().message(1, tensor));
   }
 }

@@ -1,7 +1,7 @@
 package io.quorate.examples.breaker;
 
 import io.quorate.examples.cli.Arguments;
-import io.quorate.examples.cli.Release;
+import io.quorate.examples.cli.JarVersionProvider;
 import io.quorate.resilience.CircuitBreaker;
 import io.quorate.resilience.CircuitBreakerOptions;
 import io.quorate.resilience.Guard;
@@ -26,7 +26,7 @@ import picocli.CommandLine.Spec;
     name = "breaker",
     description = "A dependency fails and recovers behind a circuit breaker.",
     mixinStandardHelpOptions = true,
-    versionProvider = Release.class)
+    versionProvider = JarVersionProvider.class)
 public final class BreakerProgram implements Callable<Integer> {
   private static final String ANSWER = "a fresh answer";
   private static final String FALLBACK = "a popular answer";

@@ -22,7 +22,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Forwards TCP connections between ports of the loopback address through {@link Line}s, on one
+ * Forwards TCP connections between ports of the loopback address through {@link DelayLine}s, on one
  * thread. It models delay and bandwidth, but neither packet loss nor TCP's own windows.
  * Thread-safe.
  */
@@ -47,10 +47,11 @@ public final class DelayProxy implements AutoCloseable {
   public final class Entrance implements AutoCloseable {
     private final ServerSocketChannel listener;
     private final int targetPort;
-    private final Line there;
-    private final Line back;
+    private final DelayLine there;
+    private final DelayLine back;
 
-    private Entrance(ServerSocketChannel listener, int targetPort, Line there, Line back) {
+    private Entrance(
+        ServerSocketChannel listener, int targetPort, DelayLine there, DelayLine back) {
       this.listener = listener;
       this.targetPort = targetPort;
       this.there = there;
@@ -84,7 +85,7 @@ public final class DelayProxy implements AutoCloseable {
   }
 
   /** Opens a port whose connections lead to {@code targetPort} of the loopback address. */
-  public Entrance open(int targetPort, Line there, Line back) {
+  public Entrance open(int targetPort, DelayLine there, DelayLine back) {
     try {
       ServerSocketChannel listener = ServerSocketChannel.open();
       listener.bind(new InetSocketAddress(LOOPBACK, 0)).configureBlocking(false);
@@ -171,12 +172,12 @@ public final class DelayProxy implements AutoCloseable {
   private final class Stream {
     private final SelectionKey from;
     private final SelectionKey to;
-    private final Line line;
+    private final DelayLine line;
     private final Deque<Chunk> chunks = new ArrayDeque<>();
     private long queuedBytes;
     private boolean ended;
 
-    Stream(SelectionKey from, SelectionKey to, Line line) {
+    Stream(SelectionKey from, SelectionKey to, DelayLine line) {
       this.from = from;
       this.to = to;
       this.line = line;

@@ -6,7 +6,7 @@ import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BusOptions;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.examples.cli.Arguments;
-import io.quorate.examples.cli.Release;
+import io.quorate.examples.cli.JarVersionProvider;
 import io.quorate.examples.cli.TemporaryDirectory;
 import io.quorate.examples.recommender.Visits;
 import io.quorate.examples.tabular.TableException;
@@ -45,7 +45,7 @@ import picocli.CommandLine.Spec;
     name = "embeddings",
     description = "Trains a table larger than any one heap; one process is killed.",
     mixinStandardHelpOptions = true,
-    versionProvider = Release.class)
+    versionProvider = JarVersionProvider.class)
 public final class EmbeddingsProgram implements Callable<Integer> {
   private static final int GENERATED_USERS = 30_000;
 
@@ -161,8 +161,8 @@ public final class EmbeddingsProgram implements Callable<Integer> {
   private void lead(
       Environment node, VisitsJob job, Visits visits, long steps, List<NodeProcess> processes)
       throws Exception {
-    NextArea model = job.model();
-    Watch watch = new Watch(out, steps);
+    NextAreaModel model = job.model();
+    TrainingProgressPrinter watch = new TrainingProgressPrinter(out, steps);
     try (CheckpointStore checkpoints =
             CheckpointStore.open(node, CheckpointOptions.in("checkpoints"));
         ParameterStore store = job.open(node, model, 0);
@@ -178,7 +178,7 @@ public final class EmbeddingsProgram implements Callable<Integer> {
                   .checkpoints(store.lead(1, checkpoints))
                   .listener(watch)
                   .open();
-          Visitors visitors = new Visitors(reader, model, visits)) {
+          VisitorLookups visitors = new VisitorLookups(reader, model, visits)) {
         CompletableFuture.anyOf(watch.third(), master.report()).get(1, TimeUnit.HOURS);
         if (!noKill) {
           processes.get(1).kill();

@@ -29,7 +29,7 @@ final class RowNode {
 
   public static void main(String[] args) throws IOException {
     VisitsJob job = new VisitsJob(Integer.parseInt(args[3]), Long.parseLong(args[4]));
-    NextArea model = job.model();
+    NextAreaModel model = job.model();
     BufferedReader in =
         new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
     try (Environment node = VisitsJob.environment(NodeId.of(args[0]), Path.of(args[1]))) {

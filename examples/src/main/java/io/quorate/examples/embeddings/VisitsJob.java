@@ -26,8 +26,8 @@ record VisitsJob(int areas, long seed) {
   private static final int SHARDS = 8;
   private static final int VISITORS_A_SHARD = 32;
 
-  NextArea model() {
-    return new NextArea(areas);
+  NextAreaModel model() {
+    return new NextAreaModel(areas);
   }
 
   TrainingOptions training() {
@@ -52,7 +52,7 @@ record VisitsJob(int areas, long seed) {
   }
 
   /** Opens the tables on a node with {@code memoryBytes} for rows; 0 for a node without rows. */
-  ParameterStore open(Environment environment, NextArea model, long memoryBytes) {
+  ParameterStore open(Environment environment, NextAreaModel model, long memoryBytes) {
     return ParameterStore.open(
         environment,
         training(),

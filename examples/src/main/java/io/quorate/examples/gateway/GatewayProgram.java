@@ -3,7 +3,7 @@ package io.quorate.examples.gateway;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.sun.net.httpserver.HttpServer;
-import io.quorate.examples.cli.Release;
+import io.quorate.examples.cli.JarVersionProvider;
 import io.quorate.examples.cli.TemporaryDirectory;
 import io.quorate.resilience.Guard;
 import io.quorate.resilience.Retry;
@@ -29,7 +29,7 @@ import picocli.CommandLine.Spec;
     name = "gateway",
     description = "All five primitives in a gateway that loses a back end and a node.",
     mixinStandardHelpOptions = true,
-    versionProvider = Release.class)
+    versionProvider = JarVersionProvider.class)
 public final class GatewayProgram implements Callable<Integer> {
   private static final List<String> NODES = List.of("n1", "n2", "n3");
   private static final List<String> BACK_ENDS = List.of("b1", "b2", "b3");

@@ -12,7 +12,7 @@ import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.examples.cli.Arguments;
-import io.quorate.examples.cli.Release;
+import io.quorate.examples.cli.JarVersionProvider;
 import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -39,7 +39,7 @@ import picocli.CommandLine.Spec;
     name = "jobs",
     description = "A queue of short, long and poison jobs on nodes that crash.",
     mixinStandardHelpOptions = true,
-    versionProvider = Release.class)
+    versionProvider = JarVersionProvider.class)
 public final class JobsProgram implements Callable<Integer> {
   private static final List<NodeId> NODES =
       List.of(NodeId.of("n1"), NodeId.of("n2"), NodeId.of("n3"));

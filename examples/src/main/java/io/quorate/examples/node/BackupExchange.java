@@ -39,13 +39,13 @@ final class BackupExchange extends ChannelInboundHandlerAdapter {
   /** Idle periods of an upload before it is aborted: a minute in total. */
   private static final int MAX_SILENCES = 4;
 
-  private final Map<String, Backups> stores;
+  private final Map<String, StoreBackupAccess> stores;
   private final HttpServer server;
   private boolean busy;
   private int silences;
   private ArrivingBody body;
 
-  BackupExchange(Map<String, Backups> stores, HttpServer server) {
+  BackupExchange(Map<String, StoreBackupAccess> stores, HttpServer server) {
     this.stores = stores;
     this.server = server;
   }
@@ -75,7 +75,7 @@ final class BackupExchange extends ChannelInboundHandlerAdapter {
   }
 
   private void begin(ChannelHandlerContext context, HttpRequest head) {
-    Backups store = stores.get(head.uri().substring(PATH.length()));
+    StoreBackupAccess store = stores.get(head.uri().substring(PATH.length()));
     String method = head.method().name();
     if (store == null) {
       answer(context, HttpReply.text(404, "no such store; available: " + stores.keySet()));
@@ -104,10 +104,10 @@ final class BackupExchange extends ChannelInboundHandlerAdapter {
 
   private void endUpload(ChannelHandlerContext context, HttpReply reply) {
     body = null;
-    LastAnswer.send(context, reply);
+    ClosingResponse.send(context, reply);
   }
 
-  private void send(ChannelHandlerContext context, Backups store, boolean chunked) {
+  private void send(ChannelHandlerContext context, StoreBackupAccess store, boolean chunked) {
     StreamedAnswer answer = new StreamedAnswer(context, chunked);
     BufferedOutputStream out = new BufferedOutputStream(answer, CHUNK_BYTES);
     inThread(
@@ -144,7 +144,7 @@ final class BackupExchange extends ChannelInboundHandlerAdapter {
   }
 
   private static void answer(ChannelHandlerContext context, HttpReply reply) {
-    LastAnswer.send(context, reply);
+    ClosingResponse.send(context, reply);
   }
 
   /** A client may be idle while keys are read or written, but not while its upload is awaited. */

@@ -21,8 +21,8 @@ final class EventualKeys implements KeyValueStore, AutoCloseable {
     return store.changeMembers(members);
   }
 
-  Backups backups() {
-    return Backups.of(CompletableFuture.completedFuture(store));
+  StoreBackupAccess backups() {
+    return StoreBackupAccess.of(CompletableFuture.completedFuture(store));
   }
 
   @Override

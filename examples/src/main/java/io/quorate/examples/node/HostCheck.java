@@ -34,7 +34,7 @@ final class HostCheck extends ChannelInboundHandlerAdapter {
     if (!refused && part instanceof HttpRequest request) {
       Optional<HttpReply> refusal = check(request, isLoopback(context));
       refused = refusal.isPresent();
-      refusal.ifPresent(reply -> LastAnswer.send(context, reply));
+      refusal.ifPresent(reply -> ClosingResponse.send(context, reply));
     }
     if (refused) {
       ReferenceCountUtil.release(part);

@@ -227,7 +227,7 @@ final class HttpExchange extends SimpleChannelInboundHandler<HttpObject> {
       return;
     }
     answering = true;
-    LastAnswer.send(context, lastReply);
+    ClosingResponse.send(context, lastReply);
   }
 
   private void giveBackAll() {

@@ -67,7 +67,7 @@ final class HttpServer implements AutoCloseable {
   private final Set<String> names;
   private final Channel server;
   private volatile Function<HttpRequest, CompletableFuture<HttpReply>> pages;
-  private volatile Map<String, Backups> backups = Map.of();
+  private volatile Map<String, StoreBackupAccess> backups = Map.of();
   private volatile boolean closing;
 
   /**
@@ -101,7 +101,7 @@ final class HttpServer implements AutoCloseable {
   }
 
   /** Lets clients back up and restore {@code stores}; to be called before {@link #serve}. */
-  void serveBackups(Map<String, Backups> stores) {
+  void serveBackups(Map<String, StoreBackupAccess> stores) {
     this.backups = new TreeMap<>(stores);
   }
 

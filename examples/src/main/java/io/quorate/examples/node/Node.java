@@ -15,7 +15,7 @@ import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.identity.ClusterId;
-import io.quorate.core.identity.Identity;
+import io.quorate.core.identity.ClusterIdentityGate;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.TlsOptions;
@@ -71,7 +71,7 @@ final class Node implements AutoCloseable {
   private final MetricsRegistry metrics = new MetricsRegistry();
   private final Deque<AutoCloseable> opened = new ArrayDeque<>();
   private final Environment environment;
-  private final Arrivals arrivals;
+  private final AddressAnnouncementHandler arrivals;
   private final ConsistentStore<String, byte[]> strong;
   private final EventualKeys eventual;
   private final OpeningQuorum quorum;
@@ -98,7 +98,7 @@ final class Node implements AutoCloseable {
               });
       this.home = home();
       this.members = home.founders();
-      this.arrivals = opened(new Arrivals(environment));
+      this.arrivals = opened(new AddressAnnouncementHandler(environment));
       options.addresses().forEach(this::dial);
       home.peers().forEach(this::dial);
       SortedSet<NodeId> founders = home.founders();
@@ -157,7 +157,7 @@ final class Node implements AutoCloseable {
       server.serveBackups(
           Map.of(
               "strong", new StrongStore(strong).backups(),
-              "quorum", Backups.of(quorum.store()),
+              "quorum", StoreBackupAccess.of(quorum.store()),
               "eventual", eventual.backups()));
       steward.start();
       this.http =
@@ -243,7 +243,7 @@ final class Node implements AutoCloseable {
    * member.
    */
   private Home home() {
-    Identity identity = Identity.of(environment);
+    ClusterIdentityGate identity = ClusterIdentityGate.of(environment);
     boolean isNewFork = identity.isNewFork();
     if (isNewFork) {
       Home.find(environment.storage())
@@ -384,7 +384,7 @@ final class Node implements AutoCloseable {
       SortedMap<NodeId, Address> said = arrivals.addresses();
       SortedMap<NodeId, Address> peers = new TreeMap<>(home.peers());
       // The registry of a fork has the addresses of the original, so only announced ones count.
-      boolean isFork = Identity.of(environment).id().filter(ClusterId::isForkOfStores).isPresent();
+      boolean isFork = ClusterIdentityGate.of(environment).id().filter(ClusterId::isForkOfStores).isPresent();
       entries.forEach(
           (id, entry) -> {
             Address now = said.getOrDefault(id, entry.address());

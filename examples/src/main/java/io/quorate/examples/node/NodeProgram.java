@@ -3,7 +3,7 @@ package io.quorate.examples.node;
 import io.quorate.core.NodeId;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Address;
-import io.quorate.examples.cli.Release;
+import io.quorate.examples.cli.JarVersionProvider;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.FileSystemException;
@@ -27,7 +27,7 @@ import picocli.CommandLine.ParameterException;
     name = "node",
     description = "One node of a cluster, with three stores over HTTP.",
     mixinStandardHelpOptions = true,
-    versionProvider = Release.class)
+    versionProvider = JarVersionProvider.class)
 public final class NodeProgram implements Callable<Integer> {
   private static final int FAILED = 3;
   private static final long STOP_MILLIS = 9_000;

@@ -22,8 +22,8 @@ final class StrongStore implements KeyValueStore {
     this.store = store;
   }
 
-  Backups backups() {
-    return new Backups() {
+  StoreBackupAccess backups() {
+    return new StoreBackupAccess() {
       @Override
       public CompletableFuture<Long> backup(OutputStream out) {
         return store.backup(out);

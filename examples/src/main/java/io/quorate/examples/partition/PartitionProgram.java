@@ -1,7 +1,7 @@
 package io.quorate.examples.partition;
 
 import io.quorate.core.NodeId;
-import io.quorate.examples.cli.Release;
+import io.quorate.examples.cli.JarVersionProvider;
 import io.quorate.examples.cli.TemporaryDirectory;
 import io.quorate.replication.quorum.ReplicaStatus;
 import java.io.IOException;
@@ -28,7 +28,7 @@ import picocli.CommandLine.Spec;
     name = "partition",
     description = "Shows how each store behaves during a network partition.",
     mixinStandardHelpOptions = true,
-    versionProvider = Release.class)
+    versionProvider = JarVersionProvider.class)
 public final class PartitionProgram implements Callable<Integer> {
   private static final String ROW = "%-24s  %-7s %-15s  %-7s %-15s  %-24s  %s%n";
   private static final String BEFORE = "before";

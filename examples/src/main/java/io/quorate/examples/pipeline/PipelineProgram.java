@@ -4,7 +4,7 @@ import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.core.Environment;
 import io.quorate.examples.cli.Arguments;
-import io.quorate.examples.cli.Release;
+import io.quorate.examples.cli.JarVersionProvider;
 import io.quorate.examples.cli.TemporaryDirectory;
 import io.quorate.examples.tabular.Row;
 import io.quorate.examples.tabular.Table;
@@ -26,12 +26,14 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** Runs a {@link Pipeline} on three nodes in this process, and measures the served model. */
+/**
+ * Runs a {@link ClassifierPipeline} on three nodes in this process, and measures the served model.
+ */
 @Command(
     name = "pipeline",
     description = "Train from a partitioned table, publish, release and predict.",
     mixinStandardHelpOptions = true,
-    versionProvider = Release.class)
+    versionProvider = JarVersionProvider.class)
 public final class PipelineProgram implements Callable<Integer> {
   private static final int HIDDEN_UNITS = 64;
 
@@ -83,14 +85,14 @@ public final class PipelineProgram implements Callable<Integer> {
         nodes.stream()
             .map(node -> node.self() + "=" + node.transport().address())
             .collect(Collectors.joining(","));
-    List<Pipeline> pipelines =
+    List<ClassifierPipeline> pipelines =
         nodes.stream()
             .map(node -> Cluster.open(node, ClusterOptions.of(node.self().value(), members)))
-            .map(cluster -> new Pipeline(cluster, partitions, networkFor(table), epochs))
+            .map(cluster -> new ClassifierPipeline(cluster, partitions, networkFor(table), epochs))
             .toList();
     print("trained %s", pipelines.get(0).trained.join());
     pipelines.forEach(pipeline -> pipeline.released.join());
-    print("version %s is released on %d nodes", Pipeline.VERSION, pipelines.size());
+    print("version %s is released on %d nodes", ClassifierPipeline.VERSION, pipelines.size());
 
     int right = 0;
     for (int i = 0; i < table.heldOut().size(); i++) {
@@ -100,7 +102,7 @@ public final class PipelineProgram implements Callable<Integer> {
               .get(i % pipelines.size())
               .models
               .predict(
-                  Pipeline.MODEL,
+                  ClassifierPipeline.MODEL,
                   "user-" + i,
                   table.unscaled(row.text()),
                   Deadline.after(Duration.ofMinutes(1)))

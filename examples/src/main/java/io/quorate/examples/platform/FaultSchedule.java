@@ -17,11 +17,11 @@ final class FaultSchedule {
     for (ReplicaFault.Kind kind : ReplicaFault.Kind.values()) {
       faults.add(new ReplicaFault(kind, one(platform.nodes(), random), platform));
     }
-    faults.add(new NodeKilled(Optional.of(one(platform.nodes(), random)), platform, ledger));
+    faults.add(new NodeKillFault(Optional.of(one(platform.nodes(), random)), platform, ledger));
     faults.add(new RegionCut(one(Platform.REGIONS, random), platform));
-    faults.add(new NodeKilled(Optional.empty(), platform, ledger));
+    faults.add(new NodeKillFault(Optional.empty(), platform, ledger));
     faults.add(new FileCorrupted(one(platform.nodes(), random), platform, random));
-    faults.add(new BadModel(platform));
+    faults.add(new BadModelFault(platform));
     Collections.shuffle(faults, random);
     return faults;
   }

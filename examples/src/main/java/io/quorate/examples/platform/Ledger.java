@@ -78,7 +78,7 @@ final class Ledger {
       Write write = new Write(i, System.nanoTime());
       List<PlatformNode> nodes = platform.live().toList();
       if (!nodes.isEmpty()) {
-        Application node = nodes.get((int) (i % nodes.size())).application();
+        PlatformApplication node = nodes.get((int) (i % nodes.size())).application();
         record(facts, key, write, node.facts.put(key, value));
         record(features, key, write, node.features.put(key, value));
       }
@@ -100,7 +100,7 @@ final class Ledger {
 
   /** Acknowledged writes that cannot be read any more, at any node, by reads that promise it. */
   long lost() throws Exception {
-    Application node = platform.any();
+    PlatformApplication node = platform.any();
     ReadOptions patiently =
         ReadOptions.at(Consistency.QUORUM).withTimeout(Duration.ofSeconds(READ_SECONDS));
     return lost(facts, key -> node.facts.get(key).thenApply(its -> its.map(x -> x.value())))

@@ -100,7 +100,7 @@ final class Picture {
   }
 
   private void addRunning(Map<String, Object> picture, PlatformNode node) {
-    Application application = node.application();
+    PlatformApplication application = node.application();
     RaftStatus status = application.facts.node().status();
     picture.put("role", status.role().name().toLowerCase(Locale.ROOT).replace('_', '-'));
     picture.put("term", status.term());

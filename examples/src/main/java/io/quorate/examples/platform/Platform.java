@@ -80,12 +80,12 @@ final class Platform implements AutoCloseable {
   }
 
   /** The application on one of the {@link #live} nodes. */
-  Application any() {
+  PlatformApplication any() {
     return live().findFirst().orElseThrow().application();
   }
 
   /** Waits until a live node passes {@code test}, such as being a leader, and returns that node. */
-  PlatformNode await(Predicate<Application> test, String what) throws Exception {
+  PlatformNode await(Predicate<PlatformApplication> test, String what) throws Exception {
     return Waiting.forValue(
         () -> live().filter(node -> test.test(node.application())).findFirst(),
         Duration.ofMinutes(2),

@@ -18,7 +18,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A process of the {@link Application}, over a real socket and a real directory, that can be
+ * A process of the {@link PlatformApplication}, over a real socket and a real directory, that can be
  * killed, started again, slowed down and made to fail. Safe for use by many threads.
  */
 final class PlatformNode implements Handler {
@@ -39,7 +39,7 @@ final class PlatformNode implements Handler {
   private final Path directory;
 
   /** The running process, or the last one; null before the first start. */
-  private volatile Application application;
+  private volatile PlatformApplication application;
 
   private volatile boolean isUp;
   private volatile Mood mood = Mood.WELL;
@@ -71,7 +71,7 @@ final class PlatformNode implements Handler {
     return directory;
   }
 
-  Application application() {
+  PlatformApplication application() {
     return application;
   }
 
@@ -92,7 +92,7 @@ final class PlatformNode implements Handler {
     EnvironmentOptions options = options(id, region(), directory);
     Environment environment = platform.wiring.add(Environment.real(options));
     List<NodeId> founders = platform.nodes().stream().map(PlatformNode::id).toList();
-    application = new Application(join(environment, options, founders), platform.exam);
+    application = new PlatformApplication(join(environment, options, founders), platform.exam);
     environment.transport().open(PREDICT, environment.eventLoop(PREDICT), this);
     mood = Mood.WELL;
     isUp = true;

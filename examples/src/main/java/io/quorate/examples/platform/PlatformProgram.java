@@ -2,7 +2,7 @@ package io.quorate.examples.platform;
 
 import io.quorate.core.storage.StorageException;
 import io.quorate.examples.cli.Arguments;
-import io.quorate.examples.cli.Release;
+import io.quorate.examples.cli.JarVersionProvider;
 import io.quorate.examples.tabular.TableException;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -21,7 +21,7 @@ import picocli.CommandLine.Option;
     name = "platform",
     description = "Trains and serves a model in three regions while things break.",
     mixinStandardHelpOptions = true,
-    versionProvider = Release.class)
+    versionProvider = JarVersionProvider.class)
 public final class PlatformProgram implements Callable<Integer> {
   private static final int BROKEN_PROMISE = 1;
   private static final int DEFAULT_SECONDS = 20;

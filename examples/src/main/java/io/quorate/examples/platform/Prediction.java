@@ -28,7 +28,7 @@ record Prediction(int label, float probability, long version, boolean profiled) 
     String user = in.text();
     Deadline deadline = Deadline.afterNanos(request.remainingNanos(), RealTime.clock());
     return models
-        .answer(Application.MODEL, user, in.text(), deadline)
+        .answer(PlatformApplication.MODEL, user, in.text(), deadline)
         .thenCombine(profiles.of(user), Prediction::of)
         .whenComplete(
             (prediction, failure) -> {

@@ -35,9 +35,9 @@ final class RemoteReplica implements Handler {
         ModelRegistry.remote(
             environment,
             ReplicaOptions.of(member.address().toString()),
-            files -> Application.load(platform.exam, files),
+            files -> PlatformApplication.load(platform.exam, files),
             RegistryOptions.defaults(),
-            Application::isNumber);
+            PlatformApplication::isNumber);
     profiles = Profiles.through(environment, member.id());
     environment
         .transport()

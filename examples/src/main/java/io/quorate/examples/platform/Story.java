@@ -189,7 +189,7 @@ final class Story {
 
   /** Releases model 2 while remote replicas come and go; returns the number of their answers. */
   private long releaseWhileScaling(Weights weights) throws Exception {
-    try (Autoscaling autoscaling = new Autoscaling(platform)) {
+    try (ReplicaAutoscaler autoscaling = new ReplicaAutoscaler(platform)) {
       autoscaling.scaleUp();
       chronicle.event("three remote replicas have joined without an operator, and get requests");
       release(platform, 2, weights);

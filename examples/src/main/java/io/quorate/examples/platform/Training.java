@@ -44,7 +44,7 @@ final class Training {
     this.firstSteps = allSteps * 2 / 3;
     this.parameters = exam.learnt().initial();
     this.options =
-        TrainingOptions.of(Application.JOB, exam.learnt().model(), SHARDS, 1)
+        TrainingOptions.of(PlatformApplication.JOB, exam.learnt().model(), SHARDS, 1)
             .withLimits(
                 new TrainingOptions.Limits(
                     Duration.ofMinutes(2),

@@ -30,7 +30,7 @@ final class TrainingCluster implements AutoCloseable {
       EnvironmentOptions options =
           PlatformNode.options(id, Platform.REGIONS.get(0), root.resolve(id.value()));
       running.put(id, PlatformNode.join(wiring.add(Environment.real(options)), options, NODES));
-      CheckpointStore.open(node(id), Application.JOB);
+      CheckpointStore.open(node(id), PlatformApplication.JOB);
     }
   }
 

@@ -5,7 +5,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Transport;
 import io.quorate.examples.distance.DelayProxy;
-import io.quorate.examples.distance.Line;
+import io.quorate.examples.distance.DelayLine;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
@@ -108,7 +108,7 @@ final class Wiring implements AutoCloseable {
     return entrances
         .computeIfAbsent(node.self(), id -> new TreeMap<>())
         .computeIfAbsent(
-            fromRegion, region -> proxy.open(direct.port(), Line.of(roundTrip), Line.of(roundTrip)))
+            fromRegion, region -> proxy.open(direct.port(), DelayLine.of(roundTrip), DelayLine.of(roundTrip)))
         .address();
   }
 

@@ -6,7 +6,7 @@ import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import io.quorate.examples.cli.Arguments;
-import io.quorate.examples.cli.Release;
+import io.quorate.examples.cli.JarVersionProvider;
 import io.quorate.examples.tabular.TableException;
 import io.quorate.examples.recommender.Recommendation.Profile;
 import io.quorate.examples.recommender.Recommendation.Source;
@@ -40,7 +40,7 @@ import picocli.CommandLine.Spec;
     name = "recommender",
     description = "Serves recommendations with fallbacks in three regions.",
     mixinStandardHelpOptions = true,
-    versionProvider = Release.class)
+    versionProvider = JarVersionProvider.class)
 public final class RecommenderProgram implements Callable<Integer> {
   private static final List<NodeId> REGIONS =
       List.of(NodeId.of("eu"), NodeId.of("us"), NodeId.of("ap"));

@@ -13,7 +13,7 @@ import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.sim.Simulation;
 import io.quorate.examples.cli.Arguments;
-import io.quorate.examples.cli.Release;
+import io.quorate.examples.cli.JarVersionProvider;
 import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -34,7 +34,7 @@ import picocli.CommandLine.Spec;
     name = "reload",
     description = "Announces new models over an unreliable topic.",
     mixinStandardHelpOptions = true,
-    versionProvider = Release.class)
+    versionProvider = JarVersionProvider.class)
 public final class ReloadProgram implements Callable<Integer> {
   private static final String TOPIC = "model.updated";
   private static final int REPLICAS = 5;

@@ -1,7 +1,7 @@
 package io.quorate.examples.ring;
 
 import io.quorate.examples.cli.Arguments;
-import io.quorate.examples.cli.Release;
+import io.quorate.examples.cli.JarVersionProvider;
 import io.quorate.partitioning.ConsistentHashRing;
 import io.quorate.partitioning.HashPartitioner;
 import io.quorate.partitioning.Member;
@@ -30,7 +30,7 @@ import picocli.CommandLine.Spec;
     name = "ring",
     description = "Shows key movement and load balance as nodes join and leave.",
     mixinStandardHelpOptions = true,
-    versionProvider = Release.class)
+    versionProvider = JarVersionProvider.class)
 public final class RingProgram implements Callable<Integer> {
   private static final int BAR = 40;
 

@@ -1,7 +1,7 @@
 package io.quorate.examples.serving;
 
 import io.quorate.examples.cli.Arguments;
-import io.quorate.examples.cli.Release;
+import io.quorate.examples.cli.JarVersionProvider;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.balance.LoadBalancer;
 import io.quorate.resilience.serving.BatchOptions;
@@ -30,7 +30,7 @@ import picocli.CommandLine.Spec;
     name = "serving",
     description = "Three model replicas: reloads, a crash, overload, a canary.",
     mixinStandardHelpOptions = true,
-    versionProvider = Release.class)
+    versionProvider = JarVersionProvider.class)
 public final class ServingProgram implements Callable<Integer> {
   private static final int REPLICAS = 3;
 

@@ -15,7 +15,7 @@ import java.util.List;
  */
 public record Table(
     String label,
-    List<Column> columns,
+    List<ColumnEncoding> columns,
     List<String> labels,
     Scaling scaling,
     List<Row> training,
@@ -29,12 +29,12 @@ public record Table(
 
   /** The number of inputs that a model gets for a row. */
   public int features() {
-    return columns.stream().mapToInt(Column::features).sum();
+    return columns.stream().mapToInt(ColumnEncoding::features).sum();
   }
 
   /** The number of columns with texts. */
   public long texts() {
-    return columns.stream().filter(Column::isText).count();
+    return columns.stream().filter(ColumnEncoding::isText).count();
   }
 
   /**
@@ -53,12 +53,12 @@ public record Table(
   }
 
   /** The features of {@code cells}, one for each of {@code columns}. */
-  static float[] unscaled(List<Column> columns, List<String> cells) {
+  static float[] unscaled(List<ColumnEncoding> columns, List<String> cells) {
     if (cells.size() != columns.size()) {
       throw new IllegalArgumentException(
           "expected " + columns.size() + " values, found " + cells.size());
     }
-    float[] features = new float[columns.stream().mapToInt(Column::features).sum()];
+    float[] features = new float[columns.stream().mapToInt(ColumnEncoding::features).sum()];
     int at = 0;
     for (int i = 0; i < cells.size(); i++) {
       columns.get(i).write(cells.get(i).strip(), features, at);

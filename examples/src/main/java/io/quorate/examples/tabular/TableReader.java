@@ -21,11 +21,11 @@ public final class TableReader {
 
   private final Path file;
   private final List<CsvFile.Line> rows;
-  private final Layout layout;
+  private final CsvTableLayout layout;
 
   private TableReader(CsvFile csv, Optional<String> label) {
     this.file = csv.file();
-    this.layout = Layout.of(csv, label);
+    this.layout = CsvTableLayout.of(csv, label);
     this.rows = layout.rows();
   }
 
@@ -67,7 +67,7 @@ public final class TableReader {
       boolean held = sorted ? i % FIFTH == FIFTH - 1 : i >= last;
       (held ? heldOut : learned).add(rows.get(i));
     }
-    List<Column> columns = layout.columns(learned);
+    List<ColumnEncoding> columns = layout.columns(learned);
     requireNumbers(columns);
     Scaling scaling = Scaling.of(learned.stream().map(line -> unscaled(columns, line)).toList());
     return new Table(
@@ -80,7 +80,7 @@ public final class TableReader {
   }
 
   /** Refuses rows that lack a number; says how many there are. */
-  private void requireNumbers(List<Column> columns) {
+  private void requireNumbers(List<ColumnEncoding> columns) {
     for (int i = 0; i < columns.size(); i++) {
       int at = i;
       List<CsvFile.Line> without =
@@ -161,7 +161,7 @@ public final class TableReader {
     return rows.size() > 2 * labels.size() && changes < (1 - same) * rows.size() / 2;
   }
 
-  private float[] unscaled(List<Column> columns, CsvFile.Line line) {
+  private float[] unscaled(List<ColumnEncoding> columns, CsvFile.Line line) {
     try {
       return Table.unscaled(columns, layout.others(line));
     } catch (IllegalArgumentException e) {
@@ -170,7 +170,7 @@ public final class TableReader {
   }
 
   private Row row(
-      CsvFile.Line line, List<Column> columns, List<String> labels, Scaling scaling) {
+      CsvFile.Line line, List<ColumnEncoding> columns, List<String> labels, Scaling scaling) {
     return new Row(
         String.join(",", layout.others(line).stream().map(TableReader::quoted).toList()),
         Collections.binarySearch(labels, layout.label(line)),

@@ -4,7 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.transport.Address;
-import io.quorate.examples.cli.Release;
+import io.quorate.examples.cli.JarVersionProvider;
 import io.quorate.examples.cli.TemporaryDirectory;
 import io.quorate.examples.tabular.TableException;
 import io.quorate.replication.checkpoint.CheckpointOptions;
@@ -31,7 +31,7 @@ import picocli.CommandLine.ParameterException;
     name = "training",
     description = "Trains a model on several workers; one is slow, one is killed.",
     mixinStandardHelpOptions = true,
-    versionProvider = Release.class)
+    versionProvider = JarVersionProvider.class)
 public final class TrainingProgram implements Callable<Integer> {
   private static final NodeId MASTER = NodeId.of("master");
 

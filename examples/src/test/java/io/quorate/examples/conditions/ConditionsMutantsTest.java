@@ -22,14 +22,14 @@ class ConditionsMutantsTest {
   private static final Mutant FIXED_WINDOW =
       bug(
           "the window does not grow",
-          "core.flow.Window",
+          "core.flow.CongestionWindow",
           "limitBytes = Math.min(maxBytes, Math.max(",
           "limitBytes = Math.min(FIRST_BYTES, Math.max(");
 
   private static final Mutant ALL_SOURCES =
       bug(
           "all sources send the same cells",
-          "replication.replica.Intake",
+          "replication.replica.RepairSourceArbiter",
           "if (mustYield(feed) &&",
           "if (false &&");
 
@@ -40,7 +40,7 @@ class ConditionsMutantsTest {
               Check.PROGRESS,
               bug(
                   "a worker waits one second for an answer",
-                  "replication.training.node.Channels",
+                  "replication.training.node.TrainingRequestSender",
                   "MIN_TIMEOUT, maxTimeout)",
                   "MIN_TIMEOUT, MIN_TIMEOUT)"),
               bug(
@@ -69,7 +69,7 @@ class ConditionsMutantsTest {
               Check.PROGRESS,
               bug(
                   "retransmissions are taken for a queue",
-                  "core.flow.Window",
+                  "core.flow.CongestionWindow",
                   "baseNanos >= MIN_RESEND_NANOS &&",
                   "false &&")),
           new Fault(
@@ -77,7 +77,7 @@ class ConditionsMutantsTest {
               Check.BOUNDS,
               bug(
                   "hints are resent with each tick",
-                  "replication.quorum.node.Hints",
+                  "replication.quorum.node.HintSender",
                   "target.window.expire(scope.nowNanos());",
                   "target.window.releaseAll();")),
           new Fault(
@@ -85,7 +85,7 @@ class ConditionsMutantsTest {
               Check.PROGRESS,
               bug(
                   "late acknowledgements of hints are ignored",
-                  "replication.quorum.node.Hints",
+                  "replication.quorum.node.HintSender",
                   "!target.busy && !ids.contains(target.id)",
                   "true")),
           new Fault(
@@ -130,7 +130,7 @@ class ConditionsMutantsTest {
               Check.PROGRESS,
               bug(
                   "messages for later pass through one member",
-                  "consensus.topic.GuestBroker",
+                  "consensus.topic.RemoteBrokerClient",
                   "&& !(command instanceof BrokerCommand.Schedule)",
                   "")),
           new Fault("store far+narrow", Check.PROGRESS, FIXED_WINDOW),
@@ -142,7 +142,7 @@ class ConditionsMutantsTest {
               ALL_SOURCES,
               bug(
                   "and repairs pass no budget",
-                  "replication.calls.Pipeline",
+                  "replication.calls.BulkTransferPipeline",
                   "window.within(BulkTraffic.lane(environment, peer, scope, this::proceed));",
                   "")),
           new Fault("eventual narrow", Check.PROGRESS, ALL_SOURCES),
@@ -151,7 +151,7 @@ class ConditionsMutantsTest {
               Check.LATENCY,
               bug(
                   "a fixed time decides that a request is lost",
-                  "core.flow.RoundTrip",
+                  "core.flow.RoundTripEstimator",
                   "return timeoutNanos;",
                   "return 200_000_000;")),
           new Fault("training far+narrow", Check.PROGRESS, FIXED_WINDOW),
@@ -249,7 +249,12 @@ class ConditionsMutantsTest {
   @Test
   @Tag("campaign")
   void a_cell_passes_with_an_edit_that_changes_nothing() {
-    Mutant none = bug("none", "core.flow.Window", "final class Window {", "final class Window {");
+    Mutant none =
+        bug(
+            "none",
+            "core.flow.CongestionWindow",
+            "final class CongestionWindow {",
+            "final class CongestionWindow {");
 
     assertThat(failureOf(new Fault("training far", Check.LATENCY, none))).isEmpty();
   }

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 class DelayProxyTest {
   @Test
   void a_line_delays_by_half_a_round_trip_and_by_the_bytes_that_wait() {
-    Line line = Line.of(Duration.ofMillis(100), 8_000_000);
+    DelayLine line = DelayLine.of(Duration.ofMillis(100), 8_000_000);
     long nowNanos = System.nanoTime();
 
     assertThat(line.pass(nowNanos, 1_000) - nowNanos).isEqualTo(51_000_000);
@@ -25,8 +25,9 @@ class DelayProxyTest {
 
   @Test
   void a_short_narrow_line_delivers_a_burst_in_small_chunks() {
-    assertThat(Line.of(Duration.ofMillis(1), 100_000_000).chunkBytes()).isBetween(1_500, 3_000);
-    assertThat(Line.of(Duration.ofMillis(1)).chunkBytes()).isEqualTo(Integer.MAX_VALUE);
+    assertThat(DelayLine.of(Duration.ofMillis(1), 100_000_000).chunkBytes())
+        .isBetween(1_500, 3_000);
+    assertThat(DelayLine.of(Duration.ofMillis(1)).chunkBytes()).isEqualTo(Integer.MAX_VALUE);
   }
 
   @Test
@@ -34,10 +35,11 @@ class DelayProxyTest {
     byte[] bytes = new byte[1 << 20];
     new SplittableRandom(1).nextBytes(bytes);
     InetAddress loopback = InetAddress.getByName("127.0.0.1");
-    Line there = Line.of(Duration.ofMillis(10), 1_000_000_000);
+    DelayLine there = DelayLine.of(Duration.ofMillis(10), 1_000_000_000);
     try (DelayProxy proxy = new DelayProxy();
         ServerSocket server = new ServerSocket(0, 1, loopback)) {
-      int port = proxy.open(server.getLocalPort(), there, Line.of(Duration.ZERO)).address().port();
+      int port =
+          proxy.open(server.getLocalPort(), there, DelayLine.of(Duration.ZERO)).address().port();
       CompletableFuture<Void> sent = CompletableFuture.runAsync(() -> send(loopback, port, bytes));
 
       try (Socket accepted = server.accept()) {

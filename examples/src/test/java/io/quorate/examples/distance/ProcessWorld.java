@@ -32,7 +32,7 @@ final class ProcessWorld implements World {
   private final Layout layout;
   private final Path directory;
   private final DelayProxy proxy = new DelayProxy();
-  private final Map<String, Line> lines = new TreeMap<>();
+  private final Map<String, DelayLine> lines = new TreeMap<>();
   private final Map<NodeId, Child> children = new TreeMap<>();
   private final Map<Long, CompletableFuture<Long>> calls = new ConcurrentHashMap<>();
   private long lastCall;
@@ -136,10 +136,10 @@ final class ProcessWorld implements World {
     children.get(from).in.println(PEER + " " + to + " " + port);
   }
 
-  private Line line(String from, String to) {
+  private DelayLine line(String from, String to) {
     return lines.computeIfAbsent(
         from + " " + to,
-        name -> Line.of(layout.roundTrips().get(Set.of(from, to)), layout.bitsPerSecond()));
+        name -> DelayLine.of(layout.roundTrips().get(Set.of(from, to)), layout.bitsPerSecond()));
   }
 
   @Override
@@ -175,7 +175,7 @@ final class ProcessWorld implements World {
 
   @Override
   public long sentBytes() {
-    return lines.values().stream().mapToLong(Line::bytes).sum();
+    return lines.values().stream().mapToLong(DelayLine::bytes).sum();
   }
 
   @Override

@@ -47,7 +47,7 @@ class BackupExchangeTest {
   }
 
   /** Provides pseudo-random bytes, and checks the restored ones. */
-  private final class Numbers implements Backups {
+  private final class Numbers implements StoreBackupAccess {
     @Override
     public CompletableFuture<Long> backup(OutputStream out) {
       Random random = new Random(1);
@@ -88,7 +88,7 @@ class BackupExchangeTest {
   }
 
   /** Fails after its first bytes. */
-  private static final class Broken implements Backups {
+  private static final class Broken implements StoreBackupAccess {
     @Override
     public CompletableFuture<Long> backup(OutputStream out) {
       try {

@@ -11,8 +11,8 @@ import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.examples.distance.DelayLine;
 import io.quorate.examples.distance.DelayProxy;
-import io.quorate.examples.distance.Line;
 import io.quorate.replication.quorum.Placement;
 import io.quorate.replication.quorum.QuorumOptions;
 import io.quorate.replication.quorum.QuorumStore;
@@ -44,7 +44,7 @@ class SocketOverloadTest {
 
   private final DelayProxy proxy = new DelayProxy();
   private final List<Environment> nodes = new ArrayList<>();
-  private final List<Line> lines = new ArrayList<>();
+  private final List<DelayLine> lines = new ArrayList<>();
   private final List<Raft> rafts = new ArrayList<>();
   private final List<ConsistentStore<String, byte[]>> stores = new ArrayList<>();
   private final List<Kept> leases = new ArrayList<>();
@@ -58,7 +58,7 @@ class SocketOverloadTest {
           Environment.real(
               EnvironmentOptions.of(id, "overload")
                   .withDataDirectory(directory.resolve(id.value()))));
-      lines.add(Line.of(Duration.ofMillis(40), 20_000_000));
+      lines.add(DelayLine.of(Duration.ofMillis(40), 20_000_000));
     }
     for (int from = 0; from < 3; from++) {
       for (int to : List.of((from + 1) % 3, (from + 2) % 3)) {

@@ -124,7 +124,7 @@ class PipelineTest {
 
   private static final class World implements AutoCloseable {
     final Simulation sim = Simulation.of(SimulationOptions.seeded(1).withBuggify(false));
-    final Map<String, SimNode<Pipeline>> nodes = new TreeMap<>();
+    final Map<String, SimNode<ClassifierPipeline>> nodes = new TreeMap<>();
     private final TabularModel network = PipelineProgram.networkFor(table);
 
     World(int extraEpochs) {
@@ -139,7 +139,7 @@ class PipelineTest {
             sim.node(
                 NodeId.of(name),
                 node ->
-                    new Pipeline(
+                    new ClassifierPipeline(
                         Cluster.open(node, ClusterOptions.of(name, members)),
                         partitions,
                         network,
@@ -159,7 +159,7 @@ class PipelineTest {
       }
     }
 
-    private void runUntilDone(Function<Pipeline, CompletableFuture<?>> stage) {
+    private void runUntilDone(Function<ClassifierPipeline, CompletableFuture<?>> stage) {
       sim.runUntil(
           () -> nodes.values().stream().anyMatch(node -> stage.apply(node.service()).isDone()),
           LIMIT);
@@ -184,7 +184,7 @@ class PipelineTest {
 
     /** The file that {@code name} has loaded, which must explain its predictions. */
     byte[] served(String name) throws IOException {
-      SimNode<Pipeline> node = nodes.get(name);
+      SimNode<ClassifierPipeline> node = nodes.get(name);
       sim.await(node.service().released, LIMIT);
       List<Row> rows = table.heldOut().subList(0, 20);
       List<Integer> answers =
@@ -195,7 +195,7 @@ class PipelineTest {
                           node.service()
                               .models
                               .predict(
-                                  Pipeline.MODEL,
+                                  ClassifierPipeline.MODEL,
                                   "ada",
                                   table.unscaled(row.text()),
                                   Deadline.none()),
@@ -209,7 +209,8 @@ class PipelineTest {
                       .findFirst()
                       .orElseThrow());
       float[] parameters =
-          Weights.read(new ByteArrayInputStream(bytes)).parameters(Pipeline.layoutOf(network));
+          Weights.read(new ByteArrayInputStream(bytes))
+              .parameters(ClassifierPipeline.layoutOf(network));
       assertThat(answers)
           .isEqualTo(rows.stream().map(row -> network.guess(parameters, row.features())).toList());
       return bytes;

@@ -99,7 +99,7 @@ class RecoveryTimesTest {
 
   @Test
   void the_feature_store_writes_the_keys_of_a_killed_node() {
-    Application node = platform.running().get(0);
+    PlatformApplication node = platform.running().get(0);
     Placement placement = platform.await(node.features.placement()).current();
     String key =
         profiles().keySet().stream()
@@ -117,7 +117,7 @@ class RecoveryTimesTest {
   @Test
   void a_node_with_an_empty_disk_gets_its_data_back() {
     platform.await(platform.running().get(0).features.putAll(profiles()));
-    SimNode<Application> node = platform.nodes.get(VICTIM);
+    SimNode<PlatformApplication> node = platform.nodes.get(VICTIM);
     node.wipe();
     node.restart();
 

@@ -35,7 +35,7 @@ final class SimulatedPlatform implements AutoCloseable {
   private static final Duration PATIENCE = Duration.ofMinutes(2);
 
   final Simulation sim;
-  final Map<NodeId, SimNode<Application>> nodes = new TreeMap<>();
+  final Map<NodeId, SimNode<PlatformApplication>> nodes = new TreeMap<>();
   final Map<NodeId, Mood> moods = new TreeMap<>();
   final Front front;
   private long requests;
@@ -90,9 +90,10 @@ final class SimulatedPlatform implements AutoCloseable {
     front.predict(region, "user-" + requests++, "Vereinigtes Königreich");
   }
 
-  private Application open(Environment node, String founders) {
-    Application application =
-        new Application(Cluster.open(node, ClusterOptions.of(node.self().value(), founders)), EXAM);
+  private PlatformApplication open(Environment node, String founders) {
+    PlatformApplication application =
+        new PlatformApplication(
+            Cluster.open(node, ClusterOptions.of(node.self().value(), founders)), EXAM);
     EventLoop loop = node.eventLoop(PlatformNode.PREDICT);
     Handler handler =
         new Handler() {
@@ -115,14 +116,14 @@ final class SimulatedPlatform implements AutoCloseable {
   }
 
   /** Answers without a profile, since the cache of profiles runs on real time. */
-  private static void answer(Application application, Request request) {
+  private static void answer(PlatformApplication application, Request request) {
     ByteReader in = new ByteReader(request.payload());
     Deadline deadline =
         Deadline.afterNanos(
             request.remainingNanos(), application.cluster.environment().clock()::monotonicNanos);
     application
         .models
-        .answer(Application.MODEL, in.text(), in.text(), deadline)
+        .answer(PlatformApplication.MODEL, in.text(), in.text(), deadline)
         .whenComplete(
             (answer, failure) -> {
               if (failure == null) {
@@ -140,7 +141,7 @@ final class SimulatedPlatform implements AutoCloseable {
     return running().get(0).release(version, Weights.of(EXAM.layout(), parameters), plan);
   }
 
-  List<Application> running() {
+  List<PlatformApplication> running() {
     return nodes.values().stream().filter(SimNode::isRunning).map(SimNode::service).toList();
   }
 

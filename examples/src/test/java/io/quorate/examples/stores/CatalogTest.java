@@ -9,7 +9,7 @@ import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Admin;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.JobRecord;
@@ -145,7 +145,7 @@ class CatalogTest {
   }
 
   private Throwable failure(CompletableFuture<?> future) {
-    return fleet.await(future.handle((done, why) -> Failures.cause(why)));
+    return fleet.await(future.handle((done, why) -> FailureInspector.cause(why)));
   }
 
   private int status(String node, String path) {

@@ -33,7 +33,7 @@ class TableReaderTest {
   void rows_labels_and_columns_are_read_and_the_last_fifth_is_held_out() throws Exception {
     Table table = TableReader.read(file(TABLE.getBytes(UTF_8)));
 
-    assertThat(table.columns()).extracting(Column::name).containsExactly("x", "y");
+    assertThat(table.columns()).extracting(ColumnEncoding::name).containsExactly("x", "y");
     assertThat(table.labels()).containsExactly("A", "B");
     assertThat(table.training()).extracting(Row::label).containsExactly(1, 0, 0, 1);
     assertThat(table.heldOut()).extracting(Row::text).containsExactly("10,5");
@@ -206,7 +206,7 @@ class TableReaderTest {
     Path file = file(PLAIN.replace("kind,", "id,").getBytes(UTF_8));
 
     assertThat(TableReader.read(file, Optional.of("height")).columns())
-        .extracting(Column::name)
+        .extracting(ColumnEncoding::name)
         .containsExactly("id", "weight");
     assertThatThrownBy(() -> TableReader.read(file, Optional.of("size")))
         .hasMessageContaining("no column size for labels; there are id, weight, height");

@@ -35,12 +35,13 @@ final class CrashJudge {
    */
   private double otherRate;
 
-  CrashJudge(String name, TrialId id, Roster roster) {
+  CrashJudge(String name, TrialId id, ReplicaLeaseTable roster) {
     this.suspect = new CrashLog.Suspect(name, id);
     this.beganNanos = roster.nowNanos();
     this.lastNanos = beganNanos;
     this.otherNanos =
-        (double) roster.running().size() * Math.min(roster.ageNanos(), Roster.MEMORY_NANOS);
+        (double) roster.running().size()
+            * Math.min(roster.ageNanos(), ReplicaLeaseTable.MEMORY_NANOS);
   }
 
   /** The fewest events that are a reason. Without a stable version, a mistake is an outage. */
@@ -53,14 +54,15 @@ final class CrashJudge {
    *
    * @param isInWaves true while only chosen replicas may load the version
    */
-  Optional<String> objection(Roster roster, CrashLog log, boolean isInWaves) {
+  Optional<String> objection(ReplicaLeaseTable roster, CrashLog log, boolean isInWaves) {
     measure(roster, log);
     List<CrashLog.Event> events =
         log.eventsOf(Optional.of(suspect)).stream().filter(this::counts).toList();
     long causes = isInWaves ? events.size() : causes(events, roster);
     // A trial may last for weeks. The limit shrinks, so that the errors of all windows stay
     // bounded.
-    double windows = Math.max(1, (double) (roster.nowNanos() - beganNanos) / Roster.MEMORY_NANOS);
+    double windows =
+        Math.max(1, (double) (roster.nowNanos() - beganNanos) / ReplicaLeaseTable.MEMORY_NANOS);
     if (causes < (isInWaves ? 2 : fewestEvents(suspect.trial()))
         || probabilityOfAtLeast(causes, expectedEvents) >= COINCIDENCE / windows / windows) {
       return Optional.empty();
@@ -86,7 +88,7 @@ final class CrashJudge {
   /**
    * A machine that has most of the events to itself is one cause, unless it is the only machine.
    */
-  private long causes(List<CrashLog.Event> events, Roster roster) {
+  private long causes(List<CrashLog.Event> events, ReplicaLeaseTable roster) {
     Map<List<String>, Long> byMachines =
         events.stream()
             .collect(
@@ -103,35 +105,35 @@ final class CrashJudge {
     return events.size();
   }
 
-  private boolean servesElsewhere(Roster roster, String machine) {
+  private boolean servesElsewhere(ReplicaLeaseTable roster, String machine) {
     return roster.running().stream()
         .filter(lease -> lease.state.mayServe(suspect.name()))
         .anyMatch(lease -> !lease.state.address().host().equals(machine));
   }
 
-  private void measure(Roster roster, CrashLog log) {
-    List<Roster.Lease> running = roster.running();
+  private void measure(ReplicaLeaseTable roster, CrashLog log) {
+    List<ReplicaLeaseTable.Lease> running = roster.running();
     long exposed = running.stream().filter(this::isExposed).count();
     double passedNanos = roster.nowNanos() - lastNanos;
-    double kept = Math.exp(-passedNanos / Roster.MEMORY_NANOS);
+    double kept = Math.exp(-passedNanos / ReplicaLeaseTable.MEMORY_NANOS);
     lastNanos = roster.nowNanos();
     otherNanos = kept * otherNanos + (running.size() - exposed) * passedNanos;
     if (2 * exposed <= running.size() && otherNanos > 0) {
       int others = log.eventsOf(Optional.empty()).size();
       otherRate = (others + Math.sqrt(others)) / otherNanos;
     }
-    expectedEvents *= lastNanos - beganNanos > Roster.MEMORY_NANOS ? kept : 1;
+    expectedEvents *= lastNanos - beganNanos > ReplicaLeaseTable.MEMORY_NANOS ? kept : 1;
     if (exposed > 0) {
       double rate = FLEET_RATE / running.size() + REPLICA_RATE + otherRate;
       expectedEvents += rate * exposed * passedNanos;
     }
   }
 
-  private boolean isExposed(Roster.Lease lease) {
+  private boolean isExposed(ReplicaLeaseTable.Lease lease) {
     return lease
         .state
         .trial(suspect.name(), suspect.trial())
-        .filter(ReplicaState.OfTrial::active)
+        .filter(RegistryReplicaState.OfTrial::active)
         .isPresent();
   }
 

@@ -19,7 +19,7 @@ import java.util.function.Predicate;
  */
 final class CrashLog {
   /** The last heartbeats of processes that end together differ by less than this time. */
-  private static final long TOGETHER_NANOS = Fleet.HOLD_NANOS + 1_000_000_000L;
+  private static final long TOGETHER_NANOS = FleetRequestHandler.HOLD_NANOS + 1_000_000_000L;
 
   /**
    * A process that has ended.
@@ -27,7 +27,7 @@ final class CrashLog {
    * @param machine the host name or address of its machine
    * @param state its last report; empty if this driver has received none
    */
-  record End(NodeId node, long process, String machine, Optional<ReplicaState> state) {}
+  record End(NodeId node, long process, String machine, Optional<RegistryReplicaState> state) {}
 
   /** The trial of one model. */
   record Suspect(String name, TrialId trial) {}
@@ -51,7 +51,7 @@ final class CrashLog {
     }
 
     /** A process that began after an event has not ended by the same cause. */
-    private boolean covers(Roster.Lease lease) {
+    private boolean covers(ReplicaLeaseTable.Lease lease) {
       return nanos.isPresent()
           && Math.abs(lease.heardNanos - nanos.getAsLong()) <= TOGETHER_NANOS
           && lease.beganNanos - nanos.getAsLong() <= 0;
@@ -72,17 +72,17 @@ final class CrashLog {
   }
 
   /** Records new ends, and drops old ones. */
-  void update(Roster roster, List<ModelEntry> entries) {
+  void update(ReplicaLeaseTable roster, List<ModelEntry> entries) {
     updateSuspects(entries, roster.nowNanos());
     Set<Long> reported = new HashSet<>();
-    for (Roster.Lease lease : roster.all()) {
+    for (ReplicaLeaseTable.Lease lease : roster.all()) {
       if (lease.hasEnded() && reported.add(lease.process) && recorded.add(lease.process)) {
         Event event =
             find(each -> each.covers(lease), OptionalLong.of(lease.heardNanos), roster.nowNanos());
-        add(event, lease, lease.process, ReplicaState.OfTrial::active);
+        add(event, lease, lease.process, RegistryReplicaState.OfTrial::active);
       }
     }
-    for (Roster.Lease lease : roster.all()) {
+    for (ReplicaLeaseTable.Lease lease : roster.all()) {
       for (long process : lease.state.markedProcesses()) {
         reported.add(process);
         recordMark(roster, lease, process);
@@ -94,7 +94,8 @@ final class CrashLog {
     events.forEach(event -> event.ends.removeIf(end -> isRunning(roster, end.process)));
     events.removeIf(
         event ->
-            event.ends.isEmpty() || roster.nowNanos() - event.noticedNanos > Roster.MEMORY_NANOS);
+            event.ends.isEmpty()
+                || roster.nowNanos() - event.noticedNanos > ReplicaLeaseTable.MEMORY_NANOS);
   }
 
   /** A release that is under way is younger than any split or probation. */
@@ -107,12 +108,12 @@ final class CrashLog {
         suspects.put(new Suspect(entry.name(), trial), new Age(beganMillis, nowNanos));
       }
     }
-    suspects.values().removeIf(age -> nowNanos - age.seenNanos > Roster.MEMORY_NANOS);
+    suspects.values().removeIf(age -> nowNanos - age.seenNanos > ReplicaLeaseTable.MEMORY_NANOS);
   }
 
   /** A mark on disk is exact, while a process can end before it has reported its activity. */
-  private void recordMark(Roster roster, Roster.Lease lease, long process) {
-    Predicate<ReplicaState.OfTrial> isMarked = trial -> trial.crashes().contains(process);
+  private void recordMark(ReplicaLeaseTable roster, ReplicaLeaseTable.Lease lease, long process) {
+    Predicate<RegistryReplicaState.OfTrial> isMarked = trial -> trial.crashes().contains(process);
     if (recorded.add(process)) {
       // Marks have no time, so those of different nodes are assumed to share their moment.
       Event event =
@@ -131,10 +132,14 @@ final class CrashLog {
   }
 
   /** Pilots try a candidate one after another, so the loss of each is an event of its own. */
-  private void recordPilots(Roster roster, ModelEntry entry, Set<Long> reported) {
-    for (Wave.Pilot pilot : entry.release().map(now -> now.wave().pilots()).orElse(List.of())) {
+  private void recordPilots(ReplicaLeaseTable roster, ModelEntry entry, Set<Long> reported) {
+    for (RolloutWave.Pilot pilot :
+        entry.release().map(now -> now.wave().pilots()).orElse(List.of())) {
       Optional<Suspect> suspect = entry.candidateTrial().map(id -> new Suspect(entry.name(), id));
-      if (roster.find(pilot.process()).map(Roster.Lease::isLost).orElse(roster.isComplete())) {
+      if (roster
+          .find(pilot.process())
+          .map(ReplicaLeaseTable.Lease::isLost)
+          .orElse(roster.isComplete())) {
         reported.add(pilot.process());
         if (recorded.add(pilot.process())) {
           Event event = find(any -> false, OptionalLong.empty(), roster.nowNanos());
@@ -158,14 +163,21 @@ final class CrashLog {
   }
 
   private void add(
-      Event event, Roster.Lease lease, long process, Predicate<ReplicaState.OfTrial> wasRunning) {
-    Optional<ReplicaState> state = Optional.of(lease.state).filter(any -> lease.process == process);
+      Event event,
+      ReplicaLeaseTable.Lease lease,
+      long process,
+      Predicate<RegistryReplicaState.OfTrial> wasRunning) {
+    Optional<RegistryReplicaState> state =
+        Optional.of(lease.state).filter(any -> lease.process == process);
     event.ends.add(new End(lease.node, process, lease.state.address().host(), state));
     charge(event, lease, wasRunning);
   }
 
   /** Charges the youngest trial that was running in any process of the event. */
-  private void charge(Event event, Roster.Lease lease, Predicate<ReplicaState.OfTrial> wasRunning) {
+  private void charge(
+      Event event,
+      ReplicaLeaseTable.Lease lease,
+      Predicate<RegistryReplicaState.OfTrial> wasRunning) {
     event.suspect =
         suspects.keySet().stream()
             .filter(
@@ -175,7 +187,7 @@ final class CrashLog {
             .max(Comparator.comparingLong(each -> suspects.get(each).beganMillis));
   }
 
-  private static boolean isRunning(Roster roster, long process) {
-    return roster.find(process).filter(Roster.Lease::isRunning).isPresent();
+  private static boolean isRunning(ReplicaLeaseTable roster, long process) {
+    return roster.find(process).filter(ReplicaLeaseTable.Lease::isRunning).isPresent();
   }
 }

@@ -6,15 +6,15 @@ import java.util.OptionalLong;
 final class LoadedVersion {
   private static final long RETENTION_NANOS = 600_000_000_000L;
 
-  final Meters meters;
-  final BatchTimes times;
+  final ModelVersionMetrics meters;
+  final BatchTimeTracker times;
 
   /** False after a rollback. */
   volatile boolean isOffered;
 
   private volatile OptionalLong namedNanos = OptionalLong.empty();
 
-  LoadedVersion(Meters meters, BatchTimes times) {
+  LoadedVersion(ModelVersionMetrics meters, BatchTimeTracker times) {
     this.meters = meters;
     this.times = times;
   }

@@ -25,7 +25,7 @@ record ModelEntry(
     Map<String, CheckpointId> versions,
     Optional<String> main,
     Optional<String> previous,
-    Optional<Release> release,
+    Optional<VersionRollout> release,
     long releases,
     List<Event> history,
     Optional<Probation> probation) {
@@ -65,7 +65,7 @@ record ModelEntry(
   }
 
   Optional<String> candidate() {
-    return release.map(Release::version);
+    return release.map(VersionRollout::version);
   }
 
   /** The version that returns if the main one fails its probation. */
@@ -166,16 +166,17 @@ record ModelEntry(
     if (release.filter(now -> now.stays() == stays && now.options().equals(options)).isPresent()) {
       return this;
     }
-    double percent = release.map(Release::percent).orElse(0.0);
-    Wave wave = release.map(Release::wave).orElse(Wave.NONE);
-    Release next = new Release(releases + 1, version, options, stays, true, percent, wave);
+    double percent = release.map(VersionRollout::percent).orElse(0.0);
+    RolloutWave wave = release.map(VersionRollout::wave).orElse(RolloutWave.NONE);
+    VersionRollout next =
+        new VersionRollout(releases + 1, version, options, stays, true, percent, wave);
     return new ModelEntry(
         name, versions, main, previous, Optional.of(next), next.id(), history, probation);
   }
 
   /** Takes the next step of the release. The first version of a model gets all users at once. */
   ModelEntry advanced(long wallMillis) {
-    Release now = release.orElseThrow();
+    VersionRollout now = release.orElseThrow();
     Optional<Double> step = main.flatMap(any -> now.nextStep());
     if (step.isEmpty()) {
       return with(candidate(), main, Optional.empty())
@@ -185,11 +186,12 @@ record ModelEntry(
     ModelEntry next = with(main, previous, step.map(now::at));
     return now.stays()
         ? next.noting(
-            new Event(wallMillis, Kind.SPLIT, now.version(), Release.text(step.get()) + " %"))
+            new Event(
+                wallMillis, Kind.SPLIT, now.version(), VersionRollout.text(step.get()) + " %"))
         : next;
   }
 
-  private Optional<Probation> probationAfter(Release done) {
+  private Optional<Probation> probationAfter(VersionRollout done) {
     String stable = nextFallback().orElse("");
     return Optional.of(
             new Probation(
@@ -200,7 +202,7 @@ record ModelEntry(
         .filter(any -> done.options().hasProbation());
   }
 
-  ModelEntry withRelease(Release next) {
+  ModelEntry withRelease(VersionRollout next) {
     return with(main, previous, Optional.of(next));
   }
 
@@ -304,7 +306,7 @@ record ModelEntry(
     if (releases < id) {
       return false;
     }
-    Optional<Release> own = release.filter(now -> now.version().equals(version));
+    Optional<VersionRollout> own = release.filter(now -> now.version().equals(version));
     if (own.isPresent() && own.get().isSettled() && !stays) {
       throw new RolledBackException(name, version, "it was given a share that stays");
     } else if (own.isPresent()) {
@@ -333,7 +335,7 @@ record ModelEntry(
   }
 
   private ModelEntry with(
-      Optional<String> nextMain, Optional<String> nextPrevious, Optional<Release> next) {
+      Optional<String> nextMain, Optional<String> nextPrevious, Optional<VersionRollout> next) {
     return new ModelEntry(
         name, versions, nextMain, nextPrevious, next, releases, history, probation);
   }

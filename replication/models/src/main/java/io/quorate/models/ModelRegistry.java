@@ -8,8 +8,8 @@ import io.quorate.core.Registration;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.Futures;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
@@ -82,10 +82,10 @@ public final class ModelRegistry<I, O> implements Lifecycle {
   private final Environment environment;
   private final RegistryOptions options;
   private final Scope scope;
-  private final Optional<Member> member;
+  private final Optional<RegistryMember> member;
   private final ModelServer<I, O> server;
-  private final Predictions<I, O> predictions;
-  private final Replica replica;
+  private final PredictionRouter<I, O> predictions;
+  private final RegistryReplica replica;
 
   private final List<Registration> registrations = new CopyOnWriteArrayList<>();
   private final AtomicBoolean closed = new AtomicBoolean();
@@ -93,7 +93,7 @@ public final class ModelRegistry<I, O> implements Lifecycle {
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
 
   /** Present if the registry has started its own environment, and so closes it. */
-  private volatile Optional<OwnNode> ownNode = Optional.empty();
+  private volatile Optional<EmbeddedReplicaNode> ownNode = Optional.empty();
 
   /** A member has a cluster, and a remote replica has options. */
   private record Place(
@@ -105,12 +105,13 @@ public final class ModelRegistry<I, O> implements Lifecycle {
     Objects.requireNonNull(check, "check");
     this.options = Objects.requireNonNull(options, "options");
     this.environment = place.environment;
-    Host host = Host.on(environment);
+    RegistryContext host = RegistryContext.on(environment);
     this.scope = host.scope();
-    LocalFiles files = new LocalFiles(host);
-    this.member = place.cluster.map(cluster -> new Member(cluster, host, files));
+    LocalModelFileStore files = new LocalModelFileStore(host);
+    this.member = place.cluster.map(cluster -> new RegistryMember(cluster, host, files));
     ServingOptions serving = options.serving();
-    Loadable<I, O> loadable = new Loadable<>(loader, serving.maxBytes(), scope::nowNanos);
+    ReservedVersionLoader<I, O> loadable =
+        new ReservedVersionLoader<>(loader, serving.maxBytes(), scope::nowNanos);
     this.server =
         ModelServer.open(
             loadable,
@@ -121,17 +122,18 @@ public final class ModelRegistry<I, O> implements Lifecycle {
                 serving.loadTimeout()),
             scope::nowNanos,
             host.timer());
-    this.predictions = new Predictions<>(server, check, host);
+    this.predictions = new PredictionRouter<>(server, check, host);
     this.replica =
-        new Replica(
+        new RegistryReplica(
             host,
-            new Replica.Models(server, loadable, options.served()),
-            new Replica.Supply(
+            new RegistryReplica.Models(server, loadable, options.served()),
+            new RegistryReplica.Supply(
                 files,
                 member.map(own -> own.files),
                 place.remote.map(ReplicaOptions::members).orElse(List.of()),
                 place.remote.map(ReplicaOptions::peers).orElse(List.of())));
-    registrations.add(host.wire().receiveBy(new Requests(replica, member.map(own -> own.driver))));
+    registrations.add(
+        host.wire().receiveBy(new RegistryRequestRouter(replica, member.map(own -> own.driver))));
     registrations.add(environment.metrics().include(server.measuredAs(KIND)::samples));
     scope.execute(replica::begin);
     registrations.add(
@@ -201,7 +203,8 @@ public final class ModelRegistry<I, O> implements Lifecycle {
       Loader<I, O> loader,
       RegistryOptions options,
       Predicate<? super O> check) {
-    OwnNode node = OwnNode.start(Objects.requireNonNull(replica, "replica"));
+    EmbeddedReplicaNode node =
+        EmbeddedReplicaNode.start(Objects.requireNonNull(replica, "replica"));
     try {
       ModelRegistry<I, O> registry = remote(node.environment(), replica, loader, options, check);
       registry.ownNode = Optional.of(node);
@@ -236,7 +239,7 @@ public final class ModelRegistry<I, O> implements Lifecycle {
     return registry;
   }
 
-  private Member member() {
+  private RegistryMember member() {
     return member.orElseThrow(
         () ->
             new RefusedException(
@@ -252,7 +255,7 @@ public final class ModelRegistry<I, O> implements Lifecycle {
    * @throws IllegalArgumentException if there is no file at {@code path}, or weights are missing
    */
   public CompletableFuture<Void> publish(String name, String version, Path path) {
-    return publish(name, version, SourceFiles.at(Objects.requireNonNull(path, "path")));
+    return publish(name, version, PublishedFileFinder.at(Objects.requireNonNull(path, "path")));
   }
 
   /**
@@ -268,12 +271,12 @@ public final class ModelRegistry<I, O> implements Lifecycle {
 
   private CompletableFuture<Void> publish(
       String name, String version, Map<String, ShardSource> content, Map<String, String> lineage) {
-    Names.check(name, version);
+    ModelNameValidator.check(name, version);
     Map<String, ShardSource> copy = Map.copyOf(content);
     if (copy.isEmpty()) {
       throw new IllegalArgumentException("content must have at least one file");
     }
-    new TreeSet<>(copy.keySet()).forEach(Names::file);
+    new TreeSet<>(copy.keySet()).forEach(ModelNameValidator::file);
     return reply(
         () -> member().seen(member().files.publish(name, version, copy, lineage, options.keep())));
   }
@@ -301,8 +304,10 @@ public final class ModelRegistry<I, O> implements Lifecycle {
   }
 
   CompletableFuture<Void> publishStaged(
-      String name, String version, Function<VersionFiles, VersionFiles.Staging> staging) {
-    Names.check(name, version);
+      String name,
+      String version,
+      Function<VersionCheckpointStore, VersionCheckpointStore.Staging> staging) {
+    ModelNameValidator.check(name, version);
     return reply(
         () ->
             member()
@@ -375,7 +380,7 @@ public final class ModelRegistry<I, O> implements Lifecycle {
 
   private CompletableFuture<Void> reach(
       String name, String version, UnaryOperator<ModelEntry> begin, boolean stays) {
-    Names.check(name, version);
+    ModelNameValidator.check(name, version);
     return reply(
         () ->
             member()
@@ -391,7 +396,7 @@ public final class ModelRegistry<I, O> implements Lifecycle {
 
   CompletableFuture<ModelEntry> begin(
       String name, String version, ReleaseOptions plan, boolean stays) {
-    Names.check(name, version);
+    ModelNameValidator.check(name, version);
     return member().update(name, entry -> entry.releasing(version, plan, stays));
   }
 
@@ -402,7 +407,7 @@ public final class ModelRegistry<I, O> implements Lifecycle {
    * @return completes once this node has switched, or has failed to load the previous version
    */
   public CompletableFuture<Void> rollback(String name, String version) {
-    Names.check(name, version);
+    ModelNameValidator.check(name, version);
     return reply(
         () ->
             takeBack(name, version, "rolled back on " + environment.self())
@@ -410,7 +415,7 @@ public final class ModelRegistry<I, O> implements Lifecycle {
   }
 
   CompletableFuture<ModelEntry> takeBack(String name, String version, String reason) {
-    Names.check(name, version);
+    ModelNameValidator.check(name, version);
     return member()
         .update(name, entry -> entry.rolledBack(version, reason, environment.clock().wallMillis()));
   }
@@ -422,7 +427,7 @@ public final class ModelRegistry<I, O> implements Lifecycle {
    * @since 0.2.0
    */
   public CompletableFuture<Void> delete(String name) {
-    Names.require("name", name);
+    ModelNameValidator.require("name", name);
     return reply(() -> member().update(name, ModelEntry::deleted).thenRun(() -> {}));
   }
 
@@ -433,12 +438,12 @@ public final class ModelRegistry<I, O> implements Lifecycle {
    * @since 0.2.0
    */
   public CompletableFuture<Void> delete(String name, String version) {
-    Names.check(name, version);
+    ModelNameValidator.check(name, version);
     return reply(() -> member().update(name, entry -> entry.without(version)).thenRun(() -> {}));
   }
 
   private CompletableFuture<Void> reply(Supplier<CompletableFuture<Void>> work) {
-    return Reply.of(environment, scope.call(work));
+    return ReplyFuture.of(environment, scope.call(work));
   }
 
   /** As {@link #answer}, without the version. */
@@ -477,8 +482,8 @@ public final class ModelRegistry<I, O> implements Lifecycle {
     Objects.requireNonNull(user, "user");
     Objects.requireNonNull(input, "input");
     Objects.requireNonNull(deadline, "deadline");
-    Optional<Route> route = route(name);
-    Optional<ModelStatus> status = route.map(Route::status);
+    Optional<ModelRoute> route = route(name);
+    Optional<ModelStatus> status = route.map(ModelRoute::status);
     if (status.flatMap(ModelStatus::serving).isPresent()) {
       return predictions.answer(route.get(), user, input, deadline);
     } else if (replica.routes().isPresent() && status.flatMap(ModelStatus::main).isEmpty()) {
@@ -492,7 +497,7 @@ public final class ModelRegistry<I, O> implements Lifecycle {
                 .orElse("node " + environment.self() + " does not serve " + Text.quote(name))));
   }
 
-  private Optional<Route> route(String name) {
+  private Optional<ModelRoute> route(String name) {
     Objects.requireNonNull(name, "name");
     return replica.routes().map(routes -> routes.get(name));
   }
@@ -562,7 +567,7 @@ public final class ModelRegistry<I, O> implements Lifecycle {
   public List<ModelStatus> models() {
     return replica.routes().stream()
         .flatMap(routes -> routes.values().stream())
-        .map(Route::status)
+        .map(ModelRoute::status)
         .toList();
   }
 
@@ -587,7 +592,7 @@ public final class ModelRegistry<I, O> implements Lifecycle {
 
   @Override
   public CompletableFuture<Void> ended() {
-    CompletableFuture<Void> reply = Reply.ofEnd(environment, ended);
+    CompletableFuture<Void> reply = ReplyFuture.ofEnd(environment, ended);
     // The reply completes with the environment, before the scratch folder is deleted.
     return ownNode.isEmpty() ? reply : reply.thenCompose(done -> closed.get() ? ended : reply);
   }
@@ -605,13 +610,13 @@ public final class ModelRegistry<I, O> implements Lifecycle {
     if (closed.compareAndSet(false, true)) {
       registrations.forEach(Registration::close);
       scope.close();
-      Futures.pipe(
+      FutureCombinators.pipe(
           CompletableFuture.allOf(
               replica.close(),
               server.shutdown(),
-              member.map(Member::close).orElse(CompletableFuture.allOf())),
+              member.map(RegistryMember::close).orElse(CompletableFuture.allOf())),
           stopped);
-      Futures.pipe(
+      FutureCombinators.pipe(
           ownNode
               .map(node -> stopped.whenCompleteAsync((done, failure) -> node.close()))
               .orElse(stopped),

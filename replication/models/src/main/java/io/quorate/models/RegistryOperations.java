@@ -30,10 +30,11 @@ import java.util.concurrent.CompletableFuture;
 final class RegistryOperations implements Operable {
   private final ModelRegistry<?, ?> registry;
   private final Scope scope;
-  private final Replica replica;
-  private final Optional<Member> member;
+  private final RegistryReplica replica;
+  private final Optional<RegistryMember> member;
 
-  RegistryOperations(ModelRegistry<?, ?> registry, Replica replica, Optional<Member> member) {
+  RegistryOperations(
+      ModelRegistry<?, ?> registry, RegistryReplica replica, Optional<RegistryMember> member) {
     this.registry = registry;
     this.scope = replica.host.scope();
     this.replica = replica;
@@ -123,7 +124,7 @@ final class RegistryOperations implements Operable {
         entry
             .release()
             .filter(release -> !release.loading())
-            .map(release -> Release.text(release.percent()) + " % of the users")
+            .map(release -> VersionRollout.text(release.percent()) + " % of the users")
             .orElse("loading");
     return Report.of("step", step)
         .with("releasing", member.flatMap(own -> own.driver.elected()))

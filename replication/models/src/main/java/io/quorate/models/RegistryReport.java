@@ -1,9 +1,9 @@
 package io.quorate.models;
 
 import io.quorate.core.admin.Report;
-import io.quorate.core.status.Finding;
-import io.quorate.core.status.StatusCodec;
-import io.quorate.models.Tally.Count;
+import io.quorate.core.status.HealthFinding;
+import io.quorate.core.status.StatusReportCodec;
+import io.quorate.models.TrialTally.Count;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -13,7 +13,7 @@ import java.util.Optional;
 final class RegistryReport {
   private RegistryReport() {}
 
-  static Report of(Replica replica, Optional<Member> member) {
+  static Report of(RegistryReplica replica, Optional<RegistryMember> member) {
     Optional<String> problem =
         replica.routes().isEmpty()
             ? Optional.of(
@@ -32,7 +32,7 @@ final class RegistryReport {
         .with("releasing", driver.flatMap(ReleaseDriver::elected))
         .with(
             Report.from(
-                StatusCodec.problems(
+                StatusReportCodec.problems(
                     replica
                         .models()
                         .flatMap(
@@ -40,16 +40,17 @@ final class RegistryReport {
                         .toList())));
   }
 
-  private static List<Finding> findings(ServedModel model, Optional<Fleet> fleet) {
+  private static List<HealthFinding> findings(
+      ServedModel model, Optional<FleetRequestHandler> fleet) {
     String name = model.entry().name();
     String remedy = "Remove the cause, or roll the version back.";
-    List<Finding> findings = new ArrayList<>();
+    List<HealthFinding> findings = new ArrayList<>();
     model
         .failing()
         .ifPresent(
             failing ->
                 findings.add(
-                    new Finding(
+                    new HealthFinding(
                         "Calls to " + name + " fail.", "On a member, " + failing + ".", remedy)));
     List<String> problems = new ArrayList<>();
     fleet.ifPresent(
@@ -63,14 +64,14 @@ final class RegistryReport {
                     }));
     if (!problems.isEmpty()) {
       findings.add(
-          new Finding(
+          new HealthFinding(
               "Model " + name + " has a problem on " + problems.size() + " of its remote replicas.",
               problems.get(0),
               remedy));
     }
     if (model.entry().main().isPresent() && fleet.filter(own -> own.isUnserved(name)).isPresent()) {
       findings.add(
-          new Finding(
+          new HealthFinding(
               "No replica serves " + name + ".",
               "No member selects the model, and no remote replica that does holds a lease.",
               "Start a replica, or delete the model."));
@@ -78,8 +79,8 @@ final class RegistryReport {
     return findings;
   }
 
-  private static Report ofClients(ModelEntry entry, Fleet fleet) {
-    Collection<ReplicaState.OfModel> clients = fleet.clientsOf(entry.name()).values();
+  private static Report ofClients(ModelEntry entry, FleetRequestHandler fleet) {
+    Collection<RegistryReplicaState.OfModel> clients = fleet.clientsOf(entry.name()).values();
     return Report.of("remoteReplicas", clients.size())
         .with(
             "remoteServing",
@@ -89,15 +90,15 @@ final class RegistryReport {
   private static Report of(ServedModel model, Optional<ReleaseDriver> driver) {
     ModelEntry entry = model.entry();
     ModelStatus status = model.route().status();
-    ReplicaState.OfModel state = model.state();
+    RegistryReplicaState.OfModel state = model.state();
     return Report.of("name", entry.name())
         .with("served", state.served())
         .with("versions", status.versions())
         .with("main", entry.main())
         .with("previous", entry.previous())
         .with("candidate", entry.candidate())
-        .with("percent", Release.text(status.percent()))
-        .with("stays", entry.release().filter(Release::isSettled).isPresent())
+        .with("percent", VersionRollout.text(status.percent()))
+        .with("stays", entry.release().filter(VersionRollout::isSettled).isPresent())
         .with("release", entry.releases())
         .with("serving", status.serving())
         .with("loaded", status.loaded())
@@ -121,18 +122,18 @@ final class RegistryReport {
   }
 
   /** The fields that a driver of {@code 0f55ed9e} reads while a cluster is upgraded. */
-  private static Report of(ReplicaState.OfTrial trial) {
-    Tally tally = trial.tally();
+  private static Report of(RegistryReplicaState.OfTrial trial) {
+    TrialTally tally = trial.tally();
     return Report.of(
             "candidateFailure",
             Optional.of(trial.reason()).filter(reason -> trial.stage().isFailure()))
         .with("mainCalls", calls(tally, Count.STABLE_FAILED_ALONE))
         .with("candidateCalls", calls(tally, Count.FAILED_ALONE))
-        .with("worse", Judge.objection(tally, Judge.ODDS).isPresent());
+        .with("worse", CanaryJudge.objection(tally, CanaryJudge.ODDS).isPresent());
   }
 
   /** Latencies are judged in pairs, so both versions report the same one. */
-  private static Report calls(Tally tally, Count failedAlone) {
+  private static Report calls(TrialTally tally, Count failedAlone) {
     long failures = tally.get(failedAlone) + tally.get(Count.FAILED_BOTH);
     long answers = tally.get(Count.PAIRS) - failures;
     return Report.of("answers", answers)

@@ -1,7 +1,7 @@
 package io.quorate.models;
 
 import io.quorate.core.NodeId;
-import io.quorate.models.Tally.Count;
+import io.quorate.models.TrialTally.Count;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -23,26 +23,26 @@ final class ReleaseCore {
   private final CrashJudge crashes;
 
   /** The tally of each process that {@link #total} includes. */
-  private final Map<Long, Tally> counted = new HashMap<>();
+  private final Map<Long, TrialTally> counted = new HashMap<>();
 
-  private Tally total = Tally.NONE;
+  private TrialTally total = TrialTally.NONE;
 
   /** The latest failure of a call, as a suffix for a reason; empty before the first. */
   private String quote = "";
 
   // The total at the start of the last two windows.
-  private Tally older = Tally.NONE;
-  private Tally newer = Tally.NONE;
+  private TrialTally older = TrialTally.NONE;
+  private TrialTally newer = TrialTally.NONE;
 
   /** The release in its present wave or step; empty during the probation. */
-  private Optional<Release> phase = Optional.empty();
+  private Optional<VersionRollout> phase = Optional.empty();
 
-  private Tally beforePhase = Tally.NONE;
+  private TrialTally beforePhase = TrialTally.NONE;
   private long phaseNanos;
   private long loadingNanos;
   private long calledNanos;
 
-  ReleaseCore(String name, TrialId id, NodeId driver, Roster roster) {
+  ReleaseCore(String name, TrialId id, NodeId driver, ReplicaLeaseTable roster) {
     this.name = name;
     this.id = id;
     this.driver = driver;
@@ -51,9 +51,10 @@ final class ReleaseCore {
   }
 
   /** Decides for an entry that has this trial. */
-  Decision decide(ModelEntry entry, Roster roster, CrashLog log) {
+  TrialDecision decide(ModelEntry entry, ReplicaLeaseTable roster, CrashLog log) {
     long nowNanos = roster.nowNanos();
-    Optional<Release> release = entry.release().filter(now -> now.version().equals(id.version()));
+    Optional<VersionRollout> release =
+        entry.release().filter(now -> now.version().equals(id.version()));
     // The time-out is paused while a model's replicas are all stopped, as at night.
     boolean isPaused = release.isPresent() && entry.main().isPresent() && !isServed(roster);
     if (!release.equals(phase) || isPaused) {
@@ -66,48 +67,49 @@ final class ReleaseCore {
     collect(roster);
     Optional<String> objection =
         crashes
-            .objection(roster, log, release.filter(Release::loading).isPresent())
-            .or(() -> objection(total, Judge.ODDS))
-            .or(() -> objection(total.since(older), Judge.RECENT_ODDS));
+            .objection(roster, log, release.filter(VersionRollout::loading).isPresent())
+            .or(() -> objection(total, CanaryJudge.ODDS))
+            .or(() -> objection(total.since(older), CanaryJudge.RECENT_ODDS));
     if (objection.isPresent()) {
-      return new Decision.RollBack(objection.get());
+      return new TrialDecision.RollBack(objection.get());
     } else if (release.isEmpty()) {
       return onProbation(entry.probation().orElseThrow(), roster);
     }
-    Release now = release.get();
+    VersionRollout now = release.get();
     boolean isOverdue = nowNanos - phaseNanos >= now.options().patience().toNanos();
     // A few calls cannot justify a rollback, but they do not justify advancing either.
-    if (!now.isSettled() && Judge.failsMostly(total)) {
+    if (!now.isSettled() && CanaryJudge.failsMostly(total)) {
       return isOverdue
-          ? new Decision.RollBack(Judge.failures(total) + quote)
-          : new Decision.Wait(Judge.failures(total));
+          ? new TrialDecision.RollBack(CanaryJudge.failures(total) + quote)
+          : new TrialDecision.Wait(CanaryJudge.failures(total));
     }
     return now.loading()
-        ? inWave(new Waves(entry, roster), now.options(), nowNanos)
+        ? inWave(new RolloutWavePlanner(entry, roster), now.options(), nowNanos)
         : inStep(now, roster, isOverdue);
   }
 
-  private boolean isServed(Roster roster) {
+  private boolean isServed(ReplicaLeaseTable roster) {
     return roster.all().stream().anyMatch(lease -> lease.isRunning() && lease.state.mayServe(name));
   }
 
   /** Withdrawing a first version would fail all calls, instead of some. */
-  private Optional<String> objection(Tally tally, double odds) {
+  private Optional<String> objection(TrialTally tally, double odds) {
     return id.stable().isEmpty()
         ? Optional.empty()
-        : Judge.failureObjection(tally, odds)
+        : CanaryJudge.failureObjection(tally, odds)
             .map(reason -> reason + quote)
-            .or(() -> Judge.latencyObjection(tally, odds));
+            .or(() -> CanaryJudge.latencyObjection(tally, odds));
   }
 
-  private void collect(Roster roster) {
+  private void collect(ReplicaLeaseTable roster) {
     if (total.since(newer).get(Count.PAIRS) >= RECENT_PAIRS) {
       older = newer;
       newer = total;
     }
-    for (Roster.Lease lease : roster.all()) {
-      Tally last = counted.getOrDefault(lease.process, Tally.NONE);
-      Tally now = lease.state.trial(name, id).map(ReplicaState.OfTrial::tally).orElse(last);
+    for (ReplicaLeaseTable.Lease lease : roster.all()) {
+      TrialTally last = counted.getOrDefault(lease.process, TrialTally.NONE);
+      TrialTally now =
+          lease.state.trial(name, id).map(RegistryReplicaState.OfTrial::tally).orElse(last);
       if (!now.equals(last)) {
         counted.put(lease.process, now);
         total = total.plus(now.since(last));
@@ -122,12 +124,12 @@ final class ReleaseCore {
     counted.keySet().removeIf(process -> roster.find(process).isEmpty());
   }
 
-  private static boolean hasServed(ReleaseOptions options, Tally tally, long nanos) {
+  private static boolean hasServed(ReleaseOptions options, TrialTally tally, long nanos) {
     return tally.answers() >= options.probationCalls()
         && nanos >= options.probationTime().toNanos();
   }
 
-  private Decision inWave(Waves waves, ReleaseOptions options, long nowNanos) {
+  private TrialDecision inWave(RolloutWavePlanner waves, ReleaseOptions options, long nowNanos) {
     if (!waves.isLoaded()) {
       loadingNanos = nowNanos;
     }
@@ -139,7 +141,7 @@ final class ReleaseCore {
     return waves.decide(isTried, nowNanos - phaseNanos, driver);
   }
 
-  private Decision inStep(Release step, Roster roster, boolean isOverdue) {
+  private TrialDecision inStep(VersionRollout step, ReplicaLeaseTable roster, boolean isOverdue) {
     long nowNanos = roster.nowNanos();
     long shortestNanos = step.options().stepTime().toNanos();
     // A step without calls proves nothing. It still ends, since the probation waits for calls.
@@ -148,20 +150,20 @@ final class ReleaseCore {
             || nowNanos - calledNanos >= shortestNanos
             || isOverdue;
     return !step.stays() && isOver && roster.isComplete() && nowNanos - phaseNanos >= shortestNanos
-        ? new Decision.Advance()
-        : new Decision.Wait(
+        ? new TrialDecision.Advance()
+        : new TrialDecision.Wait(
             total.get(Count.CALLS) + " calls, " + total.get(Count.FAILED_ALONE) + " failed");
   }
 
-  private Decision onProbation(Probation probation, Roster roster) {
-    Tally own = total.since(beforePhase);
+  private TrialDecision onProbation(Probation probation, ReplicaLeaseTable roster) {
+    TrialTally own = total.since(beforePhase);
     if (roster.isComplete()
         && hasServed(probation.options(), own, roster.nowNanos() - phaseNanos)) {
-      return new Decision.Pass();
+      return new TrialDecision.Pass();
     }
-    return !probation.tried() && total.answers() > 0 && !Judge.failsMostly(total)
-        ? new Decision.Tried()
-        : new Decision.Wait(
+    return !probation.tried() && total.answers() > 0 && !CanaryJudge.failsMostly(total)
+        ? new TrialDecision.Tried()
+        : new TrialDecision.Wait(
             own.answers() + " of " + probation.options().probationCalls() + " calls answered");
   }
 }

@@ -7,7 +7,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
@@ -53,9 +53,9 @@ final class ReleaseDriver {
 
   private final Environment environment;
   private final Scope scope;
-  private final Catalog catalog;
-  private final CatalogCopy copy;
-  private final CatalogReader reader;
+  private final ModelCatalog catalog;
+  private final ModelCatalogCopy copy;
+  private final ModelCatalogFollower reader;
   private final ClusterNode.Election election;
   private final List<Registration> registrations = new ArrayList<>();
   private final Map<Key, ReleaseCore> cores = new HashMap<>();
@@ -68,13 +68,13 @@ final class ReleaseDriver {
   private List<ListedNode> members = List.of();
 
   /** Present while this member is elected and has read the catalog. */
-  private Optional<Fleet> fleet = Optional.empty();
+  private Optional<FleetRequestHandler> fleet = Optional.empty();
 
   private OptionalLong term = OptionalLong.empty();
   private long rounds;
   private volatile int replicas;
 
-  ReleaseDriver(Cluster cluster, Scope scope, Catalog catalog, CatalogReader reader) {
+  ReleaseDriver(Cluster cluster, Scope scope, ModelCatalog catalog, ModelCatalogFollower reader) {
     this.environment = cluster.environment();
     this.scope = scope;
     this.catalog = catalog;
@@ -88,7 +88,7 @@ final class ReleaseDriver {
         REPLICAS, "Processes that hold a lease with this member; 0 unless it is elected.");
     metrics.describe(ROLLBACKS, "Versions that this member has rolled back by itself.");
     metrics.gauge(REPLICAS, () -> replicas);
-    scope.execute(() -> copy.listen(() -> fleet.ifPresent(Fleet::onCatalogChanged)));
+    scope.execute(() -> copy.listen(() -> fleet.ifPresent(FleetRequestHandler::onCatalogChanged)));
     scope.every(ROUND_NANOS, () -> fleet.ifPresent(this::round));
   }
 
@@ -99,7 +99,7 @@ final class ReleaseDriver {
 
   private void begin(OptionalLong token) {
     term = token;
-    fleet.ifPresent(Fleet::close);
+    fleet.ifPresent(FleetRequestHandler::close);
     fleet = Optional.empty();
     cores.clear();
     crashes = new CrashLog();
@@ -112,7 +112,7 @@ final class ReleaseDriver {
           reader.refresh(),
           (fresh, closed) -> {
             if (closed == null && term.equals(token) && fleet.isEmpty()) {
-              fleet = Optional.of(new Fleet(copy, scope.nowNanos()));
+              fleet = Optional.of(new FleetRequestHandler(copy, scope.nowNanos()));
               use(members);
             }
           });
@@ -120,7 +120,7 @@ final class ReleaseDriver {
   }
 
   /** Answers a request for the driver, or names the member that is elected. */
-  CompletableFuture<Message> answer(NodeId from, Message request) {
+  CompletableFuture<RegistryMessage> answer(NodeId from, RegistryMessage request) {
     if (fleet.isPresent()) {
       return fleet.get().answer(from, request);
     }
@@ -133,10 +133,10 @@ final class ReleaseDriver {
             .filter(member -> member.id().equals(driver))
             .findAny()
             .flatMap(ListedNode::address);
-    return CompletableFuture.completedFuture(new Message.Redirect(driver, address));
+    return CompletableFuture.completedFuture(new RegistryMessage.Redirect(driver, address));
   }
 
-  private void round(Fleet own) {
+  private void round(FleetRequestHandler own) {
     List<ModelEntry> entries = copy.entries();
     own.tick(scope.nowNanos(), entries.stream().anyMatch(ReleaseDriver::isReleasing));
     replicas = own.roster().running().size();
@@ -161,7 +161,7 @@ final class ReleaseDriver {
     progress.keySet().retainAll(running.stream().map(Key::name).collect(Collectors.toSet()));
   }
 
-  private ReleaseCore open(Key key, Roster roster) {
+  private ReleaseCore open(Key key, ReplicaLeaseTable roster) {
     // An alert on an increase needs the series before its first increment.
     environment.metrics().counter(ROLLBACKS, "model", key.name);
     return new ReleaseCore(key.name, key.trial, environment.self(), roster);
@@ -171,9 +171,9 @@ final class ReleaseDriver {
     return entry.release().filter(release -> !release.isSettled()).isPresent();
   }
 
-  private void act(ModelEntry entry, TrialId trial, Decision decision) {
+  private void act(ModelEntry entry, TrialId trial, TrialDecision decision) {
     String name = entry.name();
-    if (decision instanceof Decision.Wait waiting) {
+    if (decision instanceof TrialDecision.Wait waiting) {
       progress.put(name, waiting.progress());
       return;
     }
@@ -192,8 +192,10 @@ final class ReleaseDriver {
           storing.remove(name);
           if (failure != null) {
             log.info(
-                "step of a release not stored name={} reason={}", name, Failures.reason(failure));
-          } else if (decision instanceof Decision.RollBack back
+                "step of a release not stored name={} reason={}",
+                name,
+                FailureInspector.reason(failure));
+          } else if (decision instanceof TrialDecision.RollBack back
               && !next.trials().containsKey(trial)) {
             environment.metrics().counter(ROLLBACKS, "model", name).increment();
             log.warn(
@@ -211,29 +213,30 @@ final class ReleaseDriver {
         });
   }
 
-  private static String stepOf(Decision decision, ModelEntry next) {
-    if (decision instanceof Decision.Widen) {
+  private static String stepOf(TrialDecision decision, ModelEntry next) {
+    if (decision instanceof TrialDecision.Widen) {
       return "more replicas load it";
-    } else if (decision instanceof Decision.Advance) {
-      return Release.text(next.release().map(Release::percent).orElse(100.0)) + " % of the users";
-    } else if (decision instanceof Decision.Tried) {
+    } else if (decision instanceof TrialDecision.Advance) {
+      return VersionRollout.text(next.release().map(VersionRollout::percent).orElse(100.0))
+          + " % of the users";
+    } else if (decision instanceof TrialDecision.Tried) {
       return "it has answered calls";
     }
-    return decision instanceof Decision.Pass ? "probation passed" : "the trial has changed";
+    return decision instanceof TrialDecision.Pass ? "probation passed" : "the trial has changed";
   }
 
-  private ModelEntry apply(ModelEntry entry, TrialId trial, Decision decision) {
+  private ModelEntry apply(ModelEntry entry, TrialId trial, TrialDecision decision) {
     long wallMillis = environment.clock().wallMillis();
-    if (decision instanceof Decision.RollBack back) {
+    if (decision instanceof TrialDecision.RollBack back) {
       return entry.failed(trial, back.reason(), wallMillis);
-    } else if (decision instanceof Decision.Widen widen) {
-      Release release = entry.release().orElseThrow();
+    } else if (decision instanceof TrialDecision.Widen widen) {
+      VersionRollout release = entry.release().orElseThrow();
       return entry.withRelease(release.with(release.options(), widen.wave()));
-    } else if (decision instanceof Decision.Advance) {
+    } else if (decision instanceof TrialDecision.Advance) {
       return entry.advanced(wallMillis);
-    } else if (decision instanceof Decision.Tried) {
+    } else if (decision instanceof TrialDecision.Tried) {
       return entry.withProbation(entry.probation().map(Probation::asTried));
-    } else if (decision instanceof Decision.Pass) {
+    } else if (decision instanceof TrialDecision.Pass) {
       return entry.withProbation(Optional.empty());
     }
     throw new AssertionError("unhandled decision " + decision);
@@ -244,7 +247,7 @@ final class ReleaseDriver {
   }
 
   /** The fleet, if this member leads it. */
-  Optional<Fleet> fleet() {
+  Optional<FleetRequestHandler> fleet() {
     return fleet;
   }
 

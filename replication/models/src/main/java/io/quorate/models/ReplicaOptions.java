@@ -40,7 +40,7 @@ public record ReplicaOptions(
     Objects.requireNonNull(cluster, "cluster");
     Objects.requireNonNull(environment, "environment");
     Objects.requireNonNull(scratch, "scratch");
-    Names.require("name", name);
+    ModelNameValidator.require("name", name);
     if (name.length() > MAX_NAME_LENGTH) {
       throw new IllegalArgumentException(
           "name must have at most " + MAX_NAME_LENGTH + " characters, was " + Text.quote(name));

@@ -5,8 +5,8 @@ import io.quorate.core.Lifecycle;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.transport.Address;
 import io.quorate.resilience.balance.Replica;
@@ -30,8 +30,8 @@ public final class ReplicaResolver implements Resolver<String>, Lifecycle {
 
   private final Environment environment;
   private final Scope scope;
-  private final DriverClient client;
-  private final Message.Resolve request;
+  private final ReleaseDriverClient client;
+  private final RegistryMessage.Resolve request;
   private final Registration registration;
   private final CompletableFuture<Void> found = new CompletableFuture<>();
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
@@ -42,8 +42,8 @@ public final class ReplicaResolver implements Resolver<String>, Lifecycle {
     this.environment = environment;
     this.scope =
         new Scope(environment.eventLoop(ModelRegistry.KIND), environment.clock(), "the resolver");
-    this.client = new DriverClient(environment, scope, members);
-    this.request = new Message.Resolve(model, environment.zone().orElse(""));
+    this.client = new ReleaseDriverClient(environment, scope, members);
+    this.request = new RegistryMessage.Resolve(model, environment.zone().orElse(""));
     this.registration = ClosingStage.COMPONENTS.add(environment, this::stop);
   }
 
@@ -54,7 +54,7 @@ public final class ReplicaResolver implements Resolver<String>, Lifecycle {
    * @param members addresses of members, as for {@link ReplicaOptions#of}
    */
   public static ReplicaResolver open(Environment environment, String members, String model) {
-    Names.require("model", model);
+    ModelNameValidator.require("model", model);
     ReplicaResolver resolver =
         new ReplicaResolver(
             Objects.requireNonNull(environment, "environment"),
@@ -66,19 +66,19 @@ public final class ReplicaResolver implements Resolver<String>, Lifecycle {
 
   private void ask() {
     scope.then(
-        client.ask(request).thenApply(Message.Targets.class::cast),
+        client.ask(request).thenApply(RegistryMessage.Targets.class::cast),
         (answer, failure) -> {
           if (failure == null) {
             use(answer);
           } else {
-            problem = Optional.of(Failures.reason(failure));
+            problem = Optional.of(FailureInspector.reason(failure));
           }
           scope.later(failure == null ? PERIOD_NANOS : client.backOff(), this::ask);
         });
   }
 
   /** A new driver knows few replicas at first, and these must not get all calls. */
-  private void use(Message.Targets answer) {
+  private void use(RegistryMessage.Targets answer) {
 
     client.learn(answer.members());
     if (answer.isComplete() || answer.targets().size() >= replicas.size()) {
@@ -112,12 +112,12 @@ public final class ReplicaResolver implements Resolver<String>, Lifecycle {
   /** Completes once a replica is known. */
   @Override
   public CompletableFuture<Void> ready() {
-    return Reply.of(environment, scope.call(() -> found));
+    return ReplyFuture.of(environment, scope.call(() -> found));
   }
 
   @Override
   public CompletableFuture<Void> ended() {
-    return Reply.ofEnd(environment, ended);
+    return ReplyFuture.ofEnd(environment, ended);
   }
 
   @Override

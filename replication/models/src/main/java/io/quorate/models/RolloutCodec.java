@@ -27,18 +27,18 @@ final class RolloutCodec {
 
   static ByteWriter write(ByteWriter out, ModelEntry entry) {
     out.int8(VERSION);
-    Lists.write(
+    RegistryListCodec.write(
         out,
         entry.release(),
         release -> {
           writeOptions(out.varint(release.id()), release.options());
-          Lists.write(
+          RegistryListCodec.write(
               out,
               release.wave().pilots(),
               pilot -> out.text(pilot.node().value()).int64(pilot.process()));
           out.float64(release.wave().reach());
         });
-    Lists.write(
+    RegistryListCodec.write(
         out,
         entry.probation(),
         probation -> {
@@ -56,31 +56,34 @@ final class RolloutCodec {
     if (in.bool()) {
       long id = in.varint();
       ReleaseOptions options = readOptions(in);
-      Wave wave =
-          new Wave(
-              Lists.read(in, () -> new Wave.Pilot(NodeId.of(in.text()), in.int64())), in.float64());
+      RolloutWave wave =
+          new RolloutWave(
+              RegistryListCodec.read(
+                  in, () -> new RolloutWave.Pilot(NodeId.of(in.text()), in.int64())),
+              in.float64());
       whole =
           entry
               .release()
               .filter(release -> release.id() == id)
               .map(
                   release ->
-                      entry.withRelease(release.with(options, release.loading() ? wave : Wave.ALL)))
+                      entry.withRelease(
+                          release.with(options, release.loading() ? wave : RolloutWave.ALL)))
               .orElse(entry);
     }
     return whole.withProbation(
-        Lists.readOptional(
+        RegistryListCodec.readOptional(
             in, () -> new Probation(TrialId.read(in), readOptions(in), in.bool(), in.text())));
   }
 
   private static void writeOptions(ByteWriter out, ReleaseOptions options) {
-    EntryCodec.writeOptions(out, options);
+    ModelEntryCodec.writeOptions(out, options);
     out.varint(options.probationCalls()).varint(options.probationTime().toNanos());
     out.bool(options.allowsSignatureChange());
   }
 
   private static ReleaseOptions readOptions(ByteReader in) {
-    return EntryCodec.readOptions(in)
+    return ModelEntryCodec.readOptions(in)
         .withProbation(
             in.varint(Integer.MAX_VALUE, "probationCalls"), Duration.ofNanos(in.varint()))
         .withSignatureChange(in.bool());

@@ -1,7 +1,7 @@
 package io.quorate.models;
 
 import io.quorate.core.Metrics;
-import io.quorate.models.ReplicaState.Stage;
+import io.quorate.models.RegistryReplicaState.Stage;
 import io.quorate.resilience.serving.Signature;
 import java.util.Collection;
 import java.util.Comparator;
@@ -27,16 +27,16 @@ final class ServedModel {
   private static final Logger log = LoggerFactory.getLogger(ModelRegistry.class);
   private static final String FAILING = "model_failing";
 
-  private final Replica replica;
-  private final Host host;
+  private final RegistryReplica replica;
+  private final RegistryContext host;
   private final String name;
 
   /** False if this node only keeps the files, which other nodes of its zone may fetch. */
   private final boolean isServed;
 
-  private final Traffic traffic;
-  private final SortedMap<String, Slot> slots = new TreeMap<>();
-  private final Map<TrialId, Trial> trials = new LinkedHashMap<>();
+  private final ModelTrafficMonitor traffic;
+  private final SortedMap<String, ModelVersionSlot> slots = new TreeMap<>();
+  private final Map<TrialId, ReplicaTrial> trials = new LinkedHashMap<>();
 
   /** The first call of each candidate, which repeats a recent one. */
   private final Map<TrialId, CompletableFuture<?>> replays = new HashMap<>();
@@ -47,13 +47,13 @@ final class ServedModel {
   /** True once the node has served, and has tried to load each version that had users then. */
   private boolean hasStarted;
 
-  ServedModel(Replica replica, String name, boolean isServed) {
+  ServedModel(RegistryReplica replica, String name, boolean isServed) {
     this.replica = replica;
     this.host = replica.host;
     this.name = name;
     this.isServed = isServed;
     this.entry = ModelEntry.empty(name);
-    this.traffic = new Traffic(host.scope().nowNanos());
+    this.traffic = new ModelTrafficMonitor(host.scope().nowNanos());
     Metrics metrics = host.environment().metrics();
     metrics.describe(
         FAILING, "1 while callers of a model on this node see more than a few failures.");
@@ -64,21 +64,22 @@ final class ServedModel {
     return entry;
   }
 
-  Traffic traffic() {
+  ModelTrafficMonitor traffic() {
     return traffic;
   }
 
-  Collection<Slot> slots() {
+  Collection<ModelVersionSlot> slots() {
     return slots.values();
   }
 
   /** Takes the steps that are due. Call this after each change, and every second. */
-  void follow(Listing listing) {
+  void follow(ModelListing listing) {
     adopt(listing.entry());
     choose();
     Set<String> wanted = wanted();
     for (String version : wanted) {
-      Slot slot = slots.computeIfAbsent(version, first -> new Slot(replica, name, version));
+      ModelVersionSlot slot =
+          slots.computeIfAbsent(version, first -> new ModelVersionSlot(replica, name, version));
       if (slot.want(listing) && mayLoad(version)) {
         load(slot);
       }
@@ -92,10 +93,10 @@ final class ServedModel {
 
   private void adopt(ModelEntry next) {
     if (next.releases() != entry.releases()) {
-      next.candidate().map(slots::get).ifPresent(Slot::resetFailures);
+      next.candidate().map(slots::get).ifPresent(ModelVersionSlot::resetFailures);
     }
     if (!next.main().equals(entry.main()) && !next.main().equals(entry.candidate())) {
-      next.main().map(slots::get).ifPresent(Slot::resetFailures);
+      next.main().map(slots::get).ifPresent(ModelVersionSlot::resetFailures);
     }
     // A version that loses its users without becoming the previous one was rolled back.
     Stream.of(entry.main(), entry.candidate())
@@ -118,17 +119,17 @@ final class ServedModel {
     loaded(version).ifPresent(own -> own.isOffered = isOffered);
   }
 
-  private Trial open(TrialId id, ReleaseOptions options) {
-    Activity activity =
-        new Activity(
+  private ReplicaTrial open(TrialId id, ReleaseOptions options) {
+    TrialActivityRecorder activity =
+        new TrialActivityRecorder(
             host.scope(),
             isRunning -> replica.marks.set(name, id.release(), isRunning),
             replica.heartbeats::sendSoon);
-    return new Trial(name, id, options, activity, host.scope().nowNanos());
+    return new ReplicaTrial(name, id, options, activity, host.scope().nowNanos());
   }
 
   private double percent() {
-    return entry.release().map(Release::percent).orElse(0.0);
+    return entry.release().map(VersionRollout::percent).orElse(0.0);
   }
 
   /**
@@ -163,7 +164,7 @@ final class ServedModel {
     return entry
         .release()
         .filter(release -> release.options().steps().isEmpty())
-        .map(Release::version);
+        .map(VersionRollout::version);
   }
 
   /** The versions whose files this node needs. A candidate's files travel ahead of its waves. */
@@ -207,12 +208,12 @@ final class ServedModel {
     return isServed && isAdmitted && isSafe && (entry.isMain(version) || hasTriedMain());
   }
 
-  private Optional<Trial> trialOf(String version) {
+  private Optional<ReplicaTrial> trialOf(String version) {
     return trials.values().stream().filter(trial -> trial.id.version().equals(version)).findAny();
   }
 
-  private void load(Slot slot) {
-    Optional<Trial> trial = trialOf(slot.version);
+  private void load(ModelVersionSlot slot) {
+    Optional<ReplicaTrial> trial = trialOf(slot.version);
     int crashes = trial.map(own -> replica.marks.crashes(name, own.id.release()).size()).orElse(0);
     if (trial.filter(own -> crashes >= CrashJudge.fewestEvents(own.id)).isPresent()) {
       slot.refuse("the process ended " + crashes + " times while it ran this version");
@@ -220,7 +221,7 @@ final class ServedModel {
     }
     boolean isNeeded =
         entry.isMain(slot.version) || entry.candidate().equals(Optional.of(slot.version));
-    Stream<Slot> succeeded =
+    Stream<ModelVersionSlot> succeeded =
         serving.filter(version -> succeeds(slot.version, version)).map(slots::get).stream();
     slot.load(isNeeded ? Stream.concat(replica.spares(), succeeded).toList() : List.of(), trial);
   }
@@ -235,7 +236,7 @@ final class ServedModel {
   }
 
   /** The loaded versions that have no users. */
-  Stream<Slot> spares() {
+  Stream<ModelVersionSlot> spares() {
     List<String> used =
         Stream.of(entry.main(), entry.candidate(), serving).flatMap(Optional::stream).toList();
     return slots.values().stream()
@@ -256,8 +257,8 @@ final class ServedModel {
     return done;
   }
 
-  private CompletableFuture<Void> replay(Traffic.Sample sample, Trial trial) {
-    Route route = route();
+  private CompletableFuture<Void> replay(ModelTrafficMonitor.Sample sample, ReplicaTrial trial) {
+    ModelRoute route = route();
     return CompletableFuture.allOf()
         .thenComposeAsync(now -> sample.compare(trial, route), host.timer().executor());
   }
@@ -267,17 +268,17 @@ final class ServedModel {
    * allowed.
    */
   private Optional<String> incompatibility() {
-    Optional<Signature> before = entry.main().map(slots::get).flatMap(Slot::signature);
+    Optional<Signature> before = entry.main().map(slots::get).flatMap(ModelVersionSlot::signature);
     return entry
         .release()
         .filter(release -> release.loading() && !release.options().allowsSignatureChange())
         .map(release -> slots.get(release.version()))
-        .flatMap(Slot::signature)
-        .flatMap(next -> before.flatMap(stable -> Judge.difference(stable, next)));
+        .flatMap(ModelVersionSlot::signature)
+        .flatMap(next -> before.flatMap(stable -> CanaryJudge.difference(stable, next)));
   }
 
   private Optional<LoadedVersion> loaded(String version) {
-    return Optional.ofNullable(slots.get(version)).flatMap(Slot::loaded);
+    return Optional.ofNullable(slots.get(version)).flatMap(ModelVersionSlot::loaded);
   }
 
   private boolean isLoaded(String version) {
@@ -301,7 +302,7 @@ final class ServedModel {
    * Returns whether the main version has failed so often that other models should not wait for it.
    */
   boolean isHopeless() {
-    return entry.main().map(slots::get).filter(Slot::isHopeless).isPresent();
+    return entry.main().map(slots::get).filter(ModelVersionSlot::isHopeless).isPresent();
   }
 
   /** Returns whether this node serves the main version, or has failed to load it. */
@@ -344,7 +345,7 @@ final class ServedModel {
   }
 
   /** Call this after all models have followed, since one may have closed a version of another. */
-  Route route() {
+  ModelRoute route() {
     choose();
     Map<String, LoadedVersion> loaded = new TreeMap<>();
     slots.forEach((version, slot) -> slot.loaded().ifPresent(own -> loaded.put(version, own)));
@@ -359,7 +360,7 @@ final class ServedModel {
             List.copyOf(loaded.keySet()),
             problem());
     boolean servesMain = serving.isPresent() && serving.equals(entry.main());
-    return new Route(
+    return new ModelRoute(
         status,
         loaded,
         entry.main().filter(any -> servesMain).flatMap(this::trialOf),
@@ -374,7 +375,7 @@ final class ServedModel {
         traffic);
   }
 
-  private Stage stageOf(Trial trial) {
+  private Stage stageOf(ReplicaTrial trial) {
     String version = trial.id.version();
     if (!isLoaded(version)) {
       return slots.get(version).isHopeless() ? Stage.FAILED : Stage.PENDING;
@@ -388,8 +389,8 @@ final class ServedModel {
         : Stage.PENDING;
   }
 
-  ReplicaState.OfModel state() {
-    return new ReplicaState.OfModel(
+  RegistryReplicaState.OfModel state() {
+    return new RegistryReplicaState.OfModel(
         isServed,
         serving.orElse(""),
         calls(),
@@ -398,22 +399,22 @@ final class ServedModel {
   }
 
   /** Outside a release, the state does not change with the traffic, and so is not sent again. */
-  private ReplicaState.Calls calls() {
+  private RegistryReplicaState.Calls calls() {
     if (entry.release().isEmpty() || traffic.sample().isEmpty()) {
-      return ReplicaState.Calls.NONE;
+      return RegistryReplicaState.Calls.NONE;
     }
     return traffic.isBusy(host.scope().nowNanos())
-        ? ReplicaState.Calls.RECENT
-        : ReplicaState.Calls.EARLIER;
+        ? RegistryReplicaState.Calls.RECENT
+        : RegistryReplicaState.Calls.EARLIER;
   }
 
-  private ReplicaState.OfTrial stateOf(Trial trial) {
+  private RegistryReplicaState.OfTrial stateOf(ReplicaTrial trial) {
     Stage stage = stageOf(trial);
     String reason =
         stage == Stage.FAILED
             ? slots.get(trial.id.version()).problem()
             : incompatibility().orElseGet(trial::failure);
-    return new ReplicaState.OfTrial(
+    return new RegistryReplicaState.OfTrial(
         trial.id,
         stage,
         reason,
@@ -423,7 +424,7 @@ final class ServedModel {
   }
 
   void close() {
-    slots.values().forEach(Slot::close);
+    slots.values().forEach(ModelVersionSlot::close);
     host.environment().metrics().remove(FAILING, "model", name);
   }
 }

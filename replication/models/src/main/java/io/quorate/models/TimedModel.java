@@ -15,10 +15,10 @@ import java.util.function.LongSupplier;
  */
 final class TimedModel<I, O> implements Model<I, O> {
   private final Model<I, O> model;
-  private final BatchTimes times;
+  private final BatchTimeTracker times;
   private final LongSupplier clock;
 
-  TimedModel(Model<I, O> model, BatchTimes times, LongSupplier clock) {
+  TimedModel(Model<I, O> model, BatchTimeTracker times, LongSupplier clock) {
     this.model = model;
     this.times = times;
     this.clock = clock;

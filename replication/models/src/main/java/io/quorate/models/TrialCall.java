@@ -1,6 +1,6 @@
 package io.quorate.models;
 
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.Verdict;
 import java.util.Optional;
@@ -25,7 +25,7 @@ final class TrialCall<T> {
   }
 
   /** The call to one version, and the times of that version's batches. */
-  record Version<T>(Computation<T> computation, BatchTimes times) {
+  record Version<T>(Computation<T> computation, BatchTimeTracker times) {
     CompletableFuture<T> call(boolean isCopy) {
       return computation.call(isCopy);
     }
@@ -35,7 +35,7 @@ final class TrialCall<T> {
   private final class Leg {
     final Version<T> version;
     final CompletableFuture<T> result = new CompletableFuture<>();
-    final CompletableFuture<Trial.Outcome> outcome = new CompletableFuture<>();
+    final CompletableFuture<ReplicaTrial.Outcome> outcome = new CompletableFuture<>();
     final AtomicBoolean isBegun = new AtomicBoolean();
     volatile long beganNanos = host.scope().nowNanos();
 
@@ -46,43 +46,44 @@ final class TrialCall<T> {
     void begin(boolean isCopy) {
       if (!result.isDone() && isBegun.compareAndSet(false, true)) {
         beganNanos = host.scope().nowNanos();
-        Optional<BatchTimes.Stopwatch> watch =
+        Optional<BatchTimeTracker.Stopwatch> watch =
             isPair ? Optional.of(version.times.time(input)) : Optional.empty();
-        CompletableFuture<T> call = Futures.begun(() -> version.call(isCopy));
-        result.whenComplete((value, failure) -> Futures.settle(call, value, failure));
+        CompletableFuture<T> call = FutureCombinators.begun(() -> version.call(isCopy));
+        result.whenComplete((value, failure) -> FutureCombinators.settle(call, value, failure));
         call.whenComplete(
             (value, failure) -> {
               // Timed first, since completing the result runs the caller's code.
               long nowNanos = host.scope().nowNanos();
               outcome.complete(
-                  new Trial.Outcome(
+                  new ReplicaTrial.Outcome(
                       Verdict.of(call),
                       nowNanos - beganNanos,
-                      watch.map(BatchTimes.Stopwatch::stop).orElse(OptionalLong.empty()),
+                      watch.map(BatchTimeTracker.Stopwatch::stop).orElse(OptionalLong.empty()),
                       failure == null ? 0 : version.times.runningNanosPerInput(nowNanos),
                       Optional.ofNullable(failure)));
-              Futures.settle(result, value, failure);
+              FutureCombinators.settle(result, value, failure);
             });
       }
     }
 
     void abandon(Throwable reason) {
       if (isBegun.compareAndSet(false, true)) {
-        outcome.complete(Trial.Outcome.NOT_BEGUN);
+        outcome.complete(ReplicaTrial.Outcome.NOT_BEGUN);
       }
       result.completeExceptionally(reason);
     }
   }
 
-  private final Host host;
-  private final Trial trial;
+  private final RegistryContext host;
+  private final ReplicaTrial trial;
   private final Leg own;
   private final Leg stable;
   private final CompletableFuture<T> answer = new CompletableFuture<>();
   private final Object input;
   private volatile boolean isPair;
 
-  TrialCall(Host host, Trial trial, Object input, Version<T> own, Version<T> stable) {
+  TrialCall(
+      RegistryContext host, ReplicaTrial trial, Object input, Version<T> own, Version<T> stable) {
     this.input = input;
     this.host = host;
     this.trial = trial;
@@ -103,7 +104,7 @@ final class TrialCall<T> {
     if (isTaken) {
       preferOwn(isCopy, deadline);
     } else {
-      Futures.pipe(stable.result, answer);
+      FutureCombinators.pipe(stable.result, answer);
     }
     if (beginsPair) {
       pair(isCopy || !isTaken, isCopy || isTaken);
@@ -117,7 +118,7 @@ final class TrialCall<T> {
   /** Answers on a replica that does not have the stable version. */
   CompletableFuture<T> answerAlone(boolean isCopy) {
     own.outcome.thenAccept(trial::countUnpaired);
-    Futures.pipe(own.result, answer);
+    FutureCombinators.pipe(own.result, answer);
     abandonWithCaller();
     beginOwn(isCopy);
     return answer;
@@ -125,7 +126,7 @@ final class TrialCall<T> {
 
   /** Computes a pair that has no caller. */
   CompletableFuture<Void> compare() {
-    Futures.pipe(stable.result, answer);
+    FutureCombinators.pipe(stable.result, answer);
     return pair(true, true);
   }
 
@@ -169,7 +170,8 @@ final class TrialCall<T> {
 
   private void preferOwn(boolean isCopy, Deadline deadline) {
     long hedgeNanos = trial.hedgeNanos(deadline);
-    StableQueue.Estimate estimate = trial.beginCall(own.version.times, host.scope().nowNanos());
+    StableQueueEstimator.Estimate estimate =
+        trial.beginCall(own.version.times, host.scope().nowNanos());
     own.outcome.thenAccept(
         outcome -> {
           boolean isMissed =

@@ -28,7 +28,7 @@ class EntryCodecTest {
             Map.of("2", FILES),
             Optional.of("1"),
             Optional.empty(),
-            Optional.of(new Release(7, "2", plan, true, false, 2, Wave.ALL)),
+            Optional.of(new VersionRollout(7, "2", plan, true, false, 2, RolloutWave.ALL)),
             7,
             List.of(new ModelEntry.Event(0, ModelEntry.Kind.ROLLED_BACK, "3", "x")),
             Optional.empty());
@@ -47,18 +47,18 @@ class EntryCodecTest {
             + "01000000000000000003"
             + "01330178";
 
-    assertThat(HexFormat.of().formatHex(EntryCodec.INSTANCE.encode(entry))).isEqualTo(golden);
-    assertThat(EntryCodec.INSTANCE.decode(HexFormat.of().parseHex(golden))).isEqualTo(entry);
-    assertThatThrownBy(() -> EntryCodec.INSTANCE.decode(new byte[] {2}))
+    assertThat(HexFormat.of().formatHex(ModelEntryCodec.INSTANCE.encode(entry))).isEqualTo(golden);
+    assertThat(ModelEntryCodec.INSTANCE.decode(HexFormat.of().parseHex(golden))).isEqualTo(entry);
+    assertThatThrownBy(() -> ModelEntryCodec.INSTANCE.decode(new byte[] {2}))
         .isInstanceOf(MalformedException.class);
   }
 
   @Test
   void the_content_of_a_version_has_its_golden_bytes() {
-    Catalog.Content content = new Catalog.Content("d", FILES, true);
+    ModelCatalog.Content content = new ModelCatalog.Content("d", FILES, true);
     String golden = "010164" + CHECKPOINT + "01";
 
     assertThat(HexFormat.of().formatHex(content.encode())).isEqualTo(golden);
-    assertThat(Catalog.Content.decode(HexFormat.of().parseHex(golden))).isEqualTo(content);
+    assertThat(ModelCatalog.Content.decode(HexFormat.of().parseHex(golden))).isEqualTo(content);
   }
 }

@@ -26,9 +26,9 @@ class MessageCodecTest {
       new ReleaseOptions(
           List.of(), Duration.ofNanos(3), 4, 2, Duration.ofNanos(5), 6, Duration.ofNanos(7), true);
   private static final ModelEntry ENTRY = entry();
-  private static final Message.Cursor CURSOR = new Message.Cursor(1, 2);
-  private static final Message.Page PAGE =
-      new Message.Page(CURSOR, true, List.of(new Listing(ENTRY, 3, Map.of("1", "d"))));
+  private static final RegistryMessage.Cursor CURSOR = new RegistryMessage.Cursor(1, 2);
+  private static final RegistryMessage.Page PAGE =
+      new RegistryMessage.Page(CURSOR, true, List.of(new ModelListing(ENTRY, 3, Map.of("1", "d"))));
 
   /** Version 2 is on probation, and version 3 has a pilot. */
   private static ModelEntry entry() {
@@ -41,66 +41,75 @@ class MessageCodecTest {
     }
     return entry
         .withRelease(
-            entry.release().orElseThrow().with(PLAN, new Wave(List.of(new Wave.Pilot(NODE, 9)), 0)))
+            entry
+                .release()
+                .orElseThrow()
+                .with(PLAN, new RolloutWave(List.of(new RolloutWave.Pilot(NODE, 9)), 0)))
         .withoutHistory();
   }
 
-  private static List<Message> messages() {
+  private static List<RegistryMessage> messages() {
     var trial =
-        new ReplicaState.OfTrial(
+        new RegistryReplicaState.OfTrial(
             new TrialId(1, "2", "1"),
-            ReplicaState.Stage.FAILED,
+            RegistryReplicaState.Stage.FAILED,
             "r",
             true,
-            Tally.NONE.plus(Tally.Count.PAIRS, 5),
+            TrialTally.NONE.plus(TrialTally.Count.PAIRS, 5),
             List.of(7L));
     var state =
-        new ReplicaState(
+        new RegistryReplicaState(
             "z",
             ADDRESS,
             "t",
             List.of("m/1"),
-            List.of(new ReplicaState.Want(1, "m/2", List.of(NODE))),
+            List.of(new RegistryReplicaState.Want(1, "m/2", List.of(NODE))),
             new TreeMap<>(
                 Map.of(
                     "m",
-                    new ReplicaState.OfModel(
-                        true, "1", ReplicaState.Calls.EARLIER, "p", List.of(trial)))));
+                    new RegistryReplicaState.OfModel(
+                        true, "1", RegistryReplicaState.Calls.EARLIER, "p", List.of(trial)))));
     return List.of(
-        new Message.Heartbeat(1, Optional.of(CURSOR), Optional.of(state)),
-        new Message.Orders(
+        new RegistryMessage.Heartbeat(1, Optional.of(CURSOR), Optional.of(state)),
+        new RegistryMessage.Orders(
             Optional.of(PAGE),
-            List.of(new Message.Source(1, new Message.Contact(NODE, ADDRESS), true)),
+            List.of(
+                new RegistryMessage.Source(1, new RegistryMessage.Contact(NODE, ADDRESS), true)),
             List.of(ADDRESS)),
-        new Message.Leave(1),
-        new Message.Redirect(NODE, Optional.of(ADDRESS)),
-        new Message.ReadCatalog(CURSOR),
+        new RegistryMessage.Leave(1),
+        new RegistryMessage.Redirect(NODE, Optional.of(ADDRESS)),
+        new RegistryMessage.ReadCatalog(CURSOR),
         PAGE,
-        new Message.ReadManifest("m/1"),
-        new Message.ReadChunk("m/1", 1, 2),
-        new Message.Bytes(
-            new Manifest(List.of(new Manifest.Item("f", 1, "s"))).encode().toByteArray()),
-        new Message.Resolve("m", "z"),
-        new Message.Targets(true, List.of(new Message.Target("t", "z")), List.of(ADDRESS)));
+        new RegistryMessage.ReadManifest("m/1"),
+        new RegistryMessage.ReadChunk("m/1", 1, 2),
+        new RegistryMessage.Bytes(
+            new ModelVersionManifest(List.of(new ModelVersionManifest.Item("f", 1, "s")))
+                .encode()
+                .toByteArray()),
+        new RegistryMessage.Resolve("m", "z"),
+        new RegistryMessage.Targets(
+            true, List.of(new RegistryMessage.Target("t", "z")), List.of(ADDRESS)));
   }
 
   @Test
   void a_tally_with_fewer_or_more_counts_is_read() {
-    Tally five = Tally.NONE.plus(Tally.Count.PAIRS, 5);
+    TrialTally five = TrialTally.NONE.plus(TrialTally.Count.PAIRS, 5);
     for (String hex : List.of("0c0005" + "00".repeat(10), "100005" + "00".repeat(13) + "09")) {
-      assertThat(Tally.read(new ByteReader(HexFormat.of().parseHex(hex)))).isEqualTo(five);
+      assertThat(TrialTally.read(new ByteReader(HexFormat.of().parseHex(hex)))).isEqualTo(five);
     }
   }
 
   @Test
   void each_message_has_its_golden_bytes() {
     assertThat(messages())
-        .<Class<?>>map(Message::getClass)
-        .containsExactlyInAnyOrder(Message.class.getPermittedSubclasses());
+        .<Class<?>>map(RegistryMessage::getClass)
+        .containsExactlyInAnyOrder(RegistryMessage.class.getPermittedSubclasses());
     StringBuilder all = new StringBuilder();
-    for (Message message : messages()) {
-      byte[] bytes = MessageCodec.INSTANCE.encode(message);
-      assertThat(MessageCodec.INSTANCE.decode(bytes)).usingRecursiveComparison().isEqualTo(message);
+    for (RegistryMessage message : messages()) {
+      byte[] bytes = RegistryMessageCodec.INSTANCE.encode(message);
+      assertThat(RegistryMessageCodec.INSTANCE.decode(bytes))
+          .usingRecursiveComparison()
+          .isEqualTo(message);
       all.append(HexFormat.of().formatHex(bytes));
     }
     assertThat(all.toString())
@@ -123,13 +132,13 @@ class MessageCodecTest {
   @Test
   void damaged_messages_are_read_or_refused_as_malformed() {
     Random random = new Random(1);
-    List<byte[]> whole = messages().stream().map(MessageCodec.INSTANCE::encode).toList();
+    List<byte[]> whole = messages().stream().map(RegistryMessageCodec.INSTANCE::encode).toList();
     int refused = 0;
     for (int i = 0; i < 10_000; i++) {
       byte[] bytes = whole.get(i % whole.size()).clone();
       bytes[random.nextInt(bytes.length)] = (byte) random.nextInt();
       try {
-        MessageCodec.INSTANCE.decode(bytes);
+        RegistryMessageCodec.INSTANCE.decode(bytes);
       } catch (MalformedException e) {
         refused++;
       }
@@ -139,16 +148,19 @@ class MessageCodecTest {
 
   @Test
   void a_manifest_cannot_name_a_file_outside_its_folder() {
-    byte[] bytes = new Manifest(List.of(new Manifest.Item("../f", 1, "s"))).encode().toByteArray();
+    byte[] bytes =
+        new ModelVersionManifest(List.of(new ModelVersionManifest.Item("../f", 1, "s")))
+            .encode()
+            .toByteArray();
     assertThatIllegalArgumentException()
-        .isThrownBy(() -> Manifest.read(new ByteReader(bytes)))
+        .isThrownBy(() -> ModelVersionManifest.read(new ByteReader(bytes)))
         .withMessageContaining("../f");
   }
 
   @Test
   void a_rollout_is_ignored_once_an_older_node_has_changed_the_entry() {
     byte[] rollout = RolloutCodec.write(new ByteWriter(), ENTRY).toByteArray();
-    ModelEntry older = EntryCodec.INSTANCE.decode(EntryCodec.INSTANCE.encode(ENTRY));
+    ModelEntry older = ModelEntryCodec.INSTANCE.decode(ModelEntryCodec.INSTANCE.encode(ENTRY));
     ModelEntry changed =
         older.rolledBack("2", "", 0).releasing("3", ReleaseOptions.defaults(), false);
 
@@ -160,9 +172,9 @@ class MessageCodecTest {
 
   @Test
   void the_file_of_last_known_models_of_an_older_node_is_read() {
-    byte[] entry = EntryCodec.INSTANCE.encode(ENTRY);
+    byte[] entry = ModelEntryCodec.INSTANCE.encode(ENTRY);
     byte[] file = new ByteWriter().varint(1).bytes(entry).toByteArray();
-    assertThat(CatalogReader.decode(new ByteReader(file)))
-        .containsExactly(new Listing(EntryCodec.INSTANCE.decode(entry), 0, Map.of()));
+    assertThat(ModelCatalogFollower.decode(new ByteReader(file)))
+        .containsExactly(new ModelListing(ModelEntryCodec.INSTANCE.decode(entry), 0, Map.of()));
   }
 }

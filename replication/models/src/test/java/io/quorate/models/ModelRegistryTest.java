@@ -266,7 +266,9 @@ class ModelRegistryTest {
       all.running()
           .forEach(
               name ->
-                  all.node(name).disk().flipBit(LocalFiles.folderOf("ranker/one/model.bin"), 1));
+                  all.node(name)
+                      .disk()
+                      .flipBit(LocalModelFileStore.folderOf("ranker/one/model.bin"), 1));
       all.node("b").crash();
       all.node("b").restart();
       all.run(5);

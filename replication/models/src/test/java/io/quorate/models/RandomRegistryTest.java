@@ -119,7 +119,7 @@ class RandomRegistryTest {
       assertThat(all.status(name).loaded())
           .as("%s: loaded on %s", seed, name)
           .containsExactly(main);
-      assertThat(all.node(name).environment().storage().list(LocalFiles.folderOf(MODEL)))
+      assertThat(all.node(name).environment().storage().list(LocalModelFileStore.folderOf(MODEL)))
           .as(seed)
           .containsExactly(main);
     }

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.transport.Address;
-import io.quorate.models.ReplicaState.Stage;
-import io.quorate.models.Tally.Count;
+import io.quorate.models.RegistryReplicaState.Stage;
+import io.quorate.models.TrialTally.Count;
 import io.quorate.replication.checkpoint.CheckpointId;
 import java.util.ArrayList;
 import java.util.List;
@@ -32,21 +32,22 @@ class ReleaseCoreTest {
   private static final ModelEntry PROBATION = CANARY.advanced(0).advanced(0).advanced(0);
   private static final TrialId TRIAL = LOADING.candidateTrial().orElseThrow();
 
-  private final Roster roster = new Roster(-600 * SECOND);
-  private final Map<Integer, ReplicaState> replicas = new TreeMap<>();
+  private final ReplicaLeaseTable roster = new ReplicaLeaseTable(-600 * SECOND);
+  private final Map<Integer, RegistryReplicaState> replicas = new TreeMap<>();
   private final Map<Integer, Long> restarts = new TreeMap<>();
   private final CrashLog crashes = new CrashLog();
   private ReleaseCore core;
   private long second;
 
-  private void set(int replica, Stage stage, boolean active, Tally tally) {
-    ReplicaState.OfTrial trial =
-        new ReplicaState.OfTrial(TRIAL, stage, "", active, tally, List.of());
-    ReplicaState.OfModel model =
-        new ReplicaState.OfModel(true, "1", ReplicaState.Calls.NONE, "", List.of(trial));
+  private void set(int replica, Stage stage, boolean active, TrialTally tally) {
+    RegistryReplicaState.OfTrial trial =
+        new RegistryReplicaState.OfTrial(TRIAL, stage, "", active, tally, List.of());
+    RegistryReplicaState.OfModel model =
+        new RegistryReplicaState.OfModel(
+            true, "1", RegistryReplicaState.Calls.NONE, "", List.of(trial));
     replicas.put(
         replica,
-        new ReplicaState(
+        new RegistryReplicaState(
             "zone" + replica % 3,
             new Address("n" + replica, 1),
             "",
@@ -55,12 +56,12 @@ class ReleaseCoreTest {
             new TreeMap<>(Map.of("m", model))));
   }
 
-  private void all(int count, IntFunction<Tally> tally) {
+  private void all(int count, IntFunction<TrialTally> tally) {
     IntStream.range(0, count).forEach(i -> set(i, Stage.LOADED, true, tally.apply(i)));
   }
 
-  private static Tally pairs(long count, long failedAlone, long stableFailedAlone) {
-    return Tally.NONE
+  private static TrialTally pairs(long count, long failedAlone, long stableFailedAlone) {
+    return TrialTally.NONE
         .plus(Count.CALLS, count)
         .plus(Count.PAIRS, count)
         .plus(Count.FAILED_ALONE, failedAlone)
@@ -71,8 +72,8 @@ class ReleaseCoreTest {
    * Lets the replicas report each second, and returns the first decision that is no wait, or the
    * last one.
    */
-  private Decision run(ModelEntry entry, int seconds) {
-    Decision decision;
+  private TrialDecision run(ModelEntry entry, int seconds) {
+    TrialDecision decision;
     long end = second + seconds;
     do {
       roster.tick(second++ * SECOND);
@@ -85,11 +86,11 @@ class ReleaseCoreTest {
       core = core == null ? new ReleaseCore("m", TRIAL, NodeId.of("a"), roster) : core;
       crashes.update(roster, List.of(entry));
       decision = core.decide(entry, roster, crashes);
-    } while (second < end && decision instanceof Decision.Wait);
+    } while (second < end && decision instanceof TrialDecision.Wait);
     return decision;
   }
 
-  private static ModelEntry in(Wave wave) {
+  private static ModelEntry in(RolloutWave wave) {
     return LOADING.withRelease(
         LOADING.release().orElseThrow().with(ReleaseOptions.defaults(), wave));
   }
@@ -97,64 +98,66 @@ class ReleaseCoreTest {
   @Test
   void failures_that_no_replica_could_judge_alone_add_up() {
     all(1, i -> pairs(20, 1, 0));
-    assertThat(run(CANARY, 1)).isInstanceOf(Decision.Wait.class);
+    assertThat(run(CANARY, 1)).isInstanceOf(TrialDecision.Wait.class);
     all(200, i -> pairs(20, i % 10 == 0 ? 1 : 0, 0));
     assertThat(run(CANARY, 1))
         .isEqualTo(
-            new Decision.RollBack(
+            new TrialDecision.RollBack(
                 "20 of 4000 calls failed, against 0 of 4000 of the stable version"));
   }
 
   @Test
   void a_version_that_fails_as_often_as_the_main_one_advances_after_the_step_time() {
     all(10, i -> pairs(400, 20, 20).plus(Count.FAILED_BOTH, 100));
-    assertThat(run(CANARY, 10)).isInstanceOf(Decision.Wait.class);
-    assertThat(run(CANARY, 1)).isInstanceOf(Decision.Advance.class);
+    assertThat(run(CANARY, 10)).isInstanceOf(TrialDecision.Wait.class);
+    assertThat(run(CANARY, 1)).isInstanceOf(TrialDecision.Advance.class);
   }
 
   @Test
   void a_step_awaits_its_calls_while_the_model_is_in_use_but_not_for_ever() {
     while (second < 600) {
-      all(1, i -> Tally.NONE.plus(Count.PAIRS, second + 1));
-      assertThat(run(CANARY, 5)).isInstanceOf(Decision.Wait.class);
+      all(1, i -> TrialTally.NONE.plus(Count.PAIRS, second + 1));
+      assertThat(run(CANARY, 5)).isInstanceOf(TrialDecision.Wait.class);
     }
-    assertThat(run(CANARY, 1)).isInstanceOf(Decision.Advance.class);
+    assertThat(run(CANARY, 1)).isInstanceOf(TrialDecision.Advance.class);
   }
 
   @Test
   void a_rarely_called_version_that_fails_most_calls_gets_no_further_users() {
     all(1, i -> pairs(2, 2, 0));
-    assertThat(run(CANARY, 600)).isInstanceOf(Decision.Wait.class);
+    assertThat(run(CANARY, 600)).isInstanceOf(TrialDecision.Wait.class);
     assertThat(run(CANARY, 1))
         .isEqualTo(
-            new Decision.RollBack("2 of 2 calls failed, against 0 of 2 of the stable version"));
+            new TrialDecision.RollBack(
+                "2 of 2 calls failed, against 0 of 2 of the stable version"));
   }
 
   @Test
   void users_wait_for_a_replica_that_is_loading_but_not_for_ever() {
-    all(3, i -> Tally.NONE);
-    set(0, Stage.PENDING, true, Tally.NONE);
-    assertThat(run(in(Wave.ALL), 600)).isEqualTo(new Decision.Wait("loaded on 2 of 3 replicas"));
-    assertThat(run(in(Wave.ALL), 1)).isInstanceOf(Decision.Advance.class);
+    all(3, i -> TrialTally.NONE);
+    set(0, Stage.PENDING, true, TrialTally.NONE);
+    assertThat(run(in(RolloutWave.ALL), 600))
+        .isEqualTo(new TrialDecision.Wait("loaded on 2 of 3 replicas"));
+    assertThat(run(in(RolloutWave.ALL), 1)).isInstanceOf(TrialDecision.Advance.class);
   }
 
   @Test
   void the_calls_before_the_restart_of_a_replica_still_count() {
     all(1, i -> pairs(100, 8, 0));
-    assertThat(run(CANARY, 1)).isInstanceOf(Decision.Wait.class);
+    assertThat(run(CANARY, 1)).isInstanceOf(TrialDecision.Wait.class);
     restarts.put(0, 1L);
     assertThat(run(CANARY, 1))
         .isEqualTo(
-            new Decision.RollBack(
+            new TrialDecision.RollBack(
                 "16 of 200 calls failed, against 0 of 200 of the stable version"));
   }
 
   @Test
   void waves_begin_with_one_replica_and_add_at_most_a_quarter() {
-    all(1_000, i -> Tally.NONE);
+    all(1_000, i -> TrialTally.NONE);
     List<Long> sizes = new ArrayList<>();
-    Decision decision = run(LOADING, 1);
-    while (decision instanceof Decision.Widen next) {
+    TrialDecision decision = run(LOADING, 1);
+    while (decision instanceof TrialDecision.Widen next) {
       sizes.add(
           roster.running().stream()
               .filter(lease -> next.wave().admits(lease.node, lease.process, "2"))
@@ -162,17 +165,20 @@ class ReleaseCoreTest {
       decision = run(in(next.wave()), 1);
     }
     assertThat(sizes).containsExactly(1L, 10L, 100L, 250L, 500L, 750L, 1_000L);
-    assertThat(decision).isInstanceOf(Decision.Advance.class);
+    assertThat(decision).isInstanceOf(TrialDecision.Advance.class);
   }
 
   @Test
   void pilots_that_a_new_driver_never_hears_of_have_crashed() {
-    all(3, i -> Tally.NONE);
-    Wave lost =
-        new Wave(
-            List.of(new Wave.Pilot(NodeId.of("x"), 77), new Wave.Pilot(NodeId.of("y"), 78)), 0);
+    all(3, i -> TrialTally.NONE);
+    RolloutWave lost =
+        new RolloutWave(
+            List.of(
+                new RolloutWave.Pilot(NodeId.of("x"), 77),
+                new RolloutWave.Pilot(NodeId.of("y"), 78)),
+            0);
     assertThat(run(in(lost), 1))
-        .isEqualTo(new Decision.RollBack("2 processes ended while they ran it, such as on x"));
+        .isEqualTo(new TrialDecision.RollBack("2 processes ended while they ran it, such as on x"));
   }
 
   @Test
@@ -190,22 +196,23 @@ class ReleaseCoreTest {
 
   @Test
   void calls_end_a_probation_and_silence_never_does() {
-    all(3, i -> Tally.NONE);
-    assertThat(run(PROBATION, 20_000)).isEqualTo(new Decision.Wait("0 of 10000 calls answered"));
+    all(3, i -> TrialTally.NONE);
+    assertThat(run(PROBATION, 20_000))
+        .isEqualTo(new TrialDecision.Wait("0 of 10000 calls answered"));
     all(3, i -> pairs(3_333, 0, 0));
-    assertThat(run(PROBATION, 1)).isInstanceOf(Decision.Tried.class);
+    assertThat(run(PROBATION, 1)).isInstanceOf(TrialDecision.Tried.class);
     all(3, i -> pairs(3_334, 0, 0));
-    assertThat(run(PROBATION, 1)).isInstanceOf(Decision.Pass.class);
+    assertThat(run(PROBATION, 1)).isInstanceOf(TrialDecision.Pass.class);
   }
 
   @Test
   void recent_slowness_counts_after_a_long_good_time() {
-    Tally good = pairs(1_000_000, 0, 0).plus(Count.TIMED, 1_000_000);
+    TrialTally good = pairs(1_000_000, 0, 0).plus(Count.TIMED, 1_000_000);
     ModelEntry tried = PROBATION.withProbation(PROBATION.probation().map(Probation::asTried));
     for (int window = 1; window <= 2; window++) {
       int more = 2_000 * window;
       all(1, i -> good.plus(Count.PAIRS, more));
-      assertThat(run(tried, 1)).isInstanceOf(Decision.Wait.class);
+      assertThat(run(tried, 1)).isInstanceOf(TrialDecision.Wait.class);
     }
     all(1, i -> good.plus(Count.PAIRS, 6_000).plus(Count.TIMED, 2_000).plus(Count.SLOWER, 80));
     assertThat(run(tried, 1).toString()).contains("its answers take", "80 of 2000 inputs");
@@ -213,13 +220,13 @@ class ReleaseCoreTest {
 
   @Test
   void one_sick_machine_is_no_reason_for_a_rollback_but_several_are() {
-    all(9, i -> Tally.NONE);
+    all(9, i -> TrialTally.NONE);
     for (long crash = 0; crash < 5; crash++) {
       restarts.put(0, crash);
-      assertThat(run(PROBATION, 20)).isInstanceOf(Decision.Wait.class);
+      assertThat(run(PROBATION, 20)).isInstanceOf(TrialDecision.Wait.class);
     }
     restarts.put(1, 1L);
-    assertThat(run(PROBATION, 5)).isInstanceOf(Decision.Wait.class);
+    assertThat(run(PROBATION, 5)).isInstanceOf(TrialDecision.Wait.class);
     restarts.put(2, 1L);
     assertThat(run(PROBATION, 5).toString()).contains("6 processes ended");
   }
@@ -227,51 +234,52 @@ class ReleaseCoreTest {
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void processes_that_end_together_are_one_event(boolean isTogether) {
-    all(9, i -> Tally.NONE);
+    all(9, i -> TrialTally.NONE);
     run(PROBATION, 5);
     restarts.put(0, 1L);
     run(PROBATION, isTogether ? 1 : 5);
     restarts.put(1, 1L);
     assertThat(run(PROBATION, 20))
-        .isInstanceOf(isTogether ? Decision.Wait.class : Decision.RollBack.class);
+        .isInstanceOf(isTogether ? TrialDecision.Wait.class : TrialDecision.RollBack.class);
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void a_replica_that_falls_silent_has_not_crashed_unless_its_connection_closes(boolean closes) {
-    all(9, i -> Tally.NONE);
-    Decision decision = run(PROBATION, 1);
-    for (int i = 0; i < 3 && decision instanceof Decision.Wait; i++) {
+    all(9, i -> TrialTally.NONE);
+    TrialDecision decision = run(PROBATION, 1);
+    for (int i = 0; i < 3 && decision instanceof TrialDecision.Wait; i++) {
       replicas.remove(i);
       if (closes) {
         roster.disconnect(NodeId.of("n" + i));
       }
       decision = run(PROBATION, 17);
     }
-    assertThat(decision).isInstanceOf(closes ? Decision.RollBack.class : Decision.Wait.class);
+    assertThat(decision)
+        .isInstanceOf(closes ? TrialDecision.RollBack.class : TrialDecision.Wait.class);
   }
 
   @Test
   void a_release_waits_while_no_replica_runs() {
-    assertThat(run(LOADING, 2_000)).isInstanceOf(Decision.Wait.class);
-    all(1, i -> Tally.NONE);
-    assertThat(run(LOADING, 1)).isInstanceOf(Decision.Widen.class);
+    assertThat(run(LOADING, 2_000)).isInstanceOf(TrialDecision.Wait.class);
+    all(1, i -> TrialTally.NONE);
+    assertThat(run(LOADING, 1)).isInstanceOf(TrialDecision.Widen.class);
   }
 
   @Test
   void an_outage_of_a_zone_and_crashes_of_idle_replicas_are_not_held_against_the_version() {
-    all(30, i -> Tally.NONE);
-    set(1, Stage.LOADED, false, Tally.NONE);
-    set(2, Stage.LOADED, false, Tally.NONE);
+    all(30, i -> TrialTally.NONE);
+    set(1, Stage.LOADED, false, TrialTally.NONE);
+    set(2, Stage.LOADED, false, TrialTally.NONE);
     run(PROBATION, 5);
     replicas.keySet().removeIf(i -> i < 3 || i % 3 == 0);
-    assertThat(run(PROBATION, 60)).isInstanceOf(Decision.Wait.class);
+    assertThat(run(PROBATION, 60)).isInstanceOf(TrialDecision.Wait.class);
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void crashes_count_only_beyond_the_rate_of_the_other_replicas(boolean othersCrash) {
-    IntStream.range(0, 100).forEach(i -> set(i, Stage.LOADED, i < 30, Tally.NONE));
+    IntStream.range(0, 100).forEach(i -> set(i, Stage.LOADED, i < 30, TrialTally.NONE));
     for (int i = 90; i < 100; i++) {
       run(PROBATION, 20);
       restarts.put(i, othersCrash ? 1L : 0L);
@@ -282,6 +290,6 @@ class ReleaseCoreTest {
     run(PROBATION, 5);
     restarts.put(2, 1L);
     assertThat(run(PROBATION, 1))
-        .isInstanceOf(othersCrash ? Decision.Wait.class : Decision.RollBack.class);
+        .isInstanceOf(othersCrash ? TrialDecision.Wait.class : TrialDecision.RollBack.class);
   }
 }

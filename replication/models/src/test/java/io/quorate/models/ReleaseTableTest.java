@@ -252,7 +252,7 @@ class ReleaseTableTest {
         "| %s | %s | %s | %d of %d | %s |%n",
         row,
         row.remoteReplicas == 0 ? "3 members" : row.remoteReplicas + " remote",
-        Release.text(row.callsPerSecond),
+        VersionRollout.text(row.callsPerSecond),
         seconds.length,
         seeds.length,
         seconds.length == 0 ? "" : seconds[seconds.length / 2] + " s");

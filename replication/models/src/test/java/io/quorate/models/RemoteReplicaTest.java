@@ -55,7 +55,9 @@ class RemoteReplicaTest {
       all.pods()
           .forEach(
               name ->
-                  all.node(name).disk().flipBit(LocalFiles.folderOf("ranker/one/model.bin"), 1));
+                  all.node(name)
+                      .disk()
+                      .flipBit(LocalModelFileStore.folderOf("ranker/one/model.bin"), 1));
       List<String> holders = all.pods();
       List<String> added = all.join(3);
       holders.forEach(name -> all.sim.network().block(NodeId.of(added.get(0)), NodeId.of(name)));

@@ -8,7 +8,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
@@ -380,7 +380,7 @@ final class Replicas implements AutoCloseable {
   }
 
   Throwable failureOf(CompletableFuture<?> future) {
-    return await(future.handle((result, failure) -> Failures.cause(failure)));
+    return await(future.handle((result, failure) -> FailureInspector.cause(failure)));
   }
 
   void run(int seconds) {

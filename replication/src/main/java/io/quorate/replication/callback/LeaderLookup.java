@@ -2,7 +2,7 @@ package io.quorate.replication.callback;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -56,7 +56,7 @@ public final class LeaderLookup {
       problem = leader == null ? "it returned null" : "";
     } catch (Throwable e) {
       // Users' code may throw errors too: this worker has no master until the function succeeds.
-      problem = Failures.text(e);
+      problem = FailureInspector.text(e);
     }
     Optional<NodeId> found = leader == null ? Optional.empty() : leader;
     String reason = problem;

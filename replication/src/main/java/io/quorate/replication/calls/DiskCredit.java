@@ -1,20 +1,20 @@
 package io.quorate.replication.calls;
 
-import io.quorate.core.flow.Window;
+import io.quorate.core.flow.CongestionWindow;
 
 /**
  * Limits the bytes that a transfer has sent and its peer has not stored yet. Not thread-safe.
  *
- * <p>A {@link Window} that waited for the peer's syncs would grow to cover them, and its bursts
- * would delay other messages. Such a transfer therefore requests a receipt after each piece, and
- * the peer sends the receipt without a sync. The window follows the receipts, and this credit
+ * <p>A {@link CongestionWindow} that waited for the peer's syncs would grow to cover them, and its
+ * bursts would delay other messages. Such a transfer therefore requests a receipt after each piece,
+ * and the peer sends the receipt without a sync. The window follows the receipts, and this credit
  * follows the disk.
  */
 public final class DiskCredit {
   /** The bytes that may wait for the disk (33 ms of 1 Gbit/s), or a third of a larger window. */
   private static final long WAITING_BYTES = 4 << 20;
 
-  private final Window window;
+  private final CongestionWindow window;
   private long unstoredBytes;
 
   /** Limit for {@link #unstoredBytes}. It stays small while the peer stores nothing. */
@@ -23,7 +23,7 @@ public final class DiskCredit {
   /**
    * Creates the credit of a transfer whose pieces take room in {@code window} until their receipts.
    */
-  public DiskCredit(Window window) {
+  public DiskCredit(CongestionWindow window) {
     this.window = window;
     this.limitBytes = window.limitBytes();
   }
@@ -56,6 +56,6 @@ public final class DiskCredit {
   /** Records a refusal or a time-out. No new bytes replace these, down to the smallest window. */
   public void lost(int bytes) {
     unstoredBytes -= bytes;
-    limitBytes = Math.max(Window.MIN_BYTES, unstoredBytes);
+    limitBytes = Math.max(CongestionWindow.MIN_BYTES, unstoredBytes);
   }
 }

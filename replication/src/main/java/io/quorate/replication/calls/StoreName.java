@@ -43,7 +43,7 @@ public record StoreName(String value, long generation) {
 
   /** Rejects an invalid name. */
   public static void check(String name) {
-    Values.required("name", name);
+    KeyValueConverter.required("name", name);
     if (!name.isEmpty()) {
       Text.requireName("name", name);
       if (name.length() > MAX_LENGTH) {

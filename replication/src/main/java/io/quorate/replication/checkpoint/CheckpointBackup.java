@@ -66,10 +66,10 @@ final class CheckpointBackup {
   }
 
   /** A job resumes from an earlier checkpoint, but nothing replaces a pinned one. */
-  private static void leaveOut(CheckpointId id, Verdict verdict, boolean pinned) {
-    if (verdict.state() == Verdict.State.DAMAGED && !pinned) {
+  private static void leaveOut(CheckpointId id, CheckpointVerdict verdict, boolean pinned) {
+    if (verdict.state() == CheckpointVerdict.State.DAMAGED && !pinned) {
       log.warn("damaged checkpoint left out of the backup id={} problem={}", id, verdict.problem());
-    } else if (verdict.state() != Verdict.State.GONE || pinned) {
+    } else if (verdict.state() != CheckpointVerdict.State.GONE || pinned) {
       throw new RefusedException("checkpoint " + id + " cannot be read: " + verdict.problem());
     }
   }
@@ -81,7 +81,7 @@ final class CheckpointBackup {
     out.writeByte(VERSION);
     long count = 0;
     for (Item item : items) {
-      Verdict verdict = files.judge(item.info().id());
+      CheckpointVerdict verdict = files.judge(item.info().id());
       if (verdict.isGood()) {
         write(files, item.info(), item.pin(), out);
         count++;

@@ -53,14 +53,14 @@ final class CheckpointFiles {
 
   private final Storage storage;
   private final String directory;
-  private final SaveLocks locks;
+  private final CheckpointLockTable locks;
   private final Busy busy = new Busy();
-  private final DiskSpace space = new DiskSpace(this, busy);
+  private final CheckpointSpaceReclaimer space = new CheckpointSpaceReclaimer(this, busy);
 
   CheckpointFiles(Storage storage, String directory) {
     this.storage = storage;
     this.directory = directory;
-    this.locks = new SaveLocks(storage);
+    this.locks = new CheckpointLockTable(storage);
   }
 
   /** The checkpoints that must not be deleted now. */
@@ -145,7 +145,7 @@ final class CheckpointFiles {
     storage.delete(at + "/" + MANIFEST);
     storage.syncDirectory(at);
     for (String name : storage.list(at)) {
-      if (!name.equals(PIN) && !name.equals(SaveLocks.FILE)) {
+      if (!name.equals(PIN) && !name.equals(CheckpointLockTable.FILE)) {
         storage.delete(at + "/" + name);
       }
     }
@@ -254,20 +254,20 @@ final class CheckpointFiles {
   }
 
   /** Reads every byte of the checkpoint and compares it with the manifest. */
-  Verdict judge(CheckpointId id) {
+  CheckpointVerdict judge(CheckpointId id) {
     try {
       CheckpointInfo info = info(id);
       for (ShardInfo shard : info.shards()) {
         if (!storage.exists(shardPath(id, shard.name()))) {
-          return new Verdict(Verdict.State.INCOMPLETE, "shard " + shard.name() + " is missing");
+          return new CheckpointVerdict(CheckpointVerdict.State.INCOMPLETE, "shard " + shard.name() + " is missing");
         }
       }
       verifyShards(info);
-      return Verdict.GOOD;
+      return CheckpointVerdict.GOOD;
     } catch (StorageException e) {
       return isCommitted(id)
-          ? Verdict.of(e)
-          : new Verdict(Verdict.State.GONE, "it has been deleted");
+          ? CheckpointVerdict.of(e)
+          : new CheckpointVerdict(CheckpointVerdict.State.GONE, "it has been deleted");
     }
   }
 
@@ -277,7 +277,7 @@ final class CheckpointFiles {
    * @return what is wrong with it; nothing if it is good
    */
   Optional<String> verify(CheckpointId id) {
-    Verdict verdict = judge(id);
+    CheckpointVerdict verdict = judge(id);
     return verdict.isGood() ? Optional.empty() : Optional.of(verdict.problem());
   }
 

@@ -8,18 +8,18 @@ import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.admin.checks.WriteHandoff;
-import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.Handoff;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.cluster.Reconfiguration;
 import io.quorate.replication.calls.StoreName;
-import io.quorate.replication.cluster.Gate;
-import io.quorate.replication.cluster.HandOver;
-import io.quorate.replication.cluster.NodeLists;
+import io.quorate.replication.cluster.DecommissionProtocol;
 import io.quorate.replication.cluster.SharedOptions;
 import io.quorate.replication.cluster.StoreComponent;
+import io.quorate.replication.cluster.StoreNodeListCodec;
+import io.quorate.replication.cluster.StoreOpeningGate;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.util.List;
@@ -34,17 +34,18 @@ import java.util.stream.Stream;
  * the event loop.
  */
 final class CheckpointOperations implements Operable.Movable, WriteHandoff {
-  private static final Repetition INSISTING = Repetition.pausing(200_000_000L, 5_000_000_000L);
+  private static final StepRetryRule INSISTING =
+      StepRetryRule.pausing(200_000_000L, 5_000_000_000L);
 
   private final NodeId self;
   private final Scope scope;
   private final ReplicatedCheckpointStore store;
   private final Copies copies;
   private final CheckpointFiles files;
-  private final Gate gate;
+  private final StoreOpeningGate gate;
 
   /** Empty for a store without peers. */
-  private final Optional<HandOver> handOver;
+  private final Optional<DecommissionProtocol> handOver;
 
   /** The list of the cluster; empty before the first one, and for a store with fixed peers. */
   private List<NodeId> listed = List.of();
@@ -66,14 +67,16 @@ final class CheckpointOperations implements Operable.Movable, WriteHandoff {
     this.store = store;
     this.copies = copies;
     this.files = files;
-    this.gate = new Gate(environment, loop, "the checkpoint store");
+    this.gate = new StoreOpeningGate(environment, loop, "the checkpoint store");
     String service = name.service("checkpoint-handover");
     this.handOver =
-        copies.upkeep().map(its -> new HandOver(environment, service, loop, this::finish));
+        copies
+            .upkeep()
+            .map(its -> new DecommissionProtocol(environment, service, loop, this::finish));
   }
 
   /** Opens once the nodes that keep copies are known. */
-  Gate gate() {
+  StoreOpeningGate gate() {
     return gate;
   }
 
@@ -125,7 +128,7 @@ final class CheckpointOperations implements Operable.Movable, WriteHandoff {
     scope.execute(
         () -> {
           copies.follow(nodes);
-          List<NodeId> ids = NodeLists.idsOf(nodes);
+          List<NodeId> ids = StoreNodeListCodec.idsOf(nodes);
           boolean isOther = !ids.equals(listed);
           listed = ids;
           handOver.ifPresent(its -> its.track(ids));
@@ -137,7 +140,7 @@ final class CheckpointOperations implements Operable.Movable, WriteHandoff {
         });
   }
 
-  private Upkeep upkeep() {
+  private CheckpointCopyMaintainer upkeep() {
     return copies.upkeep().orElseThrow();
   }
 
@@ -165,7 +168,9 @@ final class CheckpointOperations implements Operable.Movable, WriteHandoff {
             CompletableFuture.completedFuture(
                 Report.of("backup", true)
                     .with("members", members().stream().filter(this::keepsCopies).toList())
-                    .with("ready", copies.upkeep().map(Upkeep::hasData).orElse(true))
+                    .with(
+                        "ready",
+                        copies.upkeep().map(CheckpointCopyMaintainer::hasData).orElse(true))
                     .with("copies", copies.keepers().copies())));
   }
 
@@ -191,11 +196,11 @@ final class CheckpointOperations implements Operable.Movable, WriteHandoff {
     return scope.call(
         () -> {
           handOver.orElseThrow().beginFrom(former);
-          return handOver.get().await(NodeLists.idsOf(nodes));
+          return handOver.get().await(StoreNodeListCodec.idsOf(nodes));
         });
   }
 
-  /** This node's part in a {@link HandOver}. */
+  /** This node's part in a {@link DecommissionProtocol}. */
   private CompletableFuture<?> finish(List<NodeId> nodes) {
     if (nodes.contains(self)) {
       return gate.pass(ReplicatedCheckpointStore.FORMING, left -> scope.call(upkeep()::restore));
@@ -236,6 +241,6 @@ final class CheckpointOperations implements Operable.Movable, WriteHandoff {
   void close() {
     scope.close();
     gate.refuse(new RefusedException("the checkpoint store is closed"));
-    handOver.ifPresent(HandOver::close);
+    handOver.ifPresent(DecommissionProtocol::close);
   }
 }

@@ -1,9 +1,9 @@
 package io.quorate.replication.checkpoint;
 
-import static io.quorate.replication.calls.Values.required;
+import static io.quorate.replication.calls.KeyValueConverter.required;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.argument.Bounds;
+import io.quorate.core.argument.ArgumentBounds;
 import io.quorate.core.storage.Storage;
 import io.quorate.replication.calls.StoreName;
 import java.time.Duration;
@@ -41,11 +41,11 @@ public record CheckpointOptions(
     peers = List.copyOf(required("peers", peers));
     required("copyTimeout", copyTimeout);
     StoreName.check(name);
-    Bounds.requireRange("keepLast", keepLast, 1, Integer.MAX_VALUE);
-    Bounds.requireRange("parallelism", parallelism, 1, 64);
-    Bounds.requireRange("maxSavesInFlight", maxSavesInFlight, 1, Integer.MAX_VALUE);
-    Bounds.requireRange("copies", copies, 1, peers.size() + 1);
-    Bounds.requireRange("chunkBytes", chunkBytes, 1 << 10, 8 << 20);
+    ArgumentBounds.requireRange("keepLast", keepLast, 1, Integer.MAX_VALUE);
+    ArgumentBounds.requireRange("parallelism", parallelism, 1, 64);
+    ArgumentBounds.requireRange("maxSavesInFlight", maxSavesInFlight, 1, Integer.MAX_VALUE);
+    ArgumentBounds.requireRange("copies", copies, 1, peers.size() + 1);
+    ArgumentBounds.requireRange("chunkBytes", chunkBytes, 1 << 10, 8 << 20);
     if (copyTimeout.isNegative() || copyTimeout.isZero()) {
       throw new IllegalArgumentException("copyTimeout must be more than 0, was " + copyTimeout);
     }

@@ -4,8 +4,8 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
@@ -17,9 +17,9 @@ import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
-import io.quorate.replication.calls.Calls;
+import io.quorate.replication.calls.StoreCallRunner;
 import io.quorate.replication.calls.StoreName;
-import io.quorate.replication.calls.Values;
+import io.quorate.replication.calls.KeyValueConverter;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -87,7 +87,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     this.heard = heard;
     this.channel = new StoreName(options.name()).open(environment, SERVICE, loop, this);
     this.chunkBytes =
-        Math.min(options.chunkBytes(), channel.maxPayloadBytes() - Values.OVERHEAD_BYTES);
+        Math.min(options.chunkBytes(), channel.maxPayloadBytes() - KeyValueConverter.OVERHEAD_BYTES);
   }
 
   /** Copies {@code info}, which is on this node, to {@code peer}. */
@@ -121,7 +121,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
         (info, failure) -> {
           fetching.remove(id);
           files.busy().release(id);
-          Futures.settle(result, info, failure);
+          FutureCombinators.settle(result, info, failure);
         });
     return result;
   }
@@ -139,7 +139,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
 
   /** Returns whether a fetch has failed because the copy is not as its manifest says. */
   static boolean isDamage(Throwable failure) {
-    return Failures.cause(failure).getCause() instanceof CorruptionException;
+    return FailureInspector.cause(failure).getCause() instanceof CorruptionException;
   }
 
   /** Returns whether a peer is pushing {@code id} to this node. */
@@ -149,7 +149,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   }
 
   private void expireReceived() {
-    long timeoutNanos = Calls.nanosOf(options.copyTimeout());
+    long timeoutNanos = StoreCallRunner.nanosOf(options.copyTimeout());
     receivedNanos.values().removeIf(nanos -> scope.nowNanos() - nanos > timeoutNanos);
   }
 
@@ -174,9 +174,9 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   }
 
   /** Which checkpoints {@code peer} has, newest first. */
-  CompletableFuture<Holders.Listed> list(NodeId peer) {
+  CompletableFuture<CheckpointHolderSurvey.Listed> list(NodeId peer) {
     return ask(peer, new CheckpointMessage.ListAll(), options.copyTimeout())
-        .thenApply(Holders.Listed::read)
+        .thenApply(CheckpointHolderSurvey.Listed::read)
         .thenApply(
             listed -> {
               listed.ids().forEach(heard);
@@ -216,7 +216,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
               if (failure == null) {
                 request.respond(answer);
               } else {
-                request.refuse(String.valueOf(Failures.cause(failure).getMessage()));
+                request.refuse(String.valueOf(FailureInspector.cause(failure).getMessage()));
               }
             });
   }
@@ -224,7 +224,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   private byte[] serve(CheckpointMessage message, Set<CheckpointId> inUse) {
     ByteWriter out = new ByteWriter();
     if (message instanceof CheckpointMessage.ListAll) {
-      Holders.Listed.of(files).write(out);
+      CheckpointHolderSurvey.Listed.of(files).write(out);
     } else if (message instanceof CheckpointMessage.Begin begin) {
       out.bool(begin(begin.id()));
     } else if (message instanceof CheckpointMessage.Chunk chunk) {
@@ -259,7 +259,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   /** Makes room for a copy; true if there is a good one already. */
   private boolean begin(CheckpointId id) {
     if (files.isCommitted(id)) {
-      Verdict verdict = files.judge(id);
+      CheckpointVerdict verdict = files.judge(id);
       if (verdict.isGood()) {
         return true;
       }
@@ -351,7 +351,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     /** A new copy would begin at the first byte, so a broken connection gets time to return. */
     @Override
     public boolean resumes(RangeCopy.Gap gap) {
-      return !closed && gap.isTransient(Calls.nanosOf(options.copyTimeout()));
+      return !closed && gap.isTransient(StoreCallRunner.nanosOf(options.copyTimeout()));
     }
 
     private String shardOf(RangeCopy.Piece piece) {

@@ -54,7 +54,12 @@ record CheckpointRecovery(
   /** Runs {@code work} once this node has the checkpoints of the others. */
   private <T> CompletableFuture<T> withAll(Callable<T> work) {
     return store
-        .whenFormed(() -> copies.upkeep().map(Upkeep::fetchAll).orElse(CompletableFuture.allOf()))
+        .whenFormed(
+            () ->
+                copies
+                    .upkeep()
+                    .map(CheckpointCopyMaintainer::fetchAll)
+                    .orElse(CompletableFuture.allOf()))
         .thenCompose(fetched -> onLane(work));
   }
 

@@ -5,12 +5,12 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.replication.calls.StoreName;
-import io.quorate.replication.calls.Zones;
-import io.quorate.replication.cluster.NodeLists;
+import io.quorate.replication.calls.PeerZoneExchange;
+import io.quorate.replication.cluster.StoreNodeListCodec;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -44,10 +44,10 @@ final class Copies implements AutoCloseable {
   /** Null without peers, like the following two. */
   private final CheckpointPeers peers;
 
-  private final Spread spread;
-  private final Upkeep upkeep;
+  private final CheckpointZonePolicy spread;
+  private final CheckpointCopyMaintainer upkeep;
 
-  private Keepers keepers;
+  private CheckpointPeerSet keepers;
 
   /**
    * The options that a maintained store takes from other nodes. The first is read by any thread.
@@ -96,8 +96,8 @@ final class Copies implements AutoCloseable {
     this.busy = files.busy();
     this.keepers =
         followsList
-            ? new Keepers(List.of(), 1, true)
-            : new Keepers(options.peers(), options.copies(), false);
+            ? new CheckpointPeerSet(List.of(), 1, true)
+            : new CheckpointPeerSet(options.peers(), options.copies(), false);
     if (!followsList && options.peers().isEmpty()) {
       this.peers = null;
       this.spread = null;
@@ -107,26 +107,26 @@ final class Copies implements AutoCloseable {
     this.peers =
         new CheckpointPeers(environment, files, options, loop, disk, heardOf, () -> keepLast);
     String service = new StoreName(options.name()).service("checkpoint-zones");
-    this.spread = new Spread(self, this::keepers, new Zones(environment, service, loop));
-    this.upkeep = new Upkeep(self, this.loop, files, peers, spread, this::keepers, () -> keepLast);
+    this.spread = new CheckpointZonePolicy(self, this::keepers, new PeerZoneExchange(environment, service, loop));
+    this.upkeep = new CheckpointCopyMaintainer(self, this.loop, files, peers, spread, this::keepers, () -> keepLast);
     if (!followsList) {
       loop.execute(upkeep::restoreSoon);
     }
   }
 
-  Keepers keepers() {
+  CheckpointPeerSet keepers() {
     return keepers;
   }
 
   /** Empty for a store without peers. */
-  Optional<Upkeep> upkeep() {
+  Optional<CheckpointCopyMaintainer> upkeep() {
     return Optional.ofNullable(upkeep);
   }
 
   /** Keeps the copies on {@code nodes} from now on. */
   void follow(List<ListedNode> nodes) {
-    spread.remember(NodeLists.zonesOf(nodes));
-    listed = NodeLists.idsOf(nodes);
+    spread.remember(StoreNodeListCodec.zonesOf(nodes));
+    listed = StoreNodeListCodec.idsOf(nodes);
     place();
   }
 
@@ -158,17 +158,17 @@ final class Copies implements AutoCloseable {
   /** The peers among {@code nodes} that do not list their checkpoints. */
   CompletableFuture<List<NodeId>> unreachable(List<NodeId> nodes) {
     List<NodeId> asked = nodes.stream().filter(keepers.peers()::contains).toList();
-    return Holders.ask(peers, asked, asked.size(), loop)
+    return CheckpointHolderSurvey.ask(peers, asked, asked.size(), loop)
         .thenApply(found -> asked.stream().filter(id -> !found.answered().contains(id)).toList());
   }
 
   private void place() {
     List<NodeId> former = keepers.peers();
     List<NodeId> some = listed.stream().filter(mayKeep.or(self::equals)).toList();
-    keepers = Keepers.among(some.size() > 1 ? some : listed, self, wantedCopies);
+    keepers = CheckpointPeerSet.among(some.size() > 1 ? some : listed, self, wantedCopies);
     if (!keepers.peers().equals(former)) {
       // Until the copies have moved, the witnesses of the new list may include no holder.
-      surveyed = Holders.ask(peers, keepers.peers(), keepers.peers().size(), loop);
+      surveyed = CheckpointHolderSurvey.ask(peers, keepers.peers(), keepers.peers().size(), loop);
     }
   }
 
@@ -182,13 +182,13 @@ final class Copies implements AutoCloseable {
       return CompletableFuture.completedFuture(true);
     }
     return surveyed
-        .thenCompose(all -> Holders.ask(peers, keepers.peers(), keepers.witnesses(), loop))
+        .thenCompose(all -> CheckpointHolderSurvey.ask(peers, keepers.peers(), keepers.witnesses(), loop))
         .thenApply(holders -> holders.answered().size() >= keepers.witnesses());
   }
 
   /** Fails if the peers have a checkpoint of another node that takes precedence over {@code id}. */
   CompletableFuture<Void> requireNewest(CheckpointId id) {
-    return Holders.ask(peers, keepers.peers(), keepers.witnesses(), loop)
+    return CheckpointHolderSurvey.ask(peers, keepers.peers(), keepers.witnesses(), loop)
         .thenAccept(
             holders -> {
               for (CheckpointId other : holders.byId().keySet()) {
@@ -244,11 +244,11 @@ final class Copies implements AutoCloseable {
     return open.isEmpty() ? CompletableFuture.completedFuture(true) : enough;
   }
 
-  /** Makes the ids of {@code restored} free on the peers, see {@link Namesakes}. */
+  /** Makes the ids of {@code restored} free on the peers, see {@link ConflictingCheckpointCleaner}. */
   CompletableFuture<Void> makeRoomFor(CheckpointBackup.Restored restored) {
     return peers == null || restored.checkpoints().isEmpty()
         ? CompletableFuture.completedFuture(null)
-        : new Namesakes(peers, keepers.peers(), loop).delete(restored);
+        : new ConflictingCheckpointCleaner(peers, keepers.peers(), loop).delete(restored);
   }
 
   /** The copies of one save. */
@@ -393,7 +393,7 @@ final class Copies implements AutoCloseable {
     if (keepers.peers().isEmpty() || job.isPresent() && !keepers.followsList()) {
       return CompletableFuture.completedFuture(local);
     }
-    return Holders.ask(peers, keepers.peers(), keepers.peers().size(), loop)
+    return CheckpointHolderSurvey.ask(peers, keepers.peers(), keepers.peers().size(), loop)
         .thenCombine(spread.learn(), (holders, zones) -> holders)
         .thenCompose(
             holders -> {
@@ -416,7 +416,7 @@ final class Copies implements AutoCloseable {
         .learn()
         .thenComposeAsync(
             zones ->
-                new Fetching(self, loop, peers, id)
+                new NearestCheckpointFetch(self, loop, peers, id)
                     .from(keepers.peers(), node -> spread.isElsewhere(List.of(node))),
             loop);
   }
@@ -461,7 +461,7 @@ final class Copies implements AutoCloseable {
   }
 
   private static String reason(Throwable failure) {
-    return String.valueOf(Failures.cause(failure).getMessage());
+    return String.valueOf(FailureInspector.cause(failure).getMessage());
   }
 
   @Override

@@ -2,8 +2,8 @@ package io.quorate.replication.checkpoint;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Scope;
-import io.quorate.replication.cluster.Background;
-import io.quorate.replication.cluster.JobStores;
+import io.quorate.replication.cluster.BackgroundFailureLogger;
+import io.quorate.replication.cluster.JobStoreRegistry;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -16,7 +16,7 @@ import java.util.function.Supplier;
  * Places the checkpoints of jobs that run on some of a cluster's nodes. The state belongs to the
  * store's loop.
  */
-final class JobPlacement implements JobStores.Placement {
+final class JobPlacement implements JobStoreRegistry.Placement {
   private static final long REFRESH_NANOS = 30_000_000_000L;
 
   private final Scope scope;
@@ -56,7 +56,7 @@ final class JobPlacement implements JobStores.Placement {
   /** A node may open the store without joining a job. */
   private void refreshIfNarrowed() {
     if (copies.isNarrowed()) {
-      Background.watch(scope, "find the nodes of the checkpoint store", refresh());
+      BackgroundFailureLogger.watch(scope, "find the nodes of the checkpoint store", refresh());
     }
   }
 

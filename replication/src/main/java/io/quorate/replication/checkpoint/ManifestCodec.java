@@ -1,6 +1,6 @@
 package io.quorate.replication.checkpoint;
 
-import static io.quorate.replication.calls.Values.required;
+import static io.quorate.replication.calls.KeyValueConverter.required;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.checksum.Crc;

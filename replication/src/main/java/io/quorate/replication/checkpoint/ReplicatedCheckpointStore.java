@@ -1,6 +1,6 @@
 package io.quorate.replication.checkpoint;
 
-import static io.quorate.replication.calls.Values.required;
+import static io.quorate.replication.calls.KeyValueConverter.required;
 
 import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
@@ -14,19 +14,19 @@ import io.quorate.core.Text;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Futures;
-import io.quorate.core.callback.Repetition;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.callback.StepRetryRule;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.maintenance.StoreClaims;
 import io.quorate.core.storage.StorageException;
-import io.quorate.replication.calls.Calls;
+import io.quorate.replication.calls.StoreCallRunner;
 import io.quorate.replication.calls.StoreName;
-import io.quorate.replication.cluster.Background;
-import io.quorate.replication.cluster.JobStores;
+import io.quorate.replication.cluster.BackgroundFailureLogger;
+import io.quorate.replication.cluster.JobStoreRegistry;
 import io.quorate.replication.cluster.SharedOptions;
 import java.io.OutputStream;
 import java.time.Duration;
@@ -66,17 +66,17 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   private final Executor directory;
   private final Scope scope;
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
-  private final Calls calls;
-  private final Lanes saveLanes;
-  private final Lanes readLanes;
+  private final StoreCallRunner calls;
+  private final StreamThreadAllocator saveLanes;
+  private final StreamThreadAllocator readLanes;
   private final Busy busy;
   /** Those whose shards are being written, also after the store has closed. */
   private final Set<CheckpointId> writing = new TreeSet<>();
   private final Copies copies;
   private final CheckpointOperations operations;
   private final List<Registration> registrations = new CopyOnWriteArrayList<>();
-  private final Optional<Archiver> archiver;
-  private final SaveFigures figures;
+  private final Optional<ArchiveScheduler> archiver;
+  private final CheckpointSaveMetrics figures;
   /** True if files may be read alone. */
   private final boolean readOnly;
 
@@ -104,20 +104,20 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     this.files = files;
     this.busy = files.busy();
     this.readOnly = readOnly;
-    this.figures = new SaveFigures(environment.metrics(), options.directory());
+    this.figures = new CheckpointSaveMetrics(environment.metrics(), options.directory());
     this.loop = environment.eventLoop("checkpoints");
     String name = Text.nameOfPath(options.directory());
     this.directory = environment.blockingExecutor(name + (readOnly ? "-look" : "-files"));
     this.scope = new Scope(loop, environment.clock(), "the checkpoint store");
-    this.calls = new Calls(environment, loop, "the checkpoint store", MAX_OPERATIONS);
-    this.saveLanes = new Lanes(environment, name + "-save-");
-    this.readLanes = new Lanes(environment, name + (readOnly ? "-view-" : "-read-"));
+    this.calls = new StoreCallRunner(environment, loop, "the checkpoint store", MAX_OPERATIONS);
+    this.saveLanes = new StreamThreadAllocator(environment, name + "-save-");
+    this.readLanes = new StreamThreadAllocator(environment, name + (readOnly ? "-view-" : "-read-"));
     this.copies =
         new Copies(environment, files, options, loop, directory, followsList, this::heardOf);
     this.operations =
         new CheckpointOperations(
             environment, loop, new StoreName(options.name()), this, copies, files);
-    this.archiver = archive.map(its -> new Archiver(environment, options, scope, its, files));
+    this.archiver = archive.map(its -> new ArchiveScheduler(environment, options, scope, its, files));
     this.environmentEnd = ClosingStage.COMPONENTS.add(environment, this::stop);
   }
 
@@ -177,10 +177,10 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     // A watch may replay former values, by which this node would delete too much.
     Runnable read =
         () ->
-            Background.watch(
+            BackgroundFailureLogger.watch(
                 open,
                 "read the options",
-                open.repeat(shared::read, Repetition.pausing(200_000_000L, 5_000_000_000L))
+                open.repeat(shared::read, StepRetryRule.pausing(200_000_000L, 5_000_000_000L))
                     .thenAccept(
                         found ->
                             found
@@ -196,7 +196,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
 
   private void offerToJobs(JobPlacement placement) {
     String name = StoreName.forOperators(options.name(), options.directory());
-    registrations.add(JobStores.of(environment).add(new JobStores.Entry(name, this, placement)));
+    registrations.add(JobStoreRegistry.of(environment).add(new JobStoreRegistry.Entry(name, this, placement)));
   }
 
   /** Shows this store to operators until it closes. */
@@ -230,8 +230,8 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   }
 
   /** Starts an operation that needs to know the peers. */
-  private <T> CompletableFuture<T> beginFormed(Calls.Work<T> work) {
-    return operations.gate().pass(FORMING, left -> calls.begin(Calls.NO_LIMIT, work));
+  private <T> CompletableFuture<T> beginFormed(StoreCallRunner.Work<T> work) {
+    return operations.gate().pass(FORMING, left -> calls.begin(StoreCallRunner.NO_LIMIT, work));
   }
 
   /** Runs {@code work} on the loop, once the peers are known. */
@@ -250,13 +250,13 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
 
   /** Completes once the running saves have ended, in whichever way. Call this on the loop. */
   CompletableFuture<?> whenSaved() {
-    return Futures.all(saves).handle((done, failure) -> null);
+    return FutureCombinators.all(saves).handle((done, failure) -> null);
   }
 
   @Override
   public CompletableFuture<Void> ready() {
     return followsList
-        ? Reply.of(environment, operations.hasData())
+        ? ReplyFuture.of(environment, operations.hasData())
         : CheckpointStore.super.ready();
   }
 
@@ -300,7 +300,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
                 figures.ended(info);
               });
           archiver
-              .map(Archiver::known)
+              .map(ArchiveScheduler::known)
               .orElse(CompletableFuture.completedFuture(null))
               .thenCompose(known -> copies.learnNewest())
               .thenCompose(sure -> prepareNext().thenApply(id -> new Next(id, sure)))
@@ -352,7 +352,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
                 CompletableFuture<CheckpointInfo> copied = next.sure() ? result : new CompletableFuture<>();
                 copies.replicate(info, listener, copied);
                 if (!next.sure()) {
-                  Futures.pipe(
+                  FutureCombinators.pipe(
                       copied.thenCompose(done -> copies.requireNewest(id)).thenApply(ok -> info),
                       result);
                 }
@@ -413,7 +413,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   }
 
   private CompletableFuture<Optional<CheckpointInfo>> newest(Optional<String> job) {
-    Newest local = new Newest(files, readOnly);
+    NewestCheckpointFinder local = new NewestCheckpointFinder(files, readOnly);
     return whenFormed(
         () ->
             scope
@@ -461,9 +461,9 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   @Override
   public CompletableFuture<Void> whenArchived() {
     return calls.begin(
-        Calls.NO_LIMIT,
+        StoreCallRunner.NO_LIMIT,
         result ->
-            Futures.all(saves)
+            FutureCombinators.all(saves)
                 .whenComplete(
                     (done, failure) -> {
                       if (failure != null) {
@@ -485,7 +485,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     ShardInfo info = required("checkpoint", checkpoint).shard(shard);
     required("out", out);
     return calls.begin(
-        Calls.NO_LIMIT,
+        StoreCallRunner.NO_LIMIT,
         result -> {
           busy.hold(checkpoint.id());
           onLane(
@@ -610,10 +610,10 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   @Override
   public CompletableFuture<List<CheckpointId>> collect() {
     return calls.begin(
-        Calls.NO_LIMIT,
+        StoreCallRunner.NO_LIMIT,
         result -> {
           requireWritable();
-          Background.watch(
+          BackgroundFailureLogger.watch(
               scope, "collect on peers", copies.share(new CheckpointMessage.Collect()));
           Set<CheckpointId> inUse = busy.all();
           scope.blocking(directory, () -> new Retention(files, options.keepLast()).collect(inUse))
@@ -623,7 +623,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
 
   @Override
   public CompletableFuture<Void> ended() {
-    return Reply.ofEnd(environment, ended);
+    return ReplyFuture.ofEnd(environment, ended);
   }
 
   @Override
@@ -633,7 +633,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
 
   @Override
   public CompletableFuture<Void> shutdown() {
-    return Reply.of(environment, stop());
+    return ReplyFuture.of(environment, stop());
   }
 
   /** Lets what is under way end, for a second at most; what is being written then leaves nothing. */
@@ -664,7 +664,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
       released = true;
       environmentEnd.close();
       releaseNames();
-      archiver.ifPresent(Archiver::close);
+      archiver.ifPresent(ArchiveScheduler::close);
       Set<CheckpointId> unfinished = new TreeSet<>(writing);
       scope
           .blocking(
@@ -686,7 +686,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
 
   private <T> CompletableFuture<T> onDisk(Callable<T> work) {
     return calls.begin(
-        Calls.NO_LIMIT,
+        StoreCallRunner.NO_LIMIT,
         result ->
             scope.blocking(directory, work)
                 .whenComplete((value, failure) -> finish(result, value, failure)));
@@ -701,7 +701,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   }
 
   static RuntimeException operationFailure(Throwable failure) {
-    Throwable cause = Failures.cause(failure);
+    Throwable cause = FailureInspector.cause(failure);
     if (cause instanceof OperationException || cause instanceof StorageException) {
       return (RuntimeException) cause;
     }

@@ -2,15 +2,16 @@ package io.quorate.replication.checkpoint;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Listeners;
+import io.quorate.core.callback.ListenerRegistry;
 import java.util.function.Consumer;
 
 /** Reports the progress of a save to the caller's listener, outside the event loop. */
 final class SaveListener implements SaveProgress {
-  private final Listeners<Consumer<SaveProgress>> listeners;
+  private final ListenerRegistry<Consumer<SaveProgress>> listeners;
 
   SaveListener(Environment environment, SaveProgress progress) {
-    this.listeners = Listeners.ofChanges(environment, "checkpoint progress", newest -> newest);
+    this.listeners =
+        ListenerRegistry.ofChanges(environment, "checkpoint progress", newest -> newest);
     if (progress != NONE) {
       listeners.add(event -> event.accept(progress));
     }

@@ -7,13 +7,13 @@ import java.nio.ByteBuffer;
 /** Writes a shard to its file in large pieces and digests it meanwhile. Belongs to one thread. */
 final class ShardOutput extends OutputStream {
   private final StorageFile file;
-  private final DiskSpace space;
+  private final CheckpointSpaceReclaimer space;
   private final ShardDigest digest = new ShardDigest();
   private final byte[] buffer;
   private int buffered;
   private long written;
 
-  ShardOutput(StorageFile file, DiskSpace space, int bufferBytes) {
+  ShardOutput(StorageFile file, CheckpointSpaceReclaimer space, int bufferBytes) {
     this.file = file;
     this.space = space;
     this.buffer = new byte[bufferBytes];

@@ -1,6 +1,6 @@
 package io.quorate.replication.checkpoint;
 
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.Scope;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,12 +13,16 @@ import java.util.concurrent.CompletableFuture;
 final class ShardWriter {
   private final Scope scope;
   private final CheckpointFiles files;
-  private final Lanes lanes;
+  private final StreamThreadAllocator lanes;
   private final int parallelism;
   private final SaveProgress progress;
 
   ShardWriter(
-      Scope scope, CheckpointFiles files, Lanes lanes, int parallelism, SaveProgress progress) {
+      Scope scope,
+      CheckpointFiles files,
+      StreamThreadAllocator lanes,
+      int parallelism,
+      SaveProgress progress) {
     this.scope = scope;
     this.files = files;
     this.lanes = lanes;
@@ -53,7 +57,7 @@ final class ShardWriter {
                   }));
     }
     // All writes must have ended before the directory may be changed again.
-    return Futures.all(all)
+    return FutureCombinators.all(all)
         .whenComplete((done, failure) -> taken.forEach(lanes::free))
         .thenApply(done -> List.copyOf(written.values()));
   }

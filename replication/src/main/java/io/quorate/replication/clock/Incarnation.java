@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Each start has a number that no other start of the node has had, so that tags are not given
  * twice. The next start counts on from the file. Without a file the disk is new or was wiped, and if a
- * {@link Witness} sees that it was copied it may be old: what was given before is not known then. The
+ * {@link RestoredDirectoryDetector} sees that it was copied it may be old: what was given before is not known then. The
  * number begins at the wall time in milliseconds with 15 random bits behind it, which neither a
  * counter nor an earlier wipe has reached.
  *
@@ -62,7 +62,7 @@ public final class Incarnation {
   private final NodeId self;
   private final long epoch;
   private final long floor;
-  private final Witness witness;
+  private final RestoredDirectoryDetector witness;
   private final RandomGenerator random;
   private long ceiling;
   private boolean caughtUp;
@@ -80,7 +80,7 @@ public final class Incarnation {
     this.directory = directory;
     this.self = self;
     this.random = random;
-    this.witness = new Witness(storage, directory);
+    this.witness = new RestoredDirectoryDetector(storage, directory);
     this.epoch = epoch;
     this.floor = floor;
     this.ceiling = floor;

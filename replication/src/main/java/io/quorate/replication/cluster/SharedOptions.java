@@ -1,8 +1,8 @@
 package io.quorate.replication.cluster;
 
 import io.quorate.core.AgreedValue;
-import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
@@ -26,7 +26,8 @@ import java.util.function.Supplier;
  */
 public record SharedOptions(String directory, SortedMap<String, Long> numbers) {
   private static final int VERSION = 1;
-  private static final Repetition INSISTING = Repetition.pausing(200_000_000L, 30_000_000_000L);
+  private static final StepRetryRule INSISTING =
+      StepRetryRule.pausing(200_000_000L, 30_000_000_000L);
 
   public SharedOptions {
     numbers = Collections.unmodifiableSortedMap(new TreeMap<>(numbers));
@@ -88,6 +89,6 @@ public record SharedOptions(String directory, SortedMap<String, Long> numbers) {
                             ? CompletableFuture.completedFuture(true)
                             : value.compareAndSet(
                                 found.map(AgreedValue.Version::version).orElse(0L), bytes));
-    Background.watch(scope, "share the options", scope.repeat(attempt, INSISTING));
+    BackgroundFailureLogger.watch(scope, "share the options", scope.repeat(attempt, INSISTING));
   }
 }

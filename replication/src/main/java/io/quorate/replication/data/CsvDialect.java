@@ -86,7 +86,7 @@ record CsvDialect(
               new ByteArrayInputStream(sample),
               FilePosition.BEGIN,
               String.valueOf(separator),
-              text -> CsvCells.parse(text, separator));
+              text -> CsvCellSplitter.parse(text, separator));
       for (Optional<List<String>> row = reader.next(); row.isPresent(); row = reader.next()) {
         boolean cut = reader.position().offset() == SAMPLE_BYTES;
         if (!cut || rows.isEmpty()) {
@@ -209,7 +209,7 @@ record CsvDialect(
         lines.header();
       }
       String header = table.skipsHeader(dialect) ? lines.header() : "";
-      if (table instanceof CsvNumbers) {
+      if (table instanceof CsvNumberFormat) {
         FileHead.of(file).positionalHeader(header, dialect.separator);
       }
       LineReader<String> rows =

@@ -54,7 +54,8 @@ public interface ExampleFormat<E> {
    *     in joined files, are then skipped
    */
   static <E> ExampleFormat<E> csv(char separator, boolean header, Parser<List<String>, E> parser) {
-    return new CsvRows<>(separator, header, text -> parser.parse(CsvCells.parse(text, separator)));
+    return new CsvPositionalFormat<>(
+        separator, header, text -> parser.parse(CsvCellSplitter.parse(text, separator)));
   }
 
   /**
@@ -64,7 +65,7 @@ public interface ExampleFormat<E> {
    * have a single text each, are skipped.
    */
   static <E> ExampleFormat<E> csvByName(char separator, Parser<CsvRow, E> parser) {
-    return new CsvTable<>(String.valueOf(separator), parser);
+    return new CsvNamedColumnFormat<>(String.valueOf(separator), parser);
   }
 
   /**
@@ -73,7 +74,7 @@ public interface ExampleFormat<E> {
    * {@code Total} is not a valid example.
    */
   static <E> ExampleFormat<E> csvByName(Parser<CsvRow, E> parser) {
-    return new CsvTable<>(CsvDialect.SEPARATORS, parser);
+    return new CsvNamedColumnFormat<>(CsvDialect.SEPARATORS, parser);
   }
 
   /**
@@ -81,7 +82,7 @@ public interface ExampleFormat<E> {
    * skipped. The parser gets numbers with a decimal point, and no empty cells at the end of a row.
    */
   static <E> ExampleFormat<E> csvOfNumbers(Parser<List<String>, E> parser) {
-    return new CsvNumbers<>(parser);
+    return new CsvNumberFormat<>(parser);
   }
 
   /**
@@ -89,6 +90,6 @@ public interface ExampleFormat<E> {
    * reads. For programs that find out themselves what the columns mean.
    */
   static ExampleFormat<CsvLine> csvLines() {
-    return new CsvLines();
+    return new CsvLineFormat();
   }
 }

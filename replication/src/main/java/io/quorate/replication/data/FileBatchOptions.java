@@ -1,6 +1,6 @@
 package io.quorate.replication.data;
 
-import io.quorate.core.argument.Bounds;
+import io.quorate.core.argument.ArgumentBounds;
 
 /**
  * The options for forming batches from examples.
@@ -39,13 +39,13 @@ public record FileBatchOptions(
   private static final int MOST_EXAMPLES = 1 << 18;
 
   public FileBatchOptions {
-    Bounds.requireAtLeast("batchSize", batchSize, 1);
-    Bounds.requireAtLeast("shards", shards, 1);
-    Bounds.requireAtLeast("window", window, 1);
-    Bounds.requireAtLeast("maxWindows", maxWindows, 2);
-    Bounds.requireAtLeast("maxBroken", maxBroken, 0);
-    Bounds.requireAtLeast("maxBytes", maxBytes, 1);
-    Bounds.requireRange("interleave", interleave, 0, MAX_INTERLEAVE);
+    ArgumentBounds.requireAtLeast("batchSize", batchSize, 1);
+    ArgumentBounds.requireAtLeast("shards", shards, 1);
+    ArgumentBounds.requireAtLeast("window", window, 1);
+    ArgumentBounds.requireAtLeast("maxWindows", maxWindows, 2);
+    ArgumentBounds.requireAtLeast("maxBroken", maxBroken, 0);
+    ArgumentBounds.requireAtLeast("maxBytes", maxBytes, 1);
+    ArgumentBounds.requireRange("interleave", interleave, 0, MAX_INTERLEAVE);
   }
 
   /** Creates options with an explicit interleave. */

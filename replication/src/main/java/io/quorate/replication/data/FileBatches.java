@@ -1,7 +1,7 @@
 package io.quorate.replication.data;
 
 import io.quorate.core.Environment;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.replication.training.BatchSource;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -32,24 +32,24 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
   private static final String VERSION = "pinned.version";
   private static final String FILES = "pinned.files";
 
-  private record WindowKey(Stretch.Key stretch, long window) {}
+  private record WindowKey(ShardEpochReader.Key stretch, long window) {}
 
   private final Environment environment;
   private final DataFolder folder;
   private final ExampleFormat<E> format;
-  private final ExampleFiles<E> files;
+  private final ExampleFileOpener<E> files;
   private final ExampleIndex index;
   private final FileBatchOptions options;
   private final Executor ahead;
-  private final Map<Stretch.Key, Stretch<E>> stretches;
-  private final Map<WindowKey, Piece<E>> windows;
+  private final Map<ShardEpochReader.Key, ShardEpochReader<E>> stretches;
+  private final Map<WindowKey, ShuffleWindowPiece<E>> windows;
 
   /** The files of each shard, if files are not split between shards. */
   private final List<List<ExampleIndex.File>> dealt;
 
   private final long longest;
   private final int strands;
-  private final Map<Long, EpochFiles> epochs = new Recent<>(2, epoch -> {});
+  private final Map<Long, EpochFileOrder> epochs = new RecentEntryCache<>(2, epoch -> {});
 
   /** The last result of {@link #pinnedTo}, which closes with these batches. */
   private volatile Optional<FileBatches<E>> pinned = Optional.empty();
@@ -63,19 +63,19 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
     this.environment = environment;
     this.folder = folder;
     this.format = format;
-    this.strands = Interleaving.strands(index, options, log::warn);
+    this.strands = InterleavePlanner.strands(index, options, log::warn);
     this.files =
-        new ExampleFiles<>(folder, format, strands > 1 ? options.maxBytes() / 8 : 0, index);
+        new ExampleFileOpener<>(folder, format, strands > 1 ? options.maxBytes() / 8 : 0, index);
     this.index = index;
     this.options = options;
     this.ahead = environment.blockingExecutor("training-data");
-    this.stretches = new Recent<>(options.maxWindows(), Stretch::discard);
-    this.windows = new Recent<>(options.maxWindows(), window -> {});
-    this.dealt = EpochFiles.dealt(index, options.shards());
+    this.stretches = new RecentEntryCache<>(options.maxWindows(), ShardEpochReader::discard);
+    this.windows = new RecentEntryCache<>(options.maxWindows(), window -> {});
+    this.dealt = EpochFileOrder.dealt(index, options.shards());
     this.longest =
         options.wholeFiles()
             ? dealt.stream().mapToLong(ExampleIndex::examplesOf).max().orElseThrow()
-            : Stretch.place(index.examples(), 1, options.shards());
+            : ShardEpochReader.place(index.examples(), 1, options.shards());
   }
 
   /**
@@ -100,13 +100,14 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
       DataFolder folder,
       ExampleFormat<?> format,
       FileBatchOptions options) {
-    Reply<ExampleIndex> index = new Reply<>(environment);
+    ReplyFuture<ExampleIndex> index = new ReplyFuture<>(environment);
     environment
         .blockingExecutor("training-data")
         .execute(
             () -> {
               try {
-                index.settle(new ExampleFiles<>(folder, format).count(options.maxBroken()), null);
+                index.settle(
+                    new ExampleFileOpener<>(folder, format).count(options.maxBroken()), null);
               } catch (IOException | RuntimeException | Error e) {
                 // The user's folder or format may have failed too: the error must reach the caller.
                 index.settle(null, e);
@@ -135,7 +136,7 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
         folder,
         format,
         index,
-        options.withInterleave(Interleaving.places(index, options)));
+        options.withInterleave(InterleavePlanner.places(index, options)));
   }
 
   /**
@@ -212,9 +213,9 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
     ExampleIndex counted = index;
     if (!version.equals(folder.version())) {
       table = folder.atVersion(version.getAsLong());
-      counted = new ExampleFiles<>(table, format).count(options.maxBroken());
+      counted = new ExampleFileOpener<>(table, format).count(options.maxBroken());
     } else if (listed.isPresent() && !hasFiles(listed.get())) {
-      ExampleFiles<E> present = new ExampleFiles<>(folder, format);
+      ExampleFileOpener<E> present = new ExampleFileOpener<>(folder, format);
       Optional<List<String>> names = FileListing.select(listed.get(), present.names());
       if (names.isPresent()) {
         counted = present.count(names.get(), options.maxBroken());
@@ -248,15 +249,15 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
       throw new IllegalArgumentException(
           "shards must be " + options.shards() + " as in the options, was " + shards);
     }
-    Stretch.Key key = new Stretch.Key(epoch, shard);
-    Stretch<E> stretch = stretch(key);
+    ShardEpochReader.Key key = new ShardEpochReader.Key(epoch, shard);
+    ShardEpochReader<E> stretch = stretch(key);
     long steps = stepsPerEpoch();
-    long to = Stretch.place(stretch.examples(), step + 1, steps);
+    long to = ShardEpochReader.place(stretch.examples(), step + 1, steps);
     List<E> batch = new ArrayList<>(options.batchSize());
-    for (long at = Stretch.place(stretch.examples(), step, steps); at < to; ) {
+    for (long at = ShardEpochReader.place(stretch.examples(), step, steps); at < to; ) {
       long number = at / options.window();
       int from = (int) (at % options.window());
-      Piece<E> piece = piece(new WindowKey(key, number), from, stretch);
+      ShuffleWindowPiece<E> piece = piece(new WindowKey(key, number), from, stretch);
       int end = (int) Math.min(piece.end(), from + to - at);
       batch.addAll(piece.examples().subList(from - piece.from(), end - piece.from()));
       at += end - from;
@@ -269,43 +270,44 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
   }
 
   /** Frees the window that the shard has used up, so that no window read ahead is evicted. */
-  private synchronized void dropBefore(Stretch.Key key, long window, Stretch<E> stretch) {
+  private synchronized void dropBefore(
+      ShardEpochReader.Key key, long window, ShardEpochReader<E> stretch) {
     windows.remove(
         window > 0
             ? new WindowKey(key, window - 1)
             : new WindowKey(
-                new Stretch.Key(key.epoch() - 1, key.shard()),
+                new ShardEpochReader.Key(key.epoch() - 1, key.shard()),
                 (stretch.examples() - 1) / options.window()));
   }
 
   /** Reads the next window ahead; at the end of the epoch, the first one of the next epoch. */
-  private void readAfter(Stretch.Key key, long window, Stretch<E> stretch) {
+  private void readAfter(ShardEpochReader.Key key, long window, ShardEpochReader<E> stretch) {
     if ((window + 1) * options.window() < stretch.examples()) {
       readAhead(new WindowKey(key, window + 1), stretch);
     } else {
-      Stretch.Key next = new Stretch.Key(key.epoch() + 1, key.shard());
+      ShardEpochReader.Key next = new ShardEpochReader.Key(key.epoch() + 1, key.shard());
       readAhead(new WindowKey(next, 0), stretch(next));
     }
   }
 
-  private synchronized Stretch<E> stretch(Stretch.Key key) {
+  private synchronized ShardEpochReader<E> stretch(ShardEpochReader.Key key) {
     return stretches.computeIfAbsent(
         key,
         wanted -> {
           long epoch = key.epoch();
           int shard = key.shard();
           if (options.wholeFiles()) {
-            EpochFiles own = new EpochFiles(dealt.get(shard), options.seed(), epoch);
-            return new Stretch<>(files, own, options, key, strands);
+            EpochFileOrder own = new EpochFileOrder(dealt.get(shard), options.seed(), epoch);
+            return new ShardEpochReader<>(files, own, options, key, strands);
           }
-          EpochFiles all =
+          EpochFileOrder all =
               epochs.computeIfAbsent(
-                  epoch, none -> new EpochFiles(index.files(), options.seed(), epoch));
-          return new Stretch<>(files, all, options, key, strands);
+                  epoch, none -> new EpochFileOrder(index.files(), options.seed(), epoch));
+          return new ShardEpochReader<>(files, all, options, key, strands);
         });
   }
 
-  private synchronized Optional<Piece<E>> known(WindowKey key, int place) {
+  private synchronized Optional<ShuffleWindowPiece<E>> known(WindowKey key, int place) {
     return Optional.ofNullable(windows.get(key)).filter(piece -> piece.has(place));
   }
 
@@ -314,13 +316,13 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
   }
 
   synchronized long bytesInMemory() {
-    return windows.values().stream().mapToLong(Piece::bytes).sum();
+    return windows.values().stream().mapToLong(ShuffleWindowPiece::bytes).sum();
   }
 
-  private synchronized void remember(WindowKey key, Piece<E> piece) {
+  private synchronized void remember(WindowKey key, ShuffleWindowPiece<E> piece) {
     windows.put(key, piece);
     long bytes = bytesInMemory();
-    Iterator<Piece<E>> oldest = windows.values().iterator();
+    Iterator<ShuffleWindowPiece<E>> oldest = windows.values().iterator();
     while (bytes > options.maxBytes() && windows.size() > 1) {
       bytes -= oldest.next().bytes();
       oldest.remove();
@@ -329,12 +331,12 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
 
   /** The memory limit for one window: each shard in use has a current one and one read ahead. */
   private synchronized long bytesOfWindow() {
-    long shards = stretches.keySet().stream().map(Stretch.Key::shard).distinct().count();
+    long shards = stretches.keySet().stream().map(ShardEpochReader.Key::shard).distinct().count();
     return options.maxBytes() / Math.max(2, 2 * shards);
   }
 
-  private Piece<E> piece(WindowKey key, int place, Stretch<E> stretch) {
-    Optional<Piece<E>> piece = known(key, place);
+  private ShuffleWindowPiece<E> piece(WindowKey key, int place, ShardEpochReader<E> stretch) {
+    Optional<ShuffleWindowPiece<E>> piece = known(key, place);
     if (piece.isPresent()) {
       return piece.get();
     }
@@ -351,7 +353,7 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
     }
   }
 
-  private void readAhead(WindowKey key, Stretch<E> stretch) {
+  private void readAhead(WindowKey key, ShardEpochReader<E> stretch) {
     if (known(key, 0).isPresent()) {
       return;
     }
@@ -374,7 +376,7 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
   /** Closes the open files; a later read opens them again. */
   @Override
   public synchronized void close() {
-    stretches.values().forEach(Stretch::discard);
+    stretches.values().forEach(ShardEpochReader::discard);
     stretches.clear();
     windows.clear();
     pinned.ifPresent(FileBatches::close);

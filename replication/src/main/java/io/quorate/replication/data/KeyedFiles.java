@@ -1,8 +1,8 @@
 package io.quorate.replication.data;
 
 import io.quorate.core.Environment;
-import io.quorate.core.argument.Bounds;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.argument.ArgumentBounds;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;
 import io.quorate.partitioning.KeyHash;
@@ -75,11 +75,11 @@ public final class KeyedFiles {
       Function<? super E, String> key,
       String directory,
       int count) {
-    Bounds.requireAtLeast("count", count, 1);
+    ArgumentBounds.requireAtLeast("count", count, 1);
     if (format instanceof IndexedFormat) {
       throw new IllegalArgumentException("format must consist of lines, was " + format);
     }
-    Reply<Void> done = new Reply<>(environment);
+    ReplyFuture<Void> done = new ReplyFuture<>(environment);
     environment
         .blockingExecutor("training-data")
         .execute(
@@ -111,11 +111,11 @@ public final class KeyedFiles {
         String name = String.format(Locale.ROOT, "%s/part-%05d", directory, i);
         outputs.add(new Output(storage.create(name)));
       }
-      ExampleFiles<E> files = new ExampleFiles<>(folder, format);
+      ExampleFileOpener<E> files = new ExampleFileOpener<>(folder, format);
       Optional<String> header = Optional.empty();
       for (String file : files.names()) {
         String own = copy(files, file, key, outputs, header.isEmpty());
-        if (format instanceof CsvTable && !header.orElse(own).equals(own)) {
+        if (format instanceof CsvNamedColumnFormat && !header.orElse(own).equals(own)) {
           throw new IOException(
               file + " has the columns " + own + ", the files before " + header.orElseThrow());
         }
@@ -133,13 +133,13 @@ public final class KeyedFiles {
 
   /** Returns the text before the first example. */
   private static <E> String copy(
-      ExampleFiles<E> files,
+      ExampleFileOpener<E> files,
       String file,
       Function<? super E, String> key,
       List<Output> outputs,
       boolean first)
       throws IOException {
-    ExampleFiles.Open<E> open = files.open(file, FilePosition.BEGIN);
+    ExampleFileOpener.Open<E> open = files.open(file, FilePosition.BEGIN);
     try (InputStream bytes = files.unpacked(file, 0)) {
       long from = open.reader().position().offset();
       byte[] head = bytes.readNBytes((int) from);

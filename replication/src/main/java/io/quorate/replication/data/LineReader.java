@@ -80,8 +80,8 @@ final class LineReader<E> implements TextReader<E> {
 
   /** Rejects files that are not text, and skips a line that names the separator. */
   private void begin(String expected) throws IOException {
-    end = in.readNBytes(buffer, 0, FileKinds.BYTES);
-    Optional<String> kind = FileKinds.of(buffer, end);
+    end = in.readNBytes(buffer, 0, FileKindDetector.BYTES);
+    Optional<String> kind = FileKindDetector.of(buffer, end);
     if (kind.isPresent()) {
       throw new IOException("the file is " + kind.get());
     }
@@ -107,7 +107,7 @@ final class LineReader<E> implements TextReader<E> {
   }
 
   @Override
-  public void addLineTo(SortedCells sample) {
+  public void addLineTo(SortedCellDetector sample) {
     sample.add(line, length, separator);
   }
 
@@ -157,7 +157,7 @@ final class LineReader<E> implements TextReader<E> {
     this.isSum = isSum;
     return new TextReader<>() {
       @Override
-      public void addLineTo(SortedCells sample) {
+      public void addLineTo(SortedCellDetector sample) {
         LineReader.this.addLineTo(sample);
       }
 

@@ -1,6 +1,6 @@
 package io.quorate.replication.data;
 
-import io.quorate.core.argument.Bounds;
+import io.quorate.core.argument.ArgumentBounds;
 
 /**
  * The values by which the rows of a file are sorted or grouped. They may be labels, so {@link
@@ -17,7 +17,7 @@ public record SortedValues(long count, int hash) {
   public static final SortedValues NONE = new SortedValues(0, 0);
 
   public SortedValues {
-    Bounds.requireAtLeast("count", count, 0);
+    ArgumentBounds.requireAtLeast("count", count, 0);
   }
 
   /** Chooses the column with more values. In a tie, either column distinguishes files. */

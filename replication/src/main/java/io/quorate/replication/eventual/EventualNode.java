@@ -1,6 +1,6 @@
 package io.quorate.replication.eventual;
 
-import static io.quorate.replication.calls.Values.required;
+import static io.quorate.replication.calls.KeyValueConverter.required;
 
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
@@ -8,19 +8,19 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Futures;
-import io.quorate.core.callback.Repetition;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.cluster.Handoff;
 import io.quorate.replication.Tag;
-import io.quorate.replication.calls.Calls;
-import io.quorate.replication.calls.Endings;
+import io.quorate.replication.calls.StoreCallRunner;
+import io.quorate.replication.calls.ClosingStoreTracker;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.clock.TagClock;
-import io.quorate.replication.cluster.Background;
-import io.quorate.replication.cluster.HandOver;
-import io.quorate.replication.cluster.Opener;
+import io.quorate.replication.cluster.BackgroundFailureLogger;
+import io.quorate.replication.cluster.DecommissionProtocol;
+import io.quorate.replication.cluster.BackgroundStoreOpener;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.quorum.Consistency;
@@ -28,14 +28,14 @@ import io.quorate.replication.replica.Arrival;
 import io.quorate.replication.replica.CellTable;
 import io.quorate.replication.replica.Identity;
 import io.quorate.replication.replica.InitialSync;
-import io.quorate.replication.replica.LeftOut;
-import io.quorate.replication.replica.Quorums;
+import io.quorate.replication.replica.SkippedValueReporter;
+import io.quorate.replication.replica.SyncQuorumRule;
 import io.quorate.replication.replica.Repair;
-import io.quorate.replication.replica.ReplicaFiles;
-import io.quorate.replication.replica.TablePages;
-import io.quorate.replication.scan.Page;
-import io.quorate.replication.scan.Restore;
-import io.quorate.replication.scan.Scan;
+import io.quorate.replication.replica.ReplicaFileOpener;
+import io.quorate.replication.replica.ReplicaPageReader;
+import io.quorate.replication.scan.KeyScanPage;
+import io.quorate.replication.scan.KeyValueRestore;
+import io.quorate.replication.scan.KeyValueScan;
 import java.io.InputStream;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -57,7 +57,7 @@ import org.slf4j.LoggerFactory;
  * One member: a table of cells, the news of its own writes to the others, and repair for whatever
  * news did not arrive. All state belongs to the event loop.
  */
-final class EventualNode implements AgreedMembers.Steps, Opener.Node {
+final class EventualNode implements MemberListExchange.Steps, BackgroundStoreOpener.Node {
   private static final Logger log = LoggerFactory.getLogger(EventualNode.class);
 
   /** Of operations that are begun without one. */
@@ -65,21 +65,21 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
 
   private static final int MAX_OPERATIONS = 1 << 16;
 
-  private static final Repetition INSISTING = Repetition.pausing(200_000_000L, 5_000_000_000L);
+  private static final StepRetryRule INSISTING = StepRetryRule.pausing(200_000_000L, 5_000_000_000L);
   private static final long PATIENCE_NANOS = 30_000_000_000L;
 
   private final Environment environment;
   private final Scope scope;
   private final Identity identity;
   private final CellTable table;
-  private final Calls calls;
-  private final LeftOut leftOut;
-  private final News news;
+  private final StoreCallRunner calls;
+  private final SkippedValueReporter leftOut;
+  private final WritePropagator news;
   private final Repair repair;
   private final InitialSync initialSync;
-  private final AgreedMembers agreed;
+  private final MemberListExchange agreed;
   private final MembersFile file;
-  private final HandOver handOver;
+  private final DecommissionProtocol handOver;
   private final Registration environmentEnd;
 
   /** Completes when the store has released its files; fails after a fatal disk error. */
@@ -111,7 +111,7 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
       EventualOptions options,
       String kind,
       MembersFile file,
-      Listing first) {
+      VersionedMemberList first) {
     this.file = file;
     this.environment = environment;
     this.scope = new Scope(loop, environment.clock(), "the store");
@@ -120,10 +120,10 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
     this.others = others(table.topology().nodes());
     this.arrival = table::arrive;
     StoreName name = new StoreName(options.name(), file.generation());
-    this.calls = new Calls(environment, loop, "the store", MAX_OPERATIONS);
-    this.leftOut = new LeftOut(environment.metrics(), name.service(kind));
+    this.calls = new StoreCallRunner(environment, loop, "the store", MAX_OPERATIONS);
+    this.leftOut = new SkippedValueReporter(environment.metrics(), name.service(kind));
     this.news =
-        new News(
+        new WritePropagator(
             environment,
             loop,
             table,
@@ -141,17 +141,17 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
             new Repair.Options(
                 name.service(kind + "-repair"),
                 Optional.empty(),
-                Calls.nanosOf(options.repairInterval()),
-                Calls.millisOf(options.maxDrift()),
+                StoreCallRunner.nanosOf(options.repairInterval()),
+                StoreCallRunner.millisOf(options.maxDrift()),
                 Long.MAX_VALUE,
                 new NoQuorums()),
             identity);
     this.initialSync = new InitialSync(environment, loop, repair);
-    this.agreed = new AgreedMembers(environment, loop, identity.clock(), name, kind, first, this);
-    this.handOver = new HandOver(environment, name.service(kind + "-handover"), loop, this::finish);
+    this.agreed = new MemberListExchange(environment, loop, identity.clock(), name, kind, first, this);
+    this.handOver = new DecommissionProtocol(environment, name.service(kind + "-handover"), loop, this::finish);
     handOver.track(first.members());
     if (file.followsCluster() || !first.members().contains(environment.self())) {
-      loop.execute(() -> Background.watch(scope, "use the stored members", use(agreed.newest())));
+      loop.execute(() -> BackgroundFailureLogger.watch(scope, "use the stored members", use(agreed.newest())));
     }
     hasLeft = !first.members().contains(environment.self());
 
@@ -163,7 +163,7 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
   }
 
   /** A member answers alone, from the beginning. */
-  private record NoQuorums() implements Quorums {
+  private record NoQuorums() implements SyncQuorumRule {
     @Override
     public int catchUp(int members) {
       return 0;
@@ -199,7 +199,7 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
       LongSupplier generation,
       EventualOptions options,
       String kind) {
-    return Endings.untilClosed(
+    return ClosingStoreTracker.untilClosed(
         environment,
         () -> {
           EventLoop loop = environment.eventLoop(kind);
@@ -223,8 +223,8 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
       EventualOptions options,
       String kind,
       MembersFile file,
-      Listing first) {
-    return ReplicaFiles.open(
+      VersionedMemberList first) {
+    return ReplicaFileOpener.open(
         environment,
         loop,
         options.local(),
@@ -267,11 +267,11 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
   CompletableFuture<Void> changeMembers(Collection<NodeId> members) {
     Everywhere next = everywhere(environment, members);
     return calls.begin(
-        Calls.NO_LIMIT,
+        StoreCallRunner.NO_LIMIT,
         result -> {
           calls.takesEffect(result);
           file.reset();
-          Futures.pipe(goOverTo(next), result);
+          FutureCombinators.pipe(goOverTo(next), result);
         });
   }
 
@@ -283,9 +283,9 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
     members.forEach(member -> required("member", member));
     List<NodeId> wanted = List.copyOf(members);
     return calls.begin(
-        Calls.NO_LIMIT,
+        StoreCallRunner.NO_LIMIT,
         result ->
-            Futures.pipe(
+            FutureCombinators.pipe(
                 agreed
                     .change(wanted, wanted, () -> calls.takesEffect(result))
                     .thenCompose(listing -> awaitHandOver(listing, node -> !wanted.contains(node)))
@@ -299,10 +299,10 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
    */
   CompletableFuture<Handoff> follow(Collection<NodeId> members, List<NodeId> former) {
     return calls.begin(
-        Calls.NO_LIMIT,
+        StoreCallRunner.NO_LIMIT,
         result -> {
           handOver.beginFrom(former);
-          Futures.pipe(
+          FutureCombinators.pipe(
               agreed
                   .change(members, List.of(), () -> calls.takesEffect(result))
                   .thenCompose(listing -> awaitHandOver(listing, node -> true))
@@ -317,7 +317,7 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
 
   /** Completes empty if a later change takes the wait over. */
   private CompletableFuture<Optional<Handoff>> awaitHandOver(
-      Listing listing, Predicate<NodeId> isAwaited) {
+      VersionedMemberList listing, Predicate<NodeId> isAwaited) {
     return scope.repeat(
         () ->
             agreed.newest().equals(listing)
@@ -332,7 +332,7 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
   }
 
   @Override
-  public CompletableFuture<Void> use(Listing listing) {
+  public CompletableFuture<Void> use(VersionedMemberList listing) {
     handOver.track(listing.members());
     CompletableFuture<Void> kept = file.write(listing);
     if (listing.members().contains(environment.self())) {
@@ -350,14 +350,14 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
             agreed.newest() == listing && hasLeft
                 ? leave()
                 : CompletableFuture.completedFuture(null);
-    Background.watch(scope, "hand writes over", scope.repeat(step, INSISTING));
+    BackgroundFailureLogger.watch(scope, "hand writes over", scope.repeat(step, INSISTING));
     return left;
   }
 
-  /** This node's part in a {@link HandOver}. */
+  /** This node's part in a {@link DecommissionProtocol}. */
   private CompletableFuture<?> finish(List<NodeId> members) {
     if (outcome.isCompletedExceptionally()) {
-      throw new HandOver.Impossible("its disk has failed");
+      throw new DecommissionProtocol.Impossible("its disk has failed");
     }
     return members.contains(environment.self()) ? synced() : leave();
   }
@@ -372,7 +372,7 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
 
   /** Completes once other members have all writes of this one. */
   CompletableFuture<Void> shareWrites() {
-    return calls.begin(Calls.NO_LIMIT, result -> Futures.pipe(repair.share(), result));
+    return calls.begin(StoreCallRunner.NO_LIMIT, result -> FutureCombinators.pipe(repair.share(), result));
   }
 
   /** Throws unless the other members will receive a write. */
@@ -434,7 +434,7 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
     return table;
   }
 
-  Calls calls() {
+  StoreCallRunner calls() {
     return calls;
   }
 
@@ -466,7 +466,7 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
     return identity;
   }
 
-  LeftOut leftOut() {
+  SkippedValueReporter leftOut() {
     return leftOut;
   }
 
@@ -480,9 +480,9 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
   }
 
   /** All that this member holds; {@code reader} changes each page from what is stored. */
-  Scan scan(Consumer<Page> reader) {
-    TablePages pages = new TablePages(table, scope);
-    return new Scan(
+  KeyValueScan scan(Consumer<KeyScanPage> reader) {
+    ReplicaPageReader pages = new ReplicaPageReader(table, scope);
+    return new KeyValueScan(
         calls,
         clock(),
         (from, withValues) ->
@@ -502,17 +502,17 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
   }
 
   /** Completes with the number of keys, once all members that can take them have them. */
-  CompletableFuture<Long> restore(InputStream in, Restore.Target target) {
-    return new Restore(calls, clock(), target)
+  CompletableFuture<Long> restore(InputStream in, KeyValueRestore.Target target) {
+    return new KeyValueRestore(calls, clock(), target)
         .from(in)
         .thenCompose(
             count ->
                 calls.<Long>begin(
-                    Calls.NO_LIMIT,
+                    StoreCallRunner.NO_LIMIT,
                     result -> {
                       calls.takesEffect(result);
-                      Futures.pipe(
-                          Futures.each(others, this::spreadTo).thenApply(done -> count), result);
+                      FutureCombinators.pipe(
+                          FutureCombinators.each(others, this::spreadTo).thenApply(done -> count), result);
                     }));
   }
 
@@ -524,7 +524,7 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
               log.warn(
                   "member gets the restored keys later member={} reason={}",
                   member,
-                  Failures.reason(failure));
+                  FailureInspector.reason(failure));
               return 0;
             });
   }
@@ -532,9 +532,9 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
   /** Completes once this member holds what the others held. */
   CompletableFuture<Void> ready() {
     return calls.begin(
-        Calls.NO_LIMIT,
+        StoreCallRunner.NO_LIMIT,
         result ->
-            Futures.pipe(
+            FutureCombinators.pipe(
                 file.followsCluster() ? scope.repeat(this::synced, INSISTING) : synced(), result));
   }
 
@@ -554,7 +554,7 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
 
   CompletableFuture<Integer> repair() {
     return calls.begin(
-        Calls.NO_LIMIT,
+        StoreCallRunner.NO_LIMIT,
         result ->
             repair
                 .all()
@@ -566,7 +566,7 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
                         result.completeExceptionally(
                             new RefusedException(
                                 "a member cannot be reached: "
-                                    + Failures.cause(failure).getMessage(),
+                                    + FailureInspector.cause(failure).getMessage(),
                                 failure));
                       }
                     }));
@@ -575,14 +575,14 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
   /** Fetches the writes of each other member in turn; completes with the members that failed. */
   CompletableFuture<List<NodeId>> fetchFromAll() {
     return calls.begin(
-        Calls.NO_LIMIT,
+        StoreCallRunner.NO_LIMIT,
         result -> {
           List<NodeId> failed = new ArrayList<>();
           CompletableFuture<?> done = CompletableFuture.completedFuture(null);
           for (NodeId member : others) {
             done = done.thenCompose(before -> fetchFrom(member, failed));
           }
-          Futures.pipe(done.thenApply(all -> failed), result);
+          FutureCombinators.pipe(done.thenApply(all -> failed), result);
         });
   }
 
@@ -618,8 +618,8 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
   @Override
   public CompletableFuture<Void> shutdown() {
     CompletableFuture<Void> done = new CompletableFuture<>();
-    Endings.of(environment).begun(done);
-    Futures.pipe(done, outcome);
+    ClosingStoreTracker.of(environment).begun(done);
+    FutureCombinators.pipe(done, outcome);
     Runnable begin =
         () -> {
           if (ended == null) {

@@ -10,7 +10,7 @@ import io.quorate.replication.Tag;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.scan.KeyRecovery;
 import io.quorate.replication.scan.KeyValueActions;
-import io.quorate.replication.scan.Scan;
+import io.quorate.replication.scan.KeyValueScan;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.time.Duration;
@@ -41,7 +41,7 @@ final class EventualOperations {
     }
 
     @Override
-    protected CompletableFuture<Scan> scan(boolean complete) {
+    protected CompletableFuture<KeyValueScan> scan(boolean complete) {
       return store.scanWhenOpen(complete);
     }
 
@@ -79,7 +79,7 @@ final class EventualOperations {
       return Optional.of(
           new KeyRecovery<K, V>(store.callbacks(), keys, values) {
             @Override
-            protected CompletableFuture<Scan> scan(boolean complete) {
+            protected CompletableFuture<KeyValueScan> scan(boolean complete) {
               return store.scanWhenOpen(complete);
             }
 

@@ -1,6 +1,6 @@
 package io.quorate.replication.eventual;
 
-import static io.quorate.replication.calls.Values.required;
+import static io.quorate.replication.calls.KeyValueConverter.required;
 
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.local.LocalOptions;

@@ -1,25 +1,25 @@
 package io.quorate.replication.eventual;
 
-import static io.quorate.replication.calls.Values.required;
+import static io.quorate.replication.calls.KeyValueConverter.required;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.maintenance.StoreClaims;
 import io.quorate.replication.Tag;
-import io.quorate.replication.calls.Calls;
+import io.quorate.replication.calls.StoreCallRunner;
 import io.quorate.replication.crdt.Actor;
 import io.quorate.replication.crdt.Merge;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.local.LocalStore;
 import io.quorate.replication.quorum.WriteOptions;
-import io.quorate.replication.scan.Page;
-import io.quorate.replication.scan.Scan;
+import io.quorate.replication.scan.KeyScanPage;
+import io.quorate.replication.scan.KeyValueScan;
 import java.io.InputStream;
 import java.time.Duration;
 import java.util.Arrays;
@@ -45,7 +45,7 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
 
   private final V empty;
   private final Merge<V> merge;
-  private final KeyTurns turns = new KeyTurns();
+  private final PerKeyTaskQueue turns = new PerKeyTaskQueue();
 
   private JoiningStore(
       Environment environment,
@@ -109,7 +109,7 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
 
   private V valueOf(Key key, Optional<Cell> cell) {
     Optional<Cell> present = present(cell);
-    return present.isEmpty() ? empty : values.read(key, Content.of(present.get()).value());
+    return present.isEmpty() ? empty : values.read(key, MergeableContent.of(present.get()).value());
   }
 
   @Override
@@ -123,7 +123,7 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
                 node.table().read(its),
                 result,
                 cell ->
-                    Futures.pipe(aside(EventualNode.TIMEOUT, () -> valueOf(its, cell)), result)));
+                    FutureCombinators.pipe(aside(EventualNode.TIMEOUT, () -> valueOf(its, cell)), result)));
   }
 
   /** As {@link #get}, but tells an absent key from one with the empty value. */
@@ -197,15 +197,15 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
                         key,
                         result,
                         end -> {
-                          Futures.orFail(
+                          FutureCombinators.orFail(
                               result,
                               () -> {
                                 byte[] stored =
-                                    new Content(node.table().tagOf(key).time(), value).stored();
+                                    new MergeableContent(node.table().tagOf(key).time(), value).stored();
                                 values.requireCarried(key, stored);
                                 long expiryMillis =
                                     timeToLive
-                                        .map(ttl -> node.clock().wallMillis() + Calls.millisOf(ttl))
+                                        .map(ttl -> node.clock().wallMillis() + StoreCallRunner.millisOf(ttl))
                                         .orElse(0L);
                                 Cell cell = Cell.value(node.newTag(key), expiryMillis, stored);
                                 write(key, cell, result, cell.tag());
@@ -218,20 +218,20 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
     long nowMillis = node.clock().wallMillis();
     boolean isThere = node.table().find(key).map(held -> !held.isAbsentAt(nowMillis)).orElse(false);
     Cell cell = Cell.tombstone(node.deletionTag(key));
-    Futures.orFail(result, () -> write(key, cell, result, isThere));
+    FutureCombinators.orFail(result, () -> write(key, cell, result, isThere));
     end.run();
   }
 
   /** Does {@code work} once no member is known to be of a release that cannot read the outcome. */
   private void whenUnderstood(boolean isNew, CompletableFuture<?> result, Runnable work) {
     if (isNew) {
-      Futures.onSuccess(node.requireDeletions(), result, known -> work.run());
+      FutureCombinators.onSuccess(node.requireDeletions(), result, known -> work.run());
     } else {
       work.run();
     }
   }
 
-  private void inTurn(Key key, CompletableFuture<?> result, KeyTurns.Turn turn) {
+  private void inTurn(Key key, CompletableFuture<?> result, PerKeyTaskQueue.Turn turn) {
     turns.take(
         key,
         end -> {
@@ -254,12 +254,12 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
         result,
         cell -> {
           Actor actor = new Actor(node.environment().self(), node.identity().actor());
-          Futures.onSuccess(
+          FutureCombinators.onSuccess(
               aside(EventualNode.TIMEOUT, () -> changed(key, cell, change, actor, timeToLive)),
               result,
               made -> {
                 if (!result.isDone()) {
-                  Futures.orFail(result, () -> keep(key, made, result));
+                  FutureCombinators.orFail(result, () -> keep(key, made, result));
                   end.run();
                 }
               });
@@ -275,13 +275,13 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
     Optional<Cell> present = present(held);
     long since =
         present.isPresent()
-            ? Content.of(present.get()).since()
+            ? MergeableContent.of(present.get()).since()
             : held.map(gone -> gone.tag().time()).orElse(0L);
     V next = required("what the change returns", change.apply(valueOf(key, present), actor));
-    byte[] stored = new Content(since, values.bytesOf(next)).stored();
+    byte[] stored = new MergeableContent(since, values.bytesOf(next)).stored();
     values.requireCarried(key, stored);
     long nowMillis = node.clock().wallMillis();
-    long expiryMillis = timeToLive.map(ttl -> nowMillis + Calls.millisOf(ttl)).orElse(0L);
+    long expiryMillis = timeToLive.map(ttl -> nowMillis + StoreCallRunner.millisOf(ttl)).orElse(0L);
     return new Made<>(
         next, stored, Math.max(expiryMillis, present.map(Cell::expiryMillis).orElse(0L)));
   }
@@ -344,7 +344,7 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
       return;
     }
     Cell here = held.get();
-    Futures.onOutcome(
+    FutureCombinators.onOutcome(
         aside(JOIN_TIMEOUT, () -> joined(key, here, arrived)),
         result,
         (both, failure) -> {
@@ -368,8 +368,8 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
   private boolean isNewerWhole(Cell here, Cell arrived) {
     return node.table().isDead(here)
         || node.table().isDead(arrived)
-        || here.tag().time() <= Content.of(arrived).since()
-        || arrived.tag().time() <= Content.of(here).since()
+        || here.tag().time() <= MergeableContent.of(arrived).since()
+        || arrived.tag().time() <= MergeableContent.of(here).since()
         || here.expiryMillis() == arrived.expiryMillis()
             && Arrays.equals(here.value(), arrived.value());
   }
@@ -382,18 +382,18 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
   }
 
   private void keepArrived(Key key, Cell cell, CompletableFuture<Long> result) {
-    Futures.complete(result, () -> node.table().keep(key, cell));
+    FutureCombinators.complete(result, () -> node.table().keep(key, cell));
   }
 
   private Cell joined(Key key, Cell here, Cell arrived) {
-    Content ours = Content.of(here);
-    Content theirs = Content.of(arrived);
+    MergeableContent ours = MergeableContent.of(here);
+    MergeableContent theirs = MergeableContent.of(arrived);
     V both =
         required(
             "what the merge function returns",
             merge.merge(values.read(key, ours.value()), values.read(key, theirs.value())));
     long since = Math.max(ours.since(), theirs.since());
-    byte[] stored = new Content(since, values.anyBytesOf(both)).stored();
+    byte[] stored = new MergeableContent(since, values.anyBytesOf(both)).stored();
     if (key.bytes().length + (long) stored.length > LocalStore.MAX_CELL_BYTES) {
       throw new RefusedException("the merged value has " + stored.length + " bytes");
     }
@@ -406,7 +406,7 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
 
   /** Pages with the values as users have made them. */
   @Override
-  Scan scan() {
+  KeyValueScan scan() {
     return node.scan(
         page ->
             page.found()
@@ -415,10 +415,10 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
                       Cell cell = found.cell();
                       return cell.isTombstone()
                           ? found
-                          : new Page.Found(
+                          : new KeyScanPage.Found(
                               found.key(),
                               Cell.value(
-                                  cell.tag(), cell.expiryMillis(), Content.of(cell).value()));
+                                  cell.tag(), cell.expiryMillis(), MergeableContent.of(cell).value()));
                     }));
   }
 

@@ -1,16 +1,16 @@
 package io.quorate.replication.eventual;
 
-import static io.quorate.replication.calls.Values.required;
+import static io.quorate.replication.calls.KeyValueConverter.required;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.maintenance.StoreClaims;
 import io.quorate.replication.Tag;
 import io.quorate.replication.Versioned;
-import io.quorate.replication.calls.Calls;
+import io.quorate.replication.calls.StoreCallRunner;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.quorum.ReadOptions;
@@ -86,9 +86,9 @@ final class LastWriterStore<K, V> extends MemberStore<K, V> implements EventualS
   private void read(Key key, Cell cell, Duration timeout, CompletableFuture<Versioned<V>> result) {
     long nowMillis = node.clock().wallMillis();
     if (cell.isAbsentAt(nowMillis) || values.isReadAtOnce()) {
-      Futures.complete(result, () -> values.versioned(key, cell, nowMillis));
+      FutureCombinators.complete(result, () -> values.versioned(key, cell, nowMillis));
     } else {
-      Futures.pipe(
+      FutureCombinators.pipe(
           node.calls().aside(timeout, "the codec", () -> values.versioned(key, cell, nowMillis)),
           result);
     }
@@ -120,7 +120,7 @@ final class LastWriterStore<K, V> extends MemberStore<K, V> implements EventualS
         result -> {
           values.requireCarried(key, value);
           long expiryMillis =
-              timeToLive.map(ttl -> node.clock().wallMillis() + Calls.millisOf(ttl)).orElse(0L);
+              timeToLive.map(ttl -> node.clock().wallMillis() + StoreCallRunner.millisOf(ttl)).orElse(0L);
           Cell cell = Cell.value(node.newTag(key), expiryMillis, value);
           write(key, cell, result, cell.tag());
         });

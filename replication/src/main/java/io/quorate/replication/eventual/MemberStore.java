@@ -1,6 +1,6 @@
 package io.quorate.replication.eventual;
 
-import static io.quorate.replication.calls.Values.required;
+import static io.quorate.replication.calls.KeyValueConverter.required;
 
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
@@ -9,8 +9,8 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.Futures;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
@@ -18,20 +18,20 @@ import io.quorate.core.cluster.Handoff;
 import io.quorate.core.cluster.Reconfiguration;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.maintenance.StoreClaims;
-import io.quorate.core.status.Aspect;
-import io.quorate.core.status.Detail;
-import io.quorate.core.status.Status;
-import io.quorate.replication.calls.Calls;
+import io.quorate.core.status.ComponentDetail;
+import io.quorate.core.status.ComponentStatus;
+import io.quorate.core.status.HealthAspect;
+import io.quorate.replication.calls.KeyValueConverter;
+import io.quorate.replication.calls.StoreCallRunner;
 import io.quorate.replication.calls.StoreName;
-import io.quorate.replication.calls.Values;
-import io.quorate.replication.cluster.Gate;
-import io.quorate.replication.cluster.NodeLists;
-import io.quorate.replication.cluster.Opener;
+import io.quorate.replication.cluster.BackgroundStoreOpener;
 import io.quorate.replication.cluster.SharedOptions;
 import io.quorate.replication.cluster.StoreComponent;
+import io.quorate.replication.cluster.StoreNodeListCodec;
+import io.quorate.replication.cluster.StoreOpeningGate;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
-import io.quorate.replication.scan.Scan;
+import io.quorate.replication.scan.KeyValueScan;
 import java.io.OutputStream;
 import java.time.Duration;
 import java.util.Collection;
@@ -52,15 +52,15 @@ abstract class MemberStore<K, V> implements Lifecycle {
   private final Environment environment;
   private final String kind;
   private final EventualOptions options;
-  private final Opener opener;
-  private final Gate gate;
+  private final BackgroundStoreOpener opener;
+  private final StoreOpeningGate gate;
   private volatile boolean standalone;
 
   /** Null until the gate opens. */
   volatile EventualNode node;
 
   /** Without the limit of the transport until the gate opens. */
-  volatile Values<K, V> values;
+  volatile KeyValueConverter<K, V> values;
 
   MemberStore(
       Environment environment,
@@ -71,8 +71,8 @@ abstract class MemberStore<K, V> implements Lifecycle {
     this.environment = environment;
     this.kind = kind;
     this.options = options;
-    this.values = new Values<>(keys, values, options.maxValueBytes(), Integer.MAX_VALUE);
-    this.opener = new Opener(environment, kind);
+    this.values = new KeyValueConverter<>(keys, values, options.maxValueBytes(), Integer.MAX_VALUE);
+    this.opener = new BackgroundStoreOpener(environment, kind);
     this.gate = opener.gate();
   }
 
@@ -104,7 +104,7 @@ abstract class MemberStore<K, V> implements Lifecycle {
   /** Opens the node in the background, and hands this store over to {@code cluster}. */
   final void serve(ClusterNode cluster, Operable operations) {
     Supplier<CompletableFuture<List<NodeId>>> listed =
-        () -> opener.scope().call(cluster::listedNodes).thenApply(NodeLists::idsOf);
+        () -> opener.scope().call(cluster::listedNodes).thenApply(StoreNodeListCodec::idsOf);
     String shared = SharedOptions.valueName(kind, options.name());
     Spec spec =
         Spec.of(Spec.Data.LOCAL).withDirectories(options.local().directory()).withValues(shared);
@@ -123,7 +123,8 @@ abstract class MemberStore<K, V> implements Lifecycle {
 
           @Override
           public CompletableFuture<Handoff> converge(Reconfiguration change) {
-            return whenOpen(() -> node.follow(NodeLists.idsOf(change.nodes()), change.former()));
+            return whenOpen(
+                () -> node.follow(StoreNodeListCodec.idsOf(change.nodes()), change.former()));
           }
         };
     StoreClaims.Claim claim = claim(environment, kind, options);
@@ -138,8 +139,8 @@ abstract class MemberStore<K, V> implements Lifecycle {
         this::opened);
     if (!claim.isForMaintenance()) {
       SharedOptions.in(options.local().directory())
-          .with("maxDriftNanos", Calls.nanosOf(options.maxDrift()))
-          .with("repairIntervalNanos", Calls.nanosOf(options.repairInterval()))
+          .with("maxDriftNanos", StoreCallRunner.nanosOf(options.maxDrift()))
+          .with("repairIntervalNanos", StoreCallRunner.nanosOf(options.repairInterval()))
           .publish(cluster, shared, opener.scope());
     }
   }
@@ -151,7 +152,7 @@ abstract class MemberStore<K, V> implements Lifecycle {
   }
 
   /** Starts an operation that holds {@code bytes} of memory, once the node is open. */
-  final <T> CompletableFuture<T> begin(Duration timeout, long bytes, Calls.Work<T> work) {
+  final <T> CompletableFuture<T> begin(Duration timeout, long bytes, StoreCallRunner.Work<T> work) {
     return gate.pass(timeout, left -> node.calls().begin(left, bytes, work));
   }
 
@@ -180,7 +181,7 @@ abstract class MemberStore<K, V> implements Lifecycle {
       CompletableFuture<Optional<Cell>> read,
       CompletableFuture<?> result,
       Consumer<Optional<Cell>> next) {
-    Futures.onOutcome(
+    FutureCombinators.onOutcome(
         read,
         result,
         (cell, failure) -> {
@@ -196,22 +197,24 @@ abstract class MemberStore<K, V> implements Lifecycle {
   }
 
   final CompletableFuture<Report> report() {
-    return opener.report(() -> begin(Calls.NO_LIMIT, 0, result -> result.complete(describe())));
+    return opener.report(
+        () -> begin(StoreCallRunner.NO_LIMIT, 0, result -> result.complete(describe())));
   }
 
-  private Status describe() {
-    return Status.of(node.table().topology().nodes(), new Detail.Eventual(node.table().size()))
-        .with(Aspect.SERVING, node.hasData())
-        .with(Aspect.WRITABLE, node.table().store().isWritable());
+  private ComponentStatus describe() {
+    return ComponentStatus.of(
+            node.table().topology().nodes(), new ComponentDetail.Eventual(node.table().size()))
+        .with(HealthAspect.SERVING, node.hasData())
+        .with(HealthAspect.WRITABLE, node.table().store().isWritable());
   }
 
   /** Scans all keys of this member. */
-  Scan scan() {
+  KeyValueScan scan() {
     return node.scan(page -> {});
   }
 
   /** A scan once the node is open and, if {@code complete}, has the writes of all members. */
-  final CompletableFuture<Scan> scanWhenOpen(boolean complete) {
+  final CompletableFuture<KeyValueScan> scanWhenOpen(boolean complete) {
     return whenOpen(() -> complete ? node.repairPatiently() : CompletableFuture.completedFuture(0))
         .thenApply(cells -> scan());
   }
@@ -283,7 +286,7 @@ abstract class MemberStore<K, V> implements Lifecycle {
 
   @Override
   public CompletableFuture<Void> shutdown() {
-    return Reply.ofEnd(environment, opener.shutdown());
+    return ReplyFuture.ofEnd(environment, opener.shutdown());
   }
 
   @Override

@@ -7,22 +7,22 @@ import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.replication.Tag;
-import io.quorate.replication.cluster.Background;
-import io.quorate.replication.cluster.NodeLists;
-import io.quorate.replication.cluster.NoteFile;
+import io.quorate.replication.cluster.BackgroundFailureLogger;
+import io.quorate.replication.cluster.PeerFactFile;
+import io.quorate.replication.cluster.StoreNodeListCodec;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /**
  * Keeps the newest members of a store in the file {@code members}: those that the application gave
- * when it opened the store, see {@link NodeLists}, then the {@link Listing}, and then the
- * generation of the store as a varint, unless it is 1. An application that opens the store with
- * other members overrules the file. Owned by the event loop.
+ * when it opened the store, see {@link StoreNodeListCodec}, then the {@link VersionedMemberList},
+ * and then the generation of the store as a varint, unless it is 1. An application that opens the
+ * store with other members overrules the file. Owned by the event loop.
  */
 final class MembersFile {
   private final Scope scope;
-  private final NoteFile file;
+  private final PeerFactFile file;
 
   /** Sorted; empty for a store that follows the list of a cluster. */
   private final List<NodeId> given;
@@ -31,7 +31,7 @@ final class MembersFile {
 
   MembersFile(Environment environment, EventLoop loop, String directory, List<NodeId> given) {
     this.scope = new Scope(loop, environment.clock(), "the store");
-    this.file = new NoteFile(environment, scope, directory, "members");
+    this.file = new PeerFactFile(environment, scope, directory, "members");
     this.given = given;
   }
 
@@ -39,25 +39,25 @@ final class MembersFile {
     return given.isEmpty();
   }
 
-  CompletableFuture<Optional<Listing>> read() {
+  CompletableFuture<Optional<VersionedMemberList>> read() {
     return file.read(
             in ->
-                NodeLists.read(in).equals(given) || followsCluster()
+                StoreNodeListCodec.read(in).equals(given) || followsCluster()
                     ? Optional.of(readListing(in))
-                    : Optional.<Listing>empty())
+                    : Optional.<VersionedMemberList>empty())
         .thenApply(found -> found.flatMap(listing -> listing));
   }
 
-  private Listing readListing(ByteReader in) {
-    Listing listing = Listing.read(in);
+  private VersionedMemberList readListing(ByteReader in) {
+    VersionedMemberList listing = VersionedMemberList.read(in);
     generation = in.remaining() > 0 ? in.varint() : 1;
     return listing;
   }
 
   /** The first listing of a disk that has none, in the {@code current} generation. */
-  Listing begin(List<NodeId> members, long current) {
+  VersionedMemberList begin(List<NodeId> members, long current) {
     generation = current;
-    return new Listing(Tag.NONE, members);
+    return new VersionedMemberList(Tag.NONE, members);
   }
 
   /** Known after {@link #read} has found a listing, or after {@link #begin}. */
@@ -65,15 +65,16 @@ final class MembersFile {
     return generation;
   }
 
-  CompletableFuture<Void> write(Listing listing) {
-    ByteWriter content = listing.write(NodeLists.write(new ByteWriter(), given));
+  CompletableFuture<Void> write(VersionedMemberList listing) {
+    ByteWriter content = listing.write(StoreNodeListCodec.write(new ByteWriter(), given));
     return file.write(generation == 1 ? content : content.varint(generation));
   }
 
   /** Makes the next start use the members that the application gives, unless it gives none. */
   void reset() {
     if (!followsCluster()) {
-      Background.watch(scope, "store members", write(new Listing(Tag.NONE, given)));
+      BackgroundFailureLogger.watch(
+          scope, "store members", write(new VersionedMemberList(Tag.NONE, given)));
     }
   }
 

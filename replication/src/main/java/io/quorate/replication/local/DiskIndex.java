@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
  * An index for more keys than memory, in a log-structured merge tree. A key of the tree is the hash
  * of a key of the store, and then that key.
  */
-final class DiskIndex implements Index, IndexFiles {
+final class DiskIndex implements LogKeyIndex, LogIndexPersistence {
   private static final Logger log = LoggerFactory.getLogger(DiskIndex.class);
 
   /** The heap that recent changes may take before they are written to a file. */
@@ -47,9 +47,9 @@ final class DiskIndex implements Index, IndexFiles {
   private final long recentBytes;
   private final Owner owner;
   private final RunFolder folder;
-  private LsmTree<Place> places;
+  private LsmTree<LogRecordLocation> places;
 
-  private Totals totals = Totals.NONE;
+  private LogIndexStatistics totals = LogIndexStatistics.NONE;
 
   /** True until the log has been read. */
   private boolean isLoading = true;
@@ -116,7 +116,7 @@ final class DiskIndex implements Index, IndexFiles {
             owner,
             writer,
             environment.random("index/" + options.directory())::nextLong);
-    this.places = new LsmTree<>(folder, Place.FORMAT);
+    this.places = new LsmTree<>(folder, LogRecordLocation.FORMAT);
   }
 
   private static byte[] treeKey(Key key) {
@@ -153,7 +153,7 @@ final class DiskIndex implements Index, IndexFiles {
 
   private void open(SavedIndex saved) {
     folder.restore(saved.files());
-    places = LsmTree.open(folder, Place.FORMAT, saved.files());
+    places = LsmTree.open(folder, LogRecordLocation.FORMAT, saved.files());
     ofEmptyKey = Optional.ofNullable(places.get(treeKey(EMPTY))).map(its -> its.entryOf(EMPTY));
     totals = saved.totals();
   }
@@ -191,8 +191,8 @@ final class DiskIndex implements Index, IndexFiles {
 
   private void clear() {
     places.close();
-    places = new LsmTree<>(folder, Place.FORMAT);
-    totals = Totals.NONE;
+    places = new LsmTree<>(folder, LogRecordLocation.FORMAT);
+    totals = LogIndexStatistics.NONE;
     ofEmptyKey = Optional.empty();
     found(EMPTY, Optional.empty());
   }
@@ -209,7 +209,7 @@ final class DiskIndex implements Index, IndexFiles {
     return found.entry.orElse(null);
   }
 
-  private Place read(Key key) {
+  private LogRecordLocation read(Key key) {
     try {
       return places.get(treeKey(key));
     } catch (StorageException e) {
@@ -218,7 +218,7 @@ final class DiskIndex implements Index, IndexFiles {
     }
   }
 
-  private void found(Key key, Optional<Place> place) {
+  private void found(Key key, Optional<LogRecordLocation> place) {
     found = new Found(key, place.map(its -> its.entryOf(key)), places.flushes());
   }
 
@@ -228,11 +228,12 @@ final class DiskIndex implements Index, IndexFiles {
       return true;
     }
     byte[] treeKey = treeKey(key);
-    Place recent = places.getRecent(treeKey);
+    LogRecordLocation recent = places.getRecent(treeKey);
     if (recent == null && places.mayBeInFiles(treeKey)) {
       return false;
     }
-    found(key, Optional.ofNullable(recent).filter(its -> its != Place.FORMAT.deleted()));
+    found(
+        key, Optional.ofNullable(recent).filter(its -> its != LogRecordLocation.FORMAT.deleted()));
     return true;
   }
 
@@ -244,7 +245,7 @@ final class DiskIndex implements Index, IndexFiles {
   @Override
   public boolean isNewest(Entry entry, long version) {
     byte[] treeKey = treeKey(entry.key());
-    Place recent = places.getRecent(treeKey);
+    LogRecordLocation recent = places.getRecent(treeKey);
     // A tree without files keeps no trace of a removed key.
     return recent == null
         ? version == places.flushes() && places.mayBeInFiles(treeKey)
@@ -260,9 +261,9 @@ final class DiskIndex implements Index, IndexFiles {
   }
 
   /** Reads files that stay as they are. Belongs to one thread. */
-  record Lookup(LsmTree.View<Place> files, long flushes) implements AutoCloseable {
+  record Lookup(LsmTree.View<LogRecordLocation> files, long flushes) implements AutoCloseable {
     Found find(Key key) {
-      Place place = files.getFromFiles(treeKey(key));
+      LogRecordLocation place = files.getFromFiles(treeKey(key));
       return new Found(key, Optional.ofNullable(place).map(its -> its.entryOf(key)), flushes);
     }
 
@@ -285,7 +286,7 @@ final class DiskIndex implements Index, IndexFiles {
 
   @Override
   public void put(Entry before, Entry entry) {
-    places.put(treeKey(entry.key()), Place.of(entry));
+    places.put(treeKey(entry.key()), LogRecordLocation.of(entry));
     totals = (before == null ? totals : totals.without(before)).with(entry);
     changed(entry.key(), Optional.of(entry));
   }
@@ -321,7 +322,7 @@ final class DiskIndex implements Index, IndexFiles {
   }
 
   @Override
-  public Totals totals() {
+  public LogIndexStatistics totals() {
     return totals;
   }
 
@@ -343,7 +344,7 @@ final class DiskIndex implements Index, IndexFiles {
       result.complete(List.of());
       return result;
     }
-    LsmTree.View<Place> view = places.freeze(boundOf(from), boundOf(to));
+    LsmTree.View<LogRecordLocation> view = places.freeze(boundOf(from), boundOf(to));
     reads.execute(
         () -> {
           List<Stored> listed = new ArrayList<>();
@@ -368,9 +369,9 @@ final class DiskIndex implements Index, IndexFiles {
 
   @Override
   public CompletableFuture<Runnable> capture(Position position) {
-    LsmTree<Place>.Flush flush = places.flush();
+    LsmTree<LogRecordLocation>.Flush flush = places.flush();
     long snapshot = folder.beginSnapshot(flush.names());
-    Totals now = totals;
+    LogIndexStatistics now = totals;
     return CompletableFuture.completedFuture(
         () -> {
           SavedIndex saved = new SavedIndex(position, now, flush.write());

@@ -33,7 +33,7 @@ final class GroupCommit {
   private final Executor disk;
   private final SegmentFiles files;
   private final LocalOptions options;
-  private final Reserve reserve;
+  private final LogSpaceReserve reserve;
   private final Runnable onWritten;
 
   private ByteWriter staging = new ByteWriter(1 << 16);
@@ -72,8 +72,8 @@ final class GroupCommit {
       Executor disk,
       SegmentFiles files,
       LocalOptions options,
-      IndexFiles.Position tail,
-      Reserve reserve,
+      LogIndexPersistence.Position tail,
+      LogSpaceReserve reserve,
       Runnable onWritten) {
     this.reserve = reserve;
     this.loop = loop;
@@ -345,8 +345,8 @@ final class GroupCommit {
   }
 
   /** Where the next group will be, and what its sequence is. */
-  IndexFiles.Position position() {
-    return new IndexFiles.Position(tailSegment, tailOffset, nextSequence);
+  LogIndexPersistence.Position position() {
+    return new LogIndexPersistence.Position(tailSegment, tailOffset, nextSequence);
   }
 
   int tailSegment() {

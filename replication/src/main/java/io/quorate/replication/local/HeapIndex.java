@@ -12,7 +12,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /** An index in memory. */
-final class HeapIndex implements Index, Iterable<Entry> {
+final class HeapIndex implements LogKeyIndex, Iterable<Entry> {
   /** Ranges of keys by the highest 16 bits of their hashes. */
   static final int LEAVES = 1 << 16;
 
@@ -31,7 +31,7 @@ final class HeapIndex implements Index, Iterable<Entry> {
   /** The same entries in the order of their keys, if the store is sorted. */
   private final Optional<NavigableMap<Key, Entry>> sorted;
 
-  private Totals totals = Totals.NONE;
+  private LogIndexStatistics totals = LogIndexStatistics.NONE;
 
   /** Never read; keeps the compiler from removing the loads of {@link #prefetch}. */
   private long prefetched;
@@ -198,12 +198,12 @@ final class HeapIndex implements Index, Iterable<Entry> {
 
   void clear() {
     parts = new Part[] {new Part(0)};
-    totals = Totals.NONE;
+    totals = LogIndexStatistics.NONE;
     sorted.ifPresent(NavigableMap::clear);
   }
 
   @Override
-  public Totals totals() {
+  public LogIndexStatistics totals() {
     return totals;
   }
 

@@ -42,7 +42,7 @@ final class IndexSnapshot {
 
   /** Replaces the snapshot in {@code directory}. */
   static void write(
-      Storage storage, String directory, IndexFiles.Position position, Collection<Entry> entries) {
+      Storage storage, String directory, LogIndexPersistence.Position position, Collection<Entry> entries) {
     Map<NodeId, Integer> writers = new LinkedHashMap<>();
     entries.forEach(entry -> writers.putIfAbsent(entry.tag().writer(), writers.size()));
     storage.replace(
@@ -50,7 +50,7 @@ final class IndexSnapshot {
   }
 
   private static void write(
-      Output out, IndexFiles.Position position, Map<NodeId, Integer> writers, Collection<Entry> entries) {
+      Output out, LogIndexPersistence.Position position, Map<NodeId, Integer> writers, Collection<Entry> entries) {
     out.writer.int32(MAGIC).int32(position.segment()).int32(position.offset());
     out.writer.int64(position.sequence()).varint(writers.size());
     writers.keySet().forEach(writer -> out.writer.text(writer.value()));
@@ -95,8 +95,8 @@ final class IndexSnapshot {
    * @return where the log stood; empty, with nothing read, if there is no snapshot, or it is damaged
    *     or of no use
    */
-  static Optional<IndexFiles.Position> load(
-      Storage storage, String directory, Predicate<IndexFiles.Position> reachable, HeapIndex index) {
+  static Optional<LogIndexPersistence.Position> load(
+      Storage storage, String directory, Predicate<LogIndexPersistence.Position> reachable, HeapIndex index) {
     String path = directory + "/" + FILE;
     if (!storage.exists(path)) {
       return Optional.empty();
@@ -122,12 +122,12 @@ final class IndexSnapshot {
     }
   }
 
-  private static Optional<IndexFiles.Position> parse(
-      ByteReader in, Predicate<IndexFiles.Position> reachable, HeapIndex index) {
+  private static Optional<LogIndexPersistence.Position> parse(
+      ByteReader in, Predicate<LogIndexPersistence.Position> reachable, HeapIndex index) {
     if (in.int32() != MAGIC) {
       throw in.malformed("not an index snapshot");
     }
-    IndexFiles.Position position = new IndexFiles.Position(in.int32(), in.int32(), in.int64());
+    LogIndexPersistence.Position position = new LogIndexPersistence.Position(in.int32(), in.int32(), in.int64());
     if (!reachable.test(position)) {
       return Optional.empty();
     }

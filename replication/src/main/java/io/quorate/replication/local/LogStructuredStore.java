@@ -5,7 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.MemoryShares;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
@@ -38,14 +38,14 @@ final class LogStructuredStore implements LocalStore {
   private final Executor reads;
   private final SegmentFiles files;
   private final Storage.Lock lock;
-  private final Index index;
-  private final IndexFiles saved;
+  private final LogKeyIndex index;
+  private final LogIndexPersistence saved;
 
   /** The memory that the keys take; empty if they are on disk. */
-  private final Optional<KeyMemory> memory;
+  private final Optional<KeyMemoryAccount> memory;
 
   /** Finds keys on disk; empty if all are in memory. */
-  private final Optional<Lookups> lookups;
+  private final Optional<IndexLookupQueue> lookups;
 
   private final ValueCache cache;
   private final MemoryShares.Share cacheShare;
@@ -73,7 +73,7 @@ final class LogStructuredStore implements LocalStore {
     this.lock = lock;
     this.disk = environment.blockingExecutor(Text.nameOfPath(options.directory()) + "-log");
     this.reads = environment.blockingExecutor(Text.nameOfPath(options.directory()) + "-reads");
-    IndexFiles.Position tail;
+    LogIndexPersistence.Position tail;
     if (options.onDisk()) {
       DiskIndex onDisk = new DiskIndex(environment, loop, options, reads);
       this.index = onDisk;
@@ -84,9 +84,9 @@ final class LogStructuredStore implements LocalStore {
       HeapIndex inHeap = new HeapIndex(options.sorted());
       this.index = inHeap;
       this.saved =
-          new HeapFiles(inHeap, environment.storage(), options.directory(), loop, disk);
+          new HeapIndexPersistence(inHeap, environment.storage(), options.directory(), loop, disk);
       tail = Recovery.recover(files, index, saved);
-      KeyMemory keys = new KeyMemory(environment, options.directory());
+      KeyMemoryAccount keys = new KeyMemoryAccount(environment, options.directory());
       index.forEach(entry -> keys.add(entry.key()));
       this.memory = Optional.of(keys);
     }
@@ -94,10 +94,10 @@ final class LogStructuredStore implements LocalStore {
     this.cache = new ValueCache(cacheShare::bytes, this::durableSequence, memory.isPresent());
     this.lookups =
         index instanceof DiskIndex onDisk
-            ? Optional.of(new Lookups(onDisk, cache, reads, loop, this::indexFailed))
+            ? Optional.of(new IndexLookupQueue(onDisk, cache, reads, loop, this::indexFailed))
             : Optional.empty();
     this.merge = new Merge(this, files, reads, loop, options);
-    Reserve reserve = new Reserve(files, index::totals, options.onDisk());
+    LogSpaceReserve reserve = new LogSpaceReserve(files, index::totals, options.onDisk());
     this.commit = new GroupCommit(loop, disk, files, options, tail, reserve, this::written);
     this.snapshots = new SnapshotSchedule(loop, options, commit, saved);
   }
@@ -186,7 +186,7 @@ final class LogStructuredStore implements LocalStore {
           if (failure == null) {
             result.complete(cell);
           } else {
-            result.completeExceptionally(Failures.cause(failure));
+            result.completeExceptionally(FailureInspector.cause(failure));
           }
         };
     whenFound(key, () -> readFound(key).whenComplete(answer));
@@ -493,7 +493,7 @@ final class LogStructuredStore implements LocalStore {
 
   private void end() {
     cacheShare.close();
-    memory.ifPresent(KeyMemory::close);
+    memory.ifPresent(KeyMemoryAccount::close);
     saved.close();
     disk.execute(
         () -> {

@@ -26,7 +26,7 @@ final class Recovery {
       "; if other replicas have the data, delete the directory of this store and start again";
 
   private final SegmentFiles files;
-  private final Index index;
+  private final LogKeyIndex index;
   private final Map<NodeId, NodeId> writers = new HashMap<>();
   private int segment;
   private int offset;
@@ -34,7 +34,7 @@ final class Recovery {
   /** True if the groups of the segment that is read were forced one by one. */
   private boolean forced;
 
-  private Recovery(SegmentFiles files, Index index) {
+  private Recovery(SegmentFiles files, LogKeyIndex index) {
     this.files = files;
     this.index = index;
   }
@@ -43,21 +43,21 @@ final class Recovery {
    * Fills {@code index}, with the help of {@code saved}, and returns where the log goes on; segment 0
    * if there is none yet.
    */
-  static IndexFiles.Position recover(
-      SegmentFiles files, Index index, IndexFiles saved) {
+  static LogIndexPersistence.Position recover(
+      SegmentFiles files, LogKeyIndex index, LogIndexPersistence saved) {
     Recovery recovery = new Recovery(files, index);
     recovery.run(saved);
-    return new IndexFiles.Position(recovery.segment, recovery.offset, recovery.nextSequence);
+    return new LogIndexPersistence.Position(recovery.segment, recovery.offset, recovery.nextSequence);
   }
 
-  private void run(IndexFiles saved) {
+  private void run(LogIndexPersistence saved) {
     List<Integer> numbers = new ArrayList<>(files.numbers());
-    Optional<IndexFiles.Position> snapshot =
+    Optional<LogIndexPersistence.Position> snapshot =
         saved.load(at -> isReachable(at, numbers));
     boolean usable = snapshot.isPresent();
     boolean first = true;
     if (usable) {
-      IndexFiles.Position position = snapshot.get();
+      LogIndexPersistence.Position position = snapshot.get();
       numbers.removeIf(number -> number < position.segment());
       segment = position.segment();
       offset = position.offset();
@@ -98,7 +98,7 @@ final class Recovery {
   }
 
   /** Returns whether the log can be read from the snapshot's position on. */
-  private boolean isReachable(IndexFiles.Position position, List<Integer> numbers) {
+  private boolean isReachable(LogIndexPersistence.Position position, List<Integer> numbers) {
     return numbers.contains(position.segment()) || numbers.isEmpty() && position.segment() == 0;
   }
 

@@ -23,7 +23,8 @@ import java.util.Optional;
  * 4 bytes   CRC32C of all before
  * </pre>
  */
-record SavedIndex(IndexFiles.Position position, Totals totals, List<RunFile> files) {
+record SavedIndex(
+    LogIndexPersistence.Position position, LogIndexStatistics totals, List<RunFile> files) {
   static final String FILE = "places";
   private static final int MAGIC = 0x51504c43;
   private static final int VERSION = 1;
@@ -53,8 +54,9 @@ record SavedIndex(IndexFiles.Position position, Totals totals, List<RunFile> fil
     if (in.int32() != MAGIC || in.uint8() != VERSION) {
       return Optional.empty();
     }
-    IndexFiles.Position position = new IndexFiles.Position(in.int32(), in.int32(), in.int64());
-    Totals totals = new Totals(in.varint(), in.varint(), in.int64());
+    LogIndexPersistence.Position position =
+        new LogIndexPersistence.Position(in.int32(), in.int32(), in.int64());
+    LogIndexStatistics totals = new LogIndexStatistics(in.varint(), in.varint(), in.int64());
     SavedIndex saved = new SavedIndex(position, totals, RunFile.LIST.read(in));
     in.expectEnd();
     return Optional.of(saved);

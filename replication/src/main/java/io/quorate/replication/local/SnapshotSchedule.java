@@ -25,7 +25,7 @@ final class SnapshotSchedule {
   private final EventLoop loop;
   private final LocalOptions options;
   private final GroupCommit commit;
-  private final IndexFiles saved;
+  private final LogIndexPersistence saved;
 
   /** The number of bytes that the log had written when the last index snapshot began. */
   private long snapshotAtBytes;
@@ -35,7 +35,8 @@ final class SnapshotSchedule {
   /** Snapshots in progress. */
   private final Set<CompletableFuture<Void>> snapshots = new LinkedHashSet<>();
 
-  SnapshotSchedule(EventLoop loop, LocalOptions options, GroupCommit commit, IndexFiles saved) {
+  SnapshotSchedule(
+      EventLoop loop, LocalOptions options, GroupCommit commit, LogIndexPersistence saved) {
     this.loop = loop;
     this.options = options;
     this.commit = commit;

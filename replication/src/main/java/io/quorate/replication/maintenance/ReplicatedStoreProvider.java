@@ -1,7 +1,7 @@
 package io.quorate.replication.maintenance;
 
 import io.quorate.core.Lifecycle;
-import io.quorate.core.admin.keys.KeyActions;
+import io.quorate.core.admin.keys.KeyActionHandler;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
@@ -33,7 +33,7 @@ import java.util.stream.Stream;
  * that delete nothing.
  */
 public final class ReplicatedStoreProvider implements StoreProvider {
-  private static final Codec<byte[]> BYTES = KeyActions.UNKNOWN_CODEC;
+  private static final Codec<byte[]> BYTES = KeyActionHandler.UNKNOWN_CODEC;
   private static final int MAX_EMPTY_SEGMENT_BYTES = 2 << 20;
 
   /** Called by the service loader. */
@@ -54,7 +54,7 @@ public final class ReplicatedStoreProvider implements StoreProvider {
   public CompletableFuture<Optional<Supplier<Lifecycle>>> prepare(
       ComponentId id, Spec spec, ClusterNode cluster) {
     if (id.kind().equals("tables")) {
-      return ClosedTables.prepare(cluster, id.name());
+      return EndedJobTableOpener.prepare(cluster, id.name());
     }
     String kind = id.kind().equals("checkpoints") ? "checkpoint" : id.kind();
     // A store without a name has values without a suffix. One without the record was opened

@@ -1,6 +1,6 @@
 package io.quorate.replication.parameters;
 
-import io.quorate.core.argument.Bounds;
+import io.quorate.core.argument.ArgumentBounds;
 import java.time.Duration;
 import java.util.List;
 
@@ -31,10 +31,10 @@ public record ParameterOptions(
     Duration silence) {
   public ParameterOptions {
     tables = List.copyOf(tables);
-    Bounds.requireRange("tables", tables.size(), 1, 1_000);
-    Bounds.requireRange("copies", copies, 1, 8);
-    Bounds.requireRange("servers", servers, 1, 10_000);
-    Bounds.requireRange("slots", slots, 2, 1 << 16);
+    ArgumentBounds.requireRange("tables", tables.size(), 1, 1_000);
+    ArgumentBounds.requireRange("copies", copies, 1, 8);
+    ArgumentBounds.requireRange("servers", servers, 1, 10_000);
+    ArgumentBounds.requireRange("slots", slots, 2, 1 << 16);
     if (Integer.bitCount(slots) != 1) {
       throw new IllegalArgumentException("slots must be a power of two, was " + slots);
     }

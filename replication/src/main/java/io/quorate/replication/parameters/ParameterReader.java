@@ -3,7 +3,7 @@ package io.quorate.replication.parameters;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.pubsub.MessageBus;
-import io.quorate.replication.parameters.node.VersionReader;
+import io.quorate.replication.parameters.node.RowVersionReader;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -17,9 +17,9 @@ import java.util.function.Consumer;
  * the time to fetch the changes.
  */
 public final class ParameterReader implements AutoCloseable {
-  private final VersionReader reader;
+  private final RowVersionReader reader;
 
-  ParameterReader(VersionReader reader) {
+  ParameterReader(RowVersionReader reader) {
     this.reader = reader;
   }
 

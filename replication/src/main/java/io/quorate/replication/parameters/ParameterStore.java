@@ -153,7 +153,7 @@ public final class ParameterStore implements Lifecycle {
    * Creates the gradient function of a model with these tables, for {@code TrainingWorker.staged}.
    */
   public <B> StagedGradient<B> gradients(RowGradientFunction<B> function) {
-    return new RowStages<>(node.job(), node.client(), function);
+    return new RowGradientStages<>(node.job(), node.client(), function);
   }
 
   /**

@@ -1,7 +1,7 @@
 package io.quorate.replication.parameters;
 
 import io.quorate.core.Text;
-import io.quorate.core.argument.Bounds;
+import io.quorate.core.argument.ArgumentBounds;
 import java.util.Objects;
 
 /**
@@ -28,13 +28,13 @@ public record ParameterTable(
       throw new IllegalArgumentException(
           "name of a table must be 1 to 40 of a-z A-Z 0-9 . _ -, was " + Text.quote(name));
     }
-    Bounds.requireRange("width", width, 1, MAX_WIDTH);
+    ArgumentBounds.requireRange("width", width, 1, MAX_WIDTH);
     Objects.requireNonNull(optimizer, "optimizer");
     if (!(initialScale >= 0) || Float.isInfinite(initialScale)) {
       throw new IllegalArgumentException(
           "initialScale must be at least 0 and finite, was " + initialScale);
     }
-    Bounds.requireAtLeast("expiryAfter", expiryAfter, 1);
+    ArgumentBounds.requireAtLeast("expiryAfter", expiryAfter, 1);
   }
 
   /**

@@ -1,6 +1,6 @@
 package io.quorate.replication.parameters;
 
-import io.quorate.core.argument.Bounds;
+import io.quorate.core.argument.ArgumentBounds;
 import java.time.Duration;
 
 /**
@@ -13,7 +13,7 @@ import java.time.Duration;
  */
 public record ReaderOptions(long cacheBytes, Duration pollInterval) {
   public ReaderOptions {
-    Bounds.requireAtLeast("cacheBytes", cacheBytes, 0);
+    ArgumentBounds.requireAtLeast("cacheBytes", cacheBytes, 0);
     if (pollInterval.toMillis() < 10) {
       throw new IllegalArgumentException(
           "pollInterval must be at least 10 ms, was " + pollInterval);

@@ -1,9 +1,9 @@
 package io.quorate.replication.parameters;
 
-import io.quorate.replication.parameters.core.RowRule;
+import io.quorate.replication.parameters.core.RowUpdateRule;
 
 /** Adagrad: s = s + mean of g squared; p = p - rate g / root of s. */
-final class RowAdagrad extends RowOptimizer implements RowRule {
+final class RowAdagrad extends RowOptimizer implements RowUpdateRule {
   private static final float EPSILON = 1e-10f;
 
   RowAdagrad(double rate) {

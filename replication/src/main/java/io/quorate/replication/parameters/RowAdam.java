@@ -1,13 +1,13 @@
 package io.quorate.replication.parameters;
 
-import io.quorate.replication.parameters.core.RowRule;
+import io.quorate.replication.parameters.core.RowUpdateRule;
 
 /**
  * Adam for rows with gradients in few steps. Without a gradient, the moments decay in each step,
  * and all values of a row continue to move by the same multiple of their last change. So the missed
  * steps are computed at once, exactly except for the epsilon beside the root.
  */
-final class RowAdam extends RowOptimizer implements RowRule {
+final class RowAdam extends RowOptimizer implements RowUpdateRule {
   private static final double BETA1 = 0.9;
   private static final double BETA2 = 0.999;
   private static final double EPSILON = 1e-8;

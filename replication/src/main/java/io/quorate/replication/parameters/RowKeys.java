@@ -1,26 +1,26 @@
 package io.quorate.replication.parameters;
 
-import io.quorate.replication.parameters.core.Job;
-import io.quorate.replication.parameters.rows.KeyIndex;
-import io.quorate.replication.parameters.rows.Memory;
+import io.quorate.replication.parameters.core.ParameterJobSettings;
+import io.quorate.replication.parameters.rows.RowKeyIndex;
+import io.quorate.replication.parameters.rows.RowMemoryBudget;
 import java.util.Arrays;
 
 /** Collects the rows that a batch needs. Repeated keys are cheap: each row is fetched once. */
 public final class RowKeys {
-  private final Job job;
+  private final ParameterJobSettings job;
 
   /** The keys of each table. */
-  private final KeyIndex[] places;
+  private final RowKeyIndex[] places;
 
   private final long[][] keys;
   private final int[][] uses;
   private final int[] useCounts;
 
-  RowKeys(Job job) {
+  RowKeys(ParameterJobSettings job) {
     this.job = job;
     int tables = job.tables();
-    this.places = new KeyIndex[tables];
-    Arrays.setAll(places, t -> new KeyIndex(new Memory(Long.MAX_VALUE)));
+    this.places = new RowKeyIndex[tables];
+    Arrays.setAll(places, t -> new RowKeyIndex(new RowMemoryBudget(Long.MAX_VALUE)));
     this.keys = new long[tables][16];
     this.uses = new int[tables][16];
     this.useCounts = new int[tables];

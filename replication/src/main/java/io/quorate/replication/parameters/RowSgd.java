@@ -1,9 +1,9 @@
 package io.quorate.replication.parameters;
 
-import io.quorate.replication.parameters.core.RowRule;
+import io.quorate.replication.parameters.core.RowUpdateRule;
 
 /** Stochastic gradient descent: p = p - rate g. */
-final class RowSgd extends RowOptimizer implements RowRule {
+final class RowSgd extends RowOptimizer implements RowUpdateRule {
   RowSgd(double rate) {
     super(rate);
   }

@@ -1,20 +1,20 @@
 package io.quorate.replication.parameters;
 
-import io.quorate.replication.parameters.core.Job;
+import io.quorate.replication.parameters.core.ParameterJobSettings;
 
 /**
  * The rows of a batch, and arrays for their gradients. Valid only during the call that receives
  * them.
  */
 public final class Rows {
-  private final Job job;
+  private final ParameterJobSettings job;
   private final int[][] uses;
   final long[][] keys;
   final float[][] values;
   final float[][] sums;
 
   /** Creates room for the rows in {@code wanted}; their values are filled in later. */
-  Rows(Job job, RowKeys wanted) {
+  Rows(ParameterJobSettings job, RowKeys wanted) {
     int tables = job.tables();
     this.job = job;
     this.uses = new int[tables][];

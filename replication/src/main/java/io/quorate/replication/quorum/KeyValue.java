@@ -1,10 +1,10 @@
 package io.quorate.replication.quorum;
 
-import static io.quorate.replication.calls.Values.required;
+import static io.quorate.replication.calls.KeyValueConverter.required;
 
 import io.quorate.replication.Tag;
 import io.quorate.replication.Versioned;
-import io.quorate.replication.calls.Bulk;
+import io.quorate.replication.calls.BulkOperationRunner;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.util.AbstractMap.SimpleImmutableEntry;
@@ -71,7 +71,8 @@ public interface KeyValue<K, V> extends AutoCloseable {
    * @param entries is copied, but its keys and values must not change until the future completes
    */
   default CompletableFuture<Void> putAll(Map<? extends K, ? extends V> entries) {
-    return Bulk.write(copyOf(entries), entry -> put(entry.getKey(), entry.getValue()));
+    return BulkOperationRunner.write(
+        copyOf(entries), entry -> put(entry.getKey(), entry.getValue()));
   }
 
   /**
@@ -81,7 +82,8 @@ public interface KeyValue<K, V> extends AutoCloseable {
   default CompletableFuture<Void> putAll(
       Map<? extends K, ? extends V> entries, WriteOptions options) {
     required("options", options);
-    return Bulk.write(copyOf(entries), entry -> put(entry.getKey(), entry.getValue(), options));
+    return BulkOperationRunner.write(
+        copyOf(entries), entry -> put(entry.getKey(), entry.getValue(), options));
   }
 
   private List<Map.Entry<K, V>> copyOf(Map<? extends K, ? extends V> entries) {
@@ -111,7 +113,8 @@ public interface KeyValue<K, V> extends AutoCloseable {
     Map<K, Versioned<V>> found = Collections.synchronizedMap(new LinkedHashMap<>());
     List<K> wanted = new ArrayList<>(required("keys", keys));
     wanted.forEach(key -> found.put(key, Versioned.absent()));
-    return Bulk.each(wanted, (K key) -> get.apply(key).thenAccept(its -> found.put(key, its)))
+    return BulkOperationRunner.each(
+            wanted, (K key) -> get.apply(key).thenAccept(its -> found.put(key, its)))
         .thenApply(read -> found);
   }
 
@@ -128,12 +131,12 @@ public interface KeyValue<K, V> extends AutoCloseable {
    * <p>A store that cannot list its keys fails with {@link UnsupportedOperationException}.
    */
   default CompletableFuture<Long> forEach(BiConsumer<? super K, ? super Versioned<V>> visitor) {
-    return Bulk.unsupported("telling all keys");
+    return BulkOperationRunner.unsupported("telling all keys");
   }
 
   /** Counts the keys that have a value. Otherwise like {@link #forEach}. */
   default CompletableFuture<Long> count() {
-    return Bulk.unsupported("counting keys");
+    return BulkOperationRunner.unsupported("counting keys");
   }
 
   /**
@@ -141,7 +144,7 @@ public interface KeyValue<K, V> extends AutoCloseable {
    * number. Otherwise like {@link #forEach}. The stream stays open.
    */
   default CompletableFuture<Long> backup(OutputStream out) {
-    return Bulk.unsupported("a backup");
+    return BulkOperationRunner.unsupported("a backup");
   }
 
   /**
@@ -151,7 +154,7 @@ public interface KeyValue<K, V> extends AutoCloseable {
    * repeated.
    */
   default CompletableFuture<Long> restore(InputStream in) {
-    return Bulk.unsupported("restoring a backup");
+    return BulkOperationRunner.unsupported("restoring a backup");
   }
 
   /**

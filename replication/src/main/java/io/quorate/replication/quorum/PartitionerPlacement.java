@@ -3,7 +3,7 @@ package io.quorate.replication.quorum;
 import io.quorate.core.NodeId;
 import io.quorate.partitioning.Member;
 import io.quorate.partitioning.Partitioner;
-import io.quorate.replication.quorum.core.Partitioned;
+import io.quorate.replication.quorum.core.PartitionerBackedPlacement;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Set;
 
 /** A partitioner's owners, in the order of their names, so that one set of nodes is one list. */
-final class PartitionerPlacement implements Placement, Partitioned {
+final class PartitionerPlacement implements Placement, PartitionerBackedPlacement {
   private final Partitioner<NodeId> partitioner;
   private final List<NodeId> nodes;
 

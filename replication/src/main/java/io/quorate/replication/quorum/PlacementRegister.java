@@ -2,7 +2,7 @@ package io.quorate.replication.quorum;
 
 import io.quorate.core.AgreedValue;
 import io.quorate.core.RefusedException;
-import io.quorate.replication.quorum.node.AgreedPlacement;
+import io.quorate.replication.quorum.node.AgreedPlacementRegister;
 import io.quorate.replication.quorum.node.InProcessRegister;
 import java.util.Objects;
 import java.util.Optional;
@@ -93,7 +93,7 @@ public interface PlacementRegister {
    * ConsistentStore}.
    */
   static PlacementRegister on(AgreedValue<byte[]> value) {
-    return new AgreedPlacement(Objects.requireNonNull(value, "value"));
+    return new AgreedPlacementRegister(Objects.requireNonNull(value, "value"));
   }
 
   /** A register within this process: for tests, and for clusters that live in one process. */

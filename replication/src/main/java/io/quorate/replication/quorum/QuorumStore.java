@@ -1,6 +1,6 @@
 package io.quorate.replication.quorum;
 
-import static io.quorate.replication.calls.Values.required;
+import static io.quorate.replication.calls.KeyValueConverter.required;
 
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;

@@ -46,7 +46,7 @@ final class CatchUp {
   private static final long FAILING_NANOS = 60_000_000_000L;
 
   private final NodeId self;
-  private final Quorums quorums;
+  private final SyncQuorumRule quorums;
   private final Set<NodeId> serving = new TreeSet<>();
   private final Set<NodeId> unused = new TreeSet<>();
   private final Set<NodeId> compared = new TreeSet<>();
@@ -89,7 +89,7 @@ final class CatchUp {
 
   CatchUp(
       NodeId self,
-      Quorums quorums,
+      SyncQuorumRule quorums,
       Topology topology,
       boolean caughtUp,
       boolean used,

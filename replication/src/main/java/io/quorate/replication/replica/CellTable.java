@@ -44,7 +44,7 @@ public final class CellTable {
   private final LocalStore store;
   private final TagClock clock;
   private final NodeId self;
-  private final KeyLists keys;
+  private final MerkleLeafKeyLister keys;
   private Forest forest;
   /** The forest of the topology that is to come, while it is planted. */
   private Planting planting;
@@ -65,7 +65,7 @@ public final class CellTable {
     this.store = store;
     this.clock = clock;
     this.self = clock.self();
-    this.keys = new KeyLists(store, self, this::topology);
+    this.keys = new MerkleLeafKeyLister(store, self, this::topology);
     this.forest = new Forest(topology, self);
   }
 
@@ -378,7 +378,7 @@ public final class CellTable {
   }
 
   /** The keys by leaf. */
-  KeyLists keys() {
+  MerkleLeafKeyLister keys() {
     return keys;
   }
 

@@ -16,9 +16,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /**
- * Exchanges {@link Generations} with each peer once after a start. If a peer knows a higher
- * generation of this node, the node has run with another directory since it last used this one.
- * Owned by the event loop.
+ * Exchanges {@link DirectoryGenerationFile} with each peer once after a start. If a peer knows a
+ * higher generation of this node, the node has run with another directory since it last used this
+ * one. Owned by the event loop.
  *
  * <pre>
  * 1 byte    version, 1
@@ -41,7 +41,7 @@ final class GenerationExchange implements AutoCloseable {
 
   private record Answer(long own, long ofAsker) {}
 
-  private final Generations generations;
+  private final DirectoryGenerationFile generations;
   private final boolean hadData;
   private final Function<NodeId, CompletableFuture<?>> probe;
   private final PeerService<Long, Answer> peers;
@@ -63,7 +63,7 @@ final class GenerationExchange implements AutoCloseable {
       Environment environment,
       String repairService,
       EventLoop loop,
-      Generations generations,
+      DirectoryGenerationFile generations,
       boolean hadData,
       Function<NodeId, CompletableFuture<?>> probe) {
     this.generations = generations;

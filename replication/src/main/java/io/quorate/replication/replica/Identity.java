@@ -36,7 +36,7 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
   private final RandomGenerator random;
   private final TagClock clock;
   private final Repair.DiskState diskState;
-  private final Generations generations;
+  private final DirectoryGenerationFile generations;
   private long actor;
   private long ceiling;
   private boolean isCeilingKept;
@@ -72,7 +72,7 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
             maxDriftMillis);
     clock.raiseCeiling(ceiling);
     this.generations =
-        new Generations(environment.storage(), directory, environment.self(), this::onDisk);
+        new DirectoryGenerationFile(environment.storage(), directory, environment.self(), this::onDisk);
     generations.load(diskState, incarnation.epoch());
   }
 
@@ -164,7 +164,7 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
   }
 
   @Override
-  public Generations generations() {
+  public DirectoryGenerationFile generations() {
     return generations;
   }
 

@@ -4,7 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.Scope;
 import java.util.ArrayList;
 import java.util.List;
@@ -160,7 +160,7 @@ public final class InitialSync {
               peer.asking = false;
               peer.heardNanos = peer.askedNanos;
               if (failure != null) {
-                peer.problem = String.valueOf(Failures.cause(failure).getMessage());
+                peer.problem = String.valueOf(FailureInspector.cause(failure).getMessage());
               } else if (done) {
                 peer.synced = true;
                 scope.execute(this::tellIfSynced);

@@ -2,7 +2,7 @@ package io.quorate.replication.replica;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.replication.Tag;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.local.Stored;
@@ -52,7 +52,7 @@ final class Planting {
               if (failure == null) {
                 plantAll(listed);
               } else {
-                done.completeExceptionally(Failures.cause(failure));
+                done.completeExceptionally(FailureInspector.cause(failure));
               }
             });
     return done;
@@ -79,7 +79,7 @@ final class Planting {
 
   private void next(Throwable failure) {
     if (failure != null) {
-      done.completeExceptionally(Failures.cause(failure));
+      done.completeExceptionally(FailureInspector.cause(failure));
     } else if (nextLeaf < MerkleTree.LEAVES) {
       loop.execute(this::run);
     } else {

@@ -4,9 +4,9 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.remote.PeerChannel;
-import io.quorate.replication.cluster.HandOver;
+import io.quorate.replication.cluster.DecommissionProtocol;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import java.util.Collection;
@@ -43,18 +43,18 @@ public final class Repair implements AutoCloseable {
   private final EventLoop loop;
   private final NodeId self;
   private final PeerChannel channel;
-  private final Optional<Roots> roots;
+  private final Optional<MerkleRootExchange> roots;
   private final DiskRecord disk;
   private final TombstonePurge purge;
   private final Arrival arrival;
   private final Metrics.Counter repaired;
-  private final Comparisons comparisons;
+  private final AntiEntropyRunner comparisons;
   private final CatchUp catchUp;
   private final Transfer transfer;
-  private final FirstContact firstContact;
+  private final StaleDiskDetector firstContact;
   private final GenerationExchange generations;
-  private final Exchanges.Tools tools;
-  private final Strays strays;
+  private final RepairExchangeGroup.Tools tools;
+  private final OrphanedKeyHandoff strays;
   private final boolean hadData;
   private Consumer<NodeId> onNewerTopology = peer -> {};
   /** True if it is kept that this replica has caught up. */
@@ -81,7 +81,7 @@ public final class Repair implements AutoCloseable {
       long intervalNanos,
       long minDeadMillis,
       long bytesPerSecond,
-      Quorums quorums) {}
+      SyncQuorumRule quorums) {}
 
   /** The state of a replica's disk when the replica starts. */
   public enum DiskState {
@@ -99,7 +99,7 @@ public final class Repair implements AutoCloseable {
     DiskState diskState();
 
     /** The generations of this directory and of the peers' directories. */
-    Generations generations();
+    DirectoryGenerationFile generations();
 
     /** Records that the replica has caught up. */
     void markCaughtUp();
@@ -150,9 +150,9 @@ public final class Repair implements AutoCloseable {
     Metrics metrics = environment.metrics();
     metrics.describe("repair_cells_total", "Values sent or received by anti-entropy.");
     this.repaired = metrics.counter("repair_cells_total", "service", options.service());
-    LeftOut leftOut = new LeftOut(metrics, options.service());
-    Intake intake = new Intake(loop, environment.clock());
-    PendingWrites pending = new PendingWrites(table, loop, disk);
+    SkippedValueReporter leftOut = new SkippedValueReporter(metrics, options.service());
+    RepairSourceArbiter intake = new RepairSourceArbiter(loop, environment.clock());
+    PendingWriteGuard pending = new PendingWriteGuard(table, loop, disk);
     this.channel =
         PeerChannel.open(
             environment,
@@ -175,7 +175,7 @@ public final class Repair implements AutoCloseable {
             .rootsService()
             .map(
                 its ->
-                    new Roots(
+                    new MerkleRootExchange(
                         environment,
                         its,
                         table,
@@ -185,10 +185,10 @@ public final class Repair implements AutoCloseable {
                         loop));
     Pace pace = new Pace(loop, environment.clock(), options.bytesPerSecond());
     this.tools =
-        new Exchanges.Tools(environment, loop, pending, this::take, channel, leftOut, intake);
-    this.strays = new Strays(tools, options.service() + "-strays", pace, this::standing);
+        new RepairExchangeGroup.Tools(environment, loop, pending, this::take, channel, leftOut, intake);
+    this.strays = new OrphanedKeyHandoff(tools, options.service() + "-strays", pace, this::standing);
     this.comparisons =
-        new Comparisons(
+        new AntiEntropyRunner(
             tools,
             options.service(),
             roots,
@@ -202,7 +202,7 @@ public final class Repair implements AutoCloseable {
         new GenerationExchange(
             environment, options.service(), loop, disk.generations(), hadData, transfer::standing);
     this.firstContact =
-        new FirstContact(
+        new StaleDiskDetector(
             wasCaughtUp && hadData && sharesAllKeys() ? others() : List.of(),
             table.newestTimeAtStart(),
             transfer::standing,
@@ -381,7 +381,7 @@ public final class Repair implements AutoCloseable {
   }
 
   /**
-   * Completes once the keys that belong to other replicas are on one of them; see {@link Strays}.
+   * Completes once the keys that belong to other replicas are on one of them; see {@link OrphanedKeyHandoff}.
    */
   public CompletableFuture<Void> giveStrays() {
     return strays.give().thenRun(() -> {});
@@ -395,7 +395,7 @@ public final class Repair implements AutoCloseable {
         .thenAccept(
             reason -> {
               if (reason.isPresent()) {
-                throw new HandOver.Impossible(reason.get());
+                throw new DecommissionProtocol.Impossible(reason.get());
               }
             });
   }
@@ -507,7 +507,7 @@ public final class Repair implements AutoCloseable {
               if (table.tagOf(key).compareTo(cell.tag()) < 0) {
                 repaired.increment();
               }
-              Futures.pipe(arrival.take(key, cell), taken);
+              FutureCombinators.pipe(arrival.take(key, cell), taken);
             });
     return taken;
   }
@@ -636,7 +636,7 @@ public final class Repair implements AutoCloseable {
     closed = true;
     purge.close();
     channel.close();
-    roots.ifPresent(Roots::close);
+    roots.ifPresent(MerkleRootExchange::close);
     generations.close();
     strays.close();
   }

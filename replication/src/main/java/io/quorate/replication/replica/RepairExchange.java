@@ -2,11 +2,11 @@ package io.quorate.replication.replica;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.replication.Tag;
-import io.quorate.replication.calls.Pipeline;
-import io.quorate.replication.calls.Values;
+import io.quorate.replication.calls.BulkTransferPipeline;
+import io.quorate.replication.calls.KeyValueConverter;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.local.Stored;
 import io.quorate.replication.merkle.MerkleTree;
@@ -44,8 +44,8 @@ final class RepairExchange {
 
   private static final CompletableFuture<Void> DONE = CompletableFuture.completedFuture(null);
 
-  private final Exchanges all;
-  private final Exchanges.Tools tools;
+  private final RepairExchangeGroup all;
+  private final RepairExchangeGroup.Tools tools;
   private final CellTable table;
   private final RepairMessage.Scope scope;
   private final List<NodeId> set;
@@ -54,7 +54,7 @@ final class RepairExchange {
   private final Deque<Integer> leaves = new ArrayDeque<>();
   private final Deque<RepairMessage.Version> wanted = new ArrayDeque<>();
   private final Deque<Key> offered = new ArrayDeque<>();
-  private final ReadAhead reads;
+  private final CellReadAhead reads;
   private RepairMessage.Standing standing;
   private int leavesPerRequest = LEAVES_PER_REQUEST;
 
@@ -101,17 +101,17 @@ final class RepairExchange {
   }
 
   /** Creates the exchange about the keys that {@code set} shares. */
-  RepairExchange(Exchanges all, List<NodeId> set, boolean isOldCopy) {
+  RepairExchange(RepairExchangeGroup all, List<NodeId> set, boolean isOldCopy) {
     this.all = all;
     this.tools = all.tools;
     this.table = tools.table;
     this.set = set;
-    this.reads = new ReadAhead(tools.pending::read);
+    this.reads = new CellReadAhead(tools.pending::read);
     this.isOldCopy = isOldCopy;
     this.scope = new RepairMessage.Scope(table.topology().epoch(), set);
   }
 
-  /** Begins the exchange. A failure goes to {@link Exchanges#fail} instead of the result. */
+  /** Begins the exchange. A failure goes to {@link RepairExchangeGroup#fail} instead of the result. */
   CompletableFuture<Result> run() {
     then(
         askInTurn(new RepairMessage.Root(scope), 0, RepairMessage.Summary.class),
@@ -146,7 +146,7 @@ final class RepairExchange {
               .thenAccept(answer -> differing.addAll(differing(level, batch, answer.hashes()))));
     }
     then(
-        Futures.all(compared),
+        FutureCombinators.all(compared),
         done -> descend(level + 1, differing));
   }
 
@@ -193,7 +193,7 @@ final class RepairExchange {
     return new Result(standing, received, sent, missing, bytes);
   }
 
-  private void inTurn(Pipeline pipeline, Supplier<CompletableFuture<Void>> turn, Runnable ended) {
+  private void inTurn(BulkTransferPipeline pipeline, Supplier<CompletableFuture<Void>> turn, Runnable ended) {
     pipeline.inTurn(
         () -> {
           CompletableFuture<Void> taken = all.isOver() ? DONE : DONE.thenCompose(go -> turn.get());
@@ -229,12 +229,12 @@ final class RepairExchange {
   /** Only an older release refuses even the sizes of no leaves. It is then asked without sizes. */
   private CompletableFuture<Void> listAgain(RepairMessage.Leaves question, Throwable failure) {
     List<Integer> batch = question.leaves();
-    if (!question.withSizes() || !(Failures.cause(failure) instanceof RefusedException)) {
+    if (!question.withSizes() || !(FailureInspector.cause(failure) instanceof RefusedException)) {
       return split(batch, failure);
     }
     return ask(all.summaries, encode(new RepairMessage.Leaves(scope, List.of(), true)), 0)
         .handle(
-            (answer, again) -> again != null && Failures.cause(again) instanceof RefusedException)
+            (answer, again) -> again != null && FailureInspector.cause(again) instanceof RefusedException)
         .thenCompose(
             isOlder -> {
               if (!isOlder) {
@@ -435,7 +435,7 @@ final class RepairExchange {
                 return;
               }
               int valueBytes = cell.get().value().length;
-              int more = Values.OVERHEAD_BYTES + key.bytes().length + valueBytes;
+              int more = KeyValueConverter.OVERHEAD_BYTES + key.bytes().length + valueBytes;
               if (more > tools.channel.maxPayloadBytes()) {
                 tools.leftOut.tell(key, valueBytes + " bytes are more than a message carries");
                 read(batch, size, read);
@@ -492,13 +492,13 @@ final class RepairExchange {
           if (all.isOver()) {
             return DONE;
           }
-          Futures.pipe(ask(all.summaries, payload, answerBytes), answer);
+          FutureCombinators.pipe(ask(all.summaries, payload, answerBytes), answer);
           return spend(payload.length + answerBytes);
         });
     return answer.thenApply(its -> decode(its, expected));
   }
 
-  private CompletableFuture<byte[]> ask(Pipeline pipeline, byte[] question, int answerBytes) {
+  private CompletableFuture<byte[]> ask(BulkTransferPipeline pipeline, byte[] question, int answerBytes) {
     return pipeline
         .request(question, answerBytes)
         .thenApply(
@@ -544,7 +544,7 @@ final class RepairExchange {
         .whenComplete(
             (done, failure) -> {
               if (failure != null) {
-                all.fail(Failures.cause(failure));
+                all.fail(FailureInspector.cause(failure));
               }
             });
   }

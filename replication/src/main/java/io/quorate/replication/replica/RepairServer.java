@@ -2,11 +2,11 @@ package io.quorate.replication.replica;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
-import io.quorate.replication.calls.Values;
+import io.quorate.replication.calls.KeyValueConverter;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.merkle.MerkleTree;
@@ -37,15 +37,15 @@ final class RepairServer implements Handler {
   private final BiPredicate<NodeId, List<NodeId>> mayGive;
   private final Consumer<NodeId> onNewerTopology;
   private final EventLoop loop;
-  private final LeftOut leftOut;
-  private final Intake intake;
+  private final SkippedValueReporter leftOut;
+  private final RepairSourceArbiter intake;
   private final IntSupplier maxPayloadBytes;
 
   /** Knows the size of the cells in the last answer, so that the next reads all its cells at once. */
-  private ReadAhead lastReads;
+  private CellReadAhead lastReads;
 
   RepairServer(
-      PendingWrites pending,
+      PendingWriteGuard pending,
       Arrival arrival,
       UnaryOperator<NodeId> member,
       Supplier<RepairMessage.Standing> standing,
@@ -53,11 +53,11 @@ final class RepairServer implements Handler {
       BiPredicate<NodeId, List<NodeId>> mayGive,
       Consumer<NodeId> onNewerTopology,
       EventLoop loop,
-      LeftOut leftOut,
-      Intake intake,
+      SkippedValueReporter leftOut,
+      RepairSourceArbiter intake,
       IntSupplier maxPayloadBytes) {
     this.table = pending.table();
-    this.lastReads = new ReadAhead(pending::read);
+    this.lastReads = new CellReadAhead(pending::read);
     this.arrival = arrival;
     this.member = member;
     this.standing = standing;
@@ -98,7 +98,7 @@ final class RepairServer implements Handler {
           .whenComplete(
               (known, failure) -> {
                 if (failure != null) {
-                  request.refuse(String.valueOf(Failures.cause(failure).getMessage()));
+                  request.refuse(String.valueOf(FailureInspector.cause(failure).getMessage()));
                 } else if (ask instanceof RepairMessage.Root
                     || mayGive.test(request.from(), ask.scope().set())) {
                   serve(request, ask);
@@ -133,7 +133,7 @@ final class RepairServer implements Handler {
           .whenComplete(
               (sequence, failure) -> {
                 if (failure != null) {
-                  request.fail(String.valueOf(Failures.cause(failure).getMessage()));
+                  request.fail(String.valueOf(FailureInspector.cause(failure).getMessage()));
                 } else {
                   table
                       .store()
@@ -167,7 +167,7 @@ final class RepairServer implements Handler {
                             .toList(),
                         withSizes));
               } else {
-                request.fail(String.valueOf(Failures.cause(failure).getMessage()));
+                request.fail(String.valueOf(FailureInspector.cause(failure).getMessage()));
               }
             });
   }
@@ -204,7 +204,7 @@ final class RepairServer implements Handler {
   /** Cells for a peer, as many as one message carries. */
   private final class Answer {
     final List<RepairMessage.Held> cells = new ArrayList<>();
-    final ReadAhead reads = lastReads.successor();
+    final CellReadAhead reads = lastReads.successor();
     private int bytes;
 
     /** Adds a cell; false if that has to wait for the next answer. */
@@ -212,7 +212,7 @@ final class RepairServer implements Handler {
       if (cell.isEmpty()) {
         return true;
       }
-      int more = Values.OVERHEAD_BYTES + key.bytes().length + cell.get().value().length;
+      int more = KeyValueConverter.OVERHEAD_BYTES + key.bytes().length + cell.get().value().length;
       if (more > maxPayloadBytes.getAsInt()) {
         leftOut.tell(key, cell.get().value().length + " bytes are more than a message carries");
         return true;

@@ -3,7 +3,7 @@ package io.quorate.replication.replica;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.remote.RequestTimeouts;
 import io.quorate.core.remote.Result;
 import java.time.Duration;
@@ -35,7 +35,7 @@ final class Transfer {
   /** The time in which a peer that has just started opens its stores. */
   private static final long OPENING_NANOS = 5_000_000_000L;
 
-  private final Exchanges.Tools tools;
+  private final RepairExchangeGroup.Tools tools;
   private final CellTable table;
   private final CatchUp catchUp;
   private final RequestTimeouts timeouts;
@@ -66,7 +66,7 @@ final class Transfer {
   private final Set<NodeId> asking = new TreeSet<>();
 
   Transfer(
-      Exchanges.Tools tools,
+      RepairExchangeGroup.Tools tools,
       CatchUp catchUp,
       Pace pace,
       Consumer<RepairExchange.Result> exchanged,
@@ -109,7 +109,7 @@ final class Transfer {
                   if (failure == null) {
                     silent.remove(peer);
                   } else {
-                    silent.put(peer, String.valueOf(Failures.cause(failure).getMessage()));
+                    silent.put(peer, String.valueOf(FailureInspector.cause(failure).getMessage()));
                   }
                 });
       }
@@ -185,7 +185,7 @@ final class Transfer {
         .whenCompleteAsync(
             (answer, failure) -> {
               if (failure != null) {
-                unanswered(peer, Failures.cause(failure));
+                unanswered(peer, FailureInspector.cause(failure));
                 heard.completeExceptionally(failure);
                 return;
               }
@@ -273,7 +273,7 @@ final class Transfer {
   }
 
   private CompletableFuture<Void> compare(NodeId peer, RepairMessage.Shared shared) {
-    Exchanges exchanges = new Exchanges(tools, peer, pace, catchUp.isOldCopy());
+    RepairExchangeGroup exchanges = new RepairExchangeGroup(tools, peer, pace, catchUp.isOldCopy());
     // A source with a full disk must not keep this replica from receiving its keys.
     return (catchUp.isOldCopy() ? exchanges : exchanges.pushingIfPossible())
         .run(setsWith(peer, shared), shared.standing())

@@ -5,8 +5,8 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.Futures;
-import io.quorate.core.callback.Steps;
+import io.quorate.core.callback.AsyncStepLoops;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.Tag;
 import io.quorate.replication.local.Key;
@@ -55,7 +55,7 @@ public abstract class KeyRecovery<K, V> implements Recoverable {
   }
 
   /** A scan of the store; if {@code complete}, it must find the writes of all nodes. */
-  protected abstract CompletableFuture<Scan> scan(boolean complete);
+  protected abstract CompletableFuture<KeyValueScan> scan(boolean complete);
 
   /** Writes a backup, and passes each node whose writes it could not read to {@code unread}. */
   protected abstract CompletableFuture<Long> save(OutputStream out, Consumer<NodeId> unread);
@@ -93,23 +93,24 @@ public abstract class KeyRecovery<K, V> implements Recoverable {
 
   @Override
   public CompletableFuture<Long> count(Report arguments) {
-    return scan(false).thenCompose(Scan::count);
+    return scan(false).thenCompose(KeyValueScan::count);
   }
 
   @Override
   public CompletableFuture<Comparison> compare(InputStream in, Report arguments) {
     AtomicReference<Comparison> sum = new AtomicReference<>(Comparison.NONE);
-    return Steps.repeat(executor, new Backup.Reader(in), reader -> compareSome(reader, sum))
+    return AsyncStepLoops.repeat(
+            executor, new KeyValueBackupFormat.Reader(in), reader -> compareSome(reader, sum))
         .thenApply(done -> sum.get());
   }
 
-  private CompletableFuture<Optional<Backup.Reader>> compareSome(
-      Backup.Reader reader, AtomicReference<Comparison> sum) throws IOException {
+  private CompletableFuture<Optional<KeyValueBackupFormat.Reader>> compareSome(
+      KeyValueBackupFormat.Reader reader, AtomicReference<Comparison> sum) throws IOException {
     List<CompletableFuture<?>> reads = new ArrayList<>();
     for (long bytes = 0; reads.size() < ITEMS_AT_ONCE && bytes < BYTES_AT_ONCE; ) {
-      Backup.Item item = reader.next();
+      KeyValueBackupFormat.Item item = reader.next();
       if (item == null) {
-        return Futures.all(reads).thenApply(done -> Optional.empty());
+        return FutureCombinators.all(reads).thenApply(done -> Optional.empty());
       }
       bytes += item.value().length;
       reads.add(
@@ -118,10 +119,10 @@ public abstract class KeyRecovery<K, V> implements Recoverable {
                   present -> sum.accumulateAndGet(comparisonOf(item, present), Comparison::plus),
                   executor));
     }
-    return Futures.all(reads).thenApply(done -> Optional.of(reader));
+    return FutureCombinators.all(reads).thenApply(done -> Optional.of(reader));
   }
 
-  private Comparison comparisonOf(Backup.Item saved, Optional<V> present) {
+  private Comparison comparisonOf(KeyValueBackupFormat.Item saved, Optional<V> present) {
     if (present.isEmpty()) {
       return Comparison.ofAbsent(saved.expiryMillis() != 0);
     }
@@ -137,23 +138,24 @@ public abstract class KeyRecovery<K, V> implements Recoverable {
   }
 
   /** Completes once no node has a selected key. */
-  private CompletableFuture<?> deleteAll(Predicate<Page.Found> selected, Predicate<Key> isRecent) {
+  private CompletableFuture<?> deleteAll(
+      Predicate<KeyScanPage.Found> selected, Predicate<Key> isRecent) {
     return scan(true)
         .thenCompose(
             scan ->
                 scan.forEachPage(
                     executor,
                     page ->
-                        Steps.each(
+                        AsyncStepLoops.each(
                             executor,
-                            Steps.batches(
+                            AsyncStepLoops.batches(
                                 scan.present(page).stream()
                                     .filter(selected)
-                                    .map(Page.Found::key)
+                                    .map(KeyScanPage.Found::key)
                                     .toList(),
                                 ITEMS_AT_ONCE),
                             batch ->
-                                Futures.each(
+                                FutureCombinators.each(
                                     batch,
                                     key -> delete(keys.decode(key.bytes()), isRecent.test(key))))))
         .thenCompose(deleted -> scan(true));
@@ -170,7 +172,7 @@ public abstract class KeyRecovery<K, V> implements Recoverable {
    * memory does not grow with the store.
    */
   private final class Replacement {
-    private final Scan scan;
+    private final KeyValueScan scan;
 
     /** Restored versions have at least this time. */
     private final long sinceTime;
@@ -178,7 +180,7 @@ public abstract class KeyRecovery<K, V> implements Recoverable {
     /** The versions that had that time before the restore. */
     private final Map<Key, Tag> recent = new ConcurrentSkipListMap<>();
 
-    Replacement(Scan scan) {
+    Replacement(KeyValueScan scan) {
       this.scan = scan;
       this.sinceTime = Tag.timeOf(scan.wallMillis() + 1);
     }
@@ -192,7 +194,7 @@ public abstract class KeyRecovery<K, V> implements Recoverable {
                   deleteAll(this::isObsolete, recent::containsKey).thenApply(deleted -> count));
     }
 
-    private CompletableFuture<Void> noteRecent(Page page) {
+    private CompletableFuture<Void> noteRecent(KeyScanPage page) {
       page.found().stream()
           .filter(found -> found.cell().tag().time() >= sinceTime)
           .forEach(found -> recent.put(found.key(), found.cell().tag()));
@@ -215,7 +217,7 @@ public abstract class KeyRecovery<K, V> implements Recoverable {
               });
     }
 
-    private boolean isObsolete(Page.Found found) {
+    private boolean isObsolete(KeyScanPage.Found found) {
       Tag tag = found.cell().tag();
       return tag.time() < sinceTime || tag.equals(recent.get(found.key()));
     }

@@ -3,7 +3,7 @@ package io.quorate.replication.scan;
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
-import io.quorate.core.admin.keys.KeyActions;
+import io.quorate.core.admin.keys.KeyActionHandler;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.Tag;
 import io.quorate.replication.local.Key;
@@ -18,7 +18,7 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
 /** The actions and the backup of a {@link KeyValue} store, for operators. */
-public abstract class KeyValueActions<K, V> extends KeyActions<K, V> {
+public abstract class KeyValueActions<K, V> extends KeyActionHandler<K, V> {
   private final KeyValue<K, V> store;
 
   private final Codec<K> keys;
@@ -39,7 +39,7 @@ public abstract class KeyValueActions<K, V> extends KeyActions<K, V> {
     return Optional.of(
         new KeyRecovery<K, V>(callbacks, keys, values) {
           @Override
-          protected CompletableFuture<Scan> scan(boolean complete) {
+          protected CompletableFuture<KeyValueScan> scan(boolean complete) {
             return KeyValueActions.this.scan(complete);
           }
 
@@ -67,7 +67,7 @@ public abstract class KeyValueActions<K, V> extends KeyActions<K, V> {
   }
 
   /** See {@link KeyRecovery#scan}. */
-  protected abstract CompletableFuture<Scan> scan(boolean complete);
+  protected abstract CompletableFuture<KeyValueScan> scan(boolean complete);
 
   /** See {@link KeyRecovery#overwrite}. */
   protected abstract CompletableFuture<Tag> overwrite(

@@ -1,7 +1,7 @@
 package io.quorate.replication.training;
 
 import io.quorate.core.Environment;
-import io.quorate.core.argument.Bounds;
+import io.quorate.core.argument.ArgumentBounds;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.training.core.JobDescription;
@@ -84,7 +84,7 @@ public final class MasterBuilder {
    * @throws IllegalArgumentException if the term is negative
    */
   public MasterBuilder term(long term) {
-    Bounds.requireAtLeast("term", term, 0);
+    ArgumentBounds.requireAtLeast("term", term, 0);
     this.term = term;
     return this;
   }
@@ -96,7 +96,7 @@ public final class MasterBuilder {
    * @throws IllegalArgumentException if {@code steps} is less than 1
    */
   public MasterBuilder steps(long steps) {
-    Bounds.requireAtLeast("steps", steps, 1);
+    ArgumentBounds.requireAtLeast("steps", steps, 1);
     this.steps = steps;
     this.epochs = 0;
     return this;
@@ -110,7 +110,7 @@ public final class MasterBuilder {
    * @since 0.2.0
    */
   public MasterBuilder epochs(int epochs) {
-    Bounds.requireAtLeast("epochs", epochs, 1);
+    ArgumentBounds.requireAtLeast("epochs", epochs, 1);
     this.epochs = epochs;
     return this;
   }
@@ -125,7 +125,7 @@ public final class MasterBuilder {
    * @since 0.2.0
    */
   public MasterBuilder run(long number) {
-    Bounds.requireAtLeast("run", number, 1);
+    ArgumentBounds.requireAtLeast("run", number, 1);
     this.run = number;
     this.lastRun = number;
     return this;
@@ -140,8 +140,8 @@ public final class MasterBuilder {
    * @since 0.2.0
    */
   public MasterBuilder run(LocalDate day, int repetition) {
-    Bounds.requireRange("year", Objects.requireNonNull(day, "day").getYear(), 1, 9999);
-    Bounds.requireRange("repetition", repetition, 0, MAX_REPETITION);
+    ArgumentBounds.requireRange("year", Objects.requireNonNull(day, "day").getYear(), 1, 9999);
+    ArgumentBounds.requireRange("repetition", repetition, 0, MAX_REPETITION);
     long first = (day.getYear() * 10_000L + day.getMonthValue() * 100L + day.getDayOfMonth()) * 100;
     this.run = first + repetition;
     this.lastRun = first + MAX_REPETITION;
@@ -188,7 +188,7 @@ public final class MasterBuilder {
    * @throws IllegalArgumentException if {@code steps} is less than 1
    */
   public MasterBuilder modelEvery(int steps) {
-    Bounds.requireAtLeast("modelEvery", steps, 1);
+    ArgumentBounds.requireAtLeast("modelEvery", steps, 1);
     this.modelEvery = steps;
     return this;
   }
@@ -212,7 +212,7 @@ public final class MasterBuilder {
    * @throws IllegalArgumentException if {@code bytes} is less than 1
    */
   public MasterBuilder bufferBytes(long bytes) {
-    Bounds.requireAtLeast("bufferBytes", bytes, 1);
+    ArgumentBounds.requireAtLeast("bufferBytes", bytes, 1);
     this.bufferBytes = bytes;
     return this;
   }

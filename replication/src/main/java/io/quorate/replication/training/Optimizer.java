@@ -1,12 +1,12 @@
 package io.quorate.replication.training;
 
 import io.quorate.replication.training.optimizer.Adam;
-import io.quorate.replication.training.optimizer.Clipped;
+import io.quorate.replication.training.optimizer.NormClippingOptimizer;
 import io.quorate.replication.training.optimizer.DecayingAdam;
-import io.quorate.replication.training.optimizer.Grouped;
+import io.quorate.replication.training.optimizer.ParameterGroupOptimizer;
 import io.quorate.replication.training.optimizer.Momentum;
 import io.quorate.replication.training.optimizer.Nesterov;
-import io.quorate.replication.training.optimizer.Scheduled;
+import io.quorate.replication.training.optimizer.ScheduledRateOptimizer;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.DoubleFunction;
@@ -109,7 +109,7 @@ public interface Optimizer {
    * @throws IllegalArgumentException if a group matches no tensor
    */
   static Optimizer grouped(ParameterLayout layout, Optimizer others, ParameterGroup... groups) {
-    return Grouped.of(layout, others, List.of(groups));
+    return ParameterGroupOptimizer.of(layout, others, List.of(groups));
   }
 
   /**
@@ -119,7 +119,7 @@ public interface Optimizer {
    * @throws IllegalArgumentException if {@code maxNorm} is not finite and above 0
    */
   default Optimizer clipped(double maxNorm) {
-    return new Clipped(this, maxNorm);
+    return new NormClippingOptimizer(this, maxNorm);
   }
 
   /**
@@ -152,6 +152,6 @@ public interface Optimizer {
    *     for one rate as for another
    */
   static Optimizer scheduled(RateSchedule schedule, DoubleFunction<Optimizer> optimizer) {
-    return new Scheduled(schedule, optimizer);
+    return new ScheduledRateOptimizer(schedule, optimizer);
   }
 }

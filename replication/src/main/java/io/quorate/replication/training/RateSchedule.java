@@ -1,6 +1,6 @@
 package io.quorate.replication.training;
 
-import io.quorate.replication.training.optimizer.Schedules;
+import io.quorate.replication.training.optimizer.BuiltInRateSchedules;
 
 /**
  * The learning rate of each step, for {@link Optimizer#scheduled}. A pure function of the step, so
@@ -24,7 +24,7 @@ public interface RateSchedule {
    * @throws IllegalArgumentException if {@code rate} is not finite and above 0
    */
   static RateSchedule constant(double rate) {
-    return new Schedules.Constant(rate);
+    return new BuiltInRateSchedules.Constant(rate);
   }
 
   /**
@@ -39,7 +39,7 @@ public interface RateSchedule {
    *     5</a>
    */
   static RateSchedule cosine(double first, double last, long steps) {
-    return new Schedules.Cosine(first, last, steps);
+    return new BuiltInRateSchedules.Cosine(first, last, steps);
   }
 
   /**
@@ -52,7 +52,7 @@ public interface RateSchedule {
    * @throws IllegalArgumentException if an argument is out of its range
    */
   static RateSchedule staircase(double first, double factor, long steps) {
-    return new Schedules.Staircase(first, factor, steps);
+    return new BuiltInRateSchedules.Staircase(first, factor, steps);
   }
 
   /**
@@ -64,6 +64,6 @@ public interface RateSchedule {
    * @see <a href="https://arxiv.org/abs/1706.02677">Goyal et al. 2017, section 2.2</a>
    */
   default RateSchedule afterWarmUp(long steps) {
-    return new Schedules.WarmUp(steps, this);
+    return new BuiltInRateSchedules.WarmUp(steps, this);
   }
 }

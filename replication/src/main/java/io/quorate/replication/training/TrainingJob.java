@@ -1,14 +1,14 @@
 package io.quorate.replication.training;
 
-import static io.quorate.replication.calls.Values.required;
+import static io.quorate.replication.calls.KeyValueConverter.required;
 
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.replication.checkpoint.CheckpointStore;
-import io.quorate.replication.cluster.JobStores;
+import io.quorate.replication.cluster.JobStoreRegistry;
 import io.quorate.replication.training.node.JobDriver;
 import io.quorate.replication.training.node.JobFactory;
 import java.util.Optional;
@@ -72,7 +72,7 @@ public final class TrainingJob implements Lifecycle {
       ClusterNode cluster, TrainingOptions options, MasterBuilder master, WorkerBuilder<?> worker) {
     String name = required("options", options).job();
     CheckpointStore store =
-        JobStores.of(required("cluster", cluster).environment())
+        JobStoreRegistry.of(required("cluster", cluster).environment())
             .named(name)
             .filter(open -> open.placement().followsCluster())
             .map(open -> (CheckpointStore) open.store())
@@ -119,7 +119,7 @@ public final class TrainingJob implements Lifecycle {
    * @since 0.2.0
    */
   public CompletableFuture<TrainingModel> model() {
-    return Reply.of(environment, results.model.get());
+    return ReplyFuture.of(environment, results.model.get());
   }
 
   /**
@@ -128,7 +128,7 @@ public final class TrainingJob implements Lifecycle {
    * report, with its {@link TrainingReport#saveFailure}.
    */
   public CompletableFuture<Optional<TrainingReport>> report() {
-    return Reply.of(environment, results.report.get());
+    return ReplyFuture.of(environment, results.report.get());
   }
 
   /**
@@ -141,7 +141,7 @@ public final class TrainingJob implements Lifecycle {
    * @since 0.2.0
    */
   public <B> CompletableFuture<BatchSource<B>> batches(BatchSource<B> own) {
-    return Reply.of(environment, results.batches.of(required("own", own)));
+    return ReplyFuture.of(environment, results.batches.of(required("own", own)));
   }
 
   /**
@@ -150,7 +150,7 @@ public final class TrainingJob implements Lifecycle {
    */
   @Override
   public CompletableFuture<Void> ready() {
-    return Reply.of(environment, part.ready());
+    return ReplyFuture.of(environment, part.ready());
   }
 
   /**
@@ -160,7 +160,7 @@ public final class TrainingJob implements Lifecycle {
    */
   @Override
   public CompletableFuture<Void> ended() {
-    return Reply.ofEnd(environment, part.ended());
+    return ReplyFuture.ofEnd(environment, part.ended());
   }
 
   /**

@@ -2,7 +2,7 @@ package io.quorate.replication.training;
 
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
-import io.quorate.replication.training.node.StateShards;
+import io.quorate.replication.training.node.StateShardCodec;
 import java.util.Collections;
 import java.util.Map;
 import java.util.Objects;
@@ -48,9 +48,10 @@ public final class TrainingModel {
   public static CompletableFuture<Optional<TrainingModel>> newest(
       CheckpointStore checkpoints, String job) {
     Objects.requireNonNull(job, "job");
-    return StateShards.newestOf(checkpoints, job)
+    return StateShardCodec.newestOf(checkpoints, job)
         .thenApply(
-            found -> found.filter(info -> StateShards.jobOf(info).filter(job::equals).isPresent()))
+            found ->
+                found.filter(info -> StateShardCodec.jobOf(info).filter(job::equals).isPresent()))
         .thenCompose(found -> read(checkpoints, found));
   }
 
@@ -69,7 +70,7 @@ public final class TrainingModel {
    */
   public static CompletableFuture<TrainingModel> read(
       CheckpointStore checkpoints, CheckpointInfo checkpoint) {
-    Optional<String> name = StateShards.modelOf(checkpoint);
+    Optional<String> name = StateShardCodec.modelOf(checkpoint);
     if (name.isEmpty()) {
       return CompletableFuture.failedFuture(
           new TrainingException(
@@ -78,9 +79,9 @@ public final class TrainingModel {
                   + " does not belong to a training job: "
                   + checkpoint.metadata()));
     }
-    return StateShards.vector(checkpoints, checkpoint, StateShards.PARAMETERS)
+    return StateShardCodec.vector(checkpoints, checkpoint, StateShardCodec.PARAMETERS)
         .thenCombine(
-            StateShards.lineageOf(checkpoints, checkpoint),
+            StateShardCodec.lineageOf(checkpoints, checkpoint),
             (values, lineage) ->
                 new TrainingModel(name.get(), checkpoint.step(), values, lineage.entries()));
   }

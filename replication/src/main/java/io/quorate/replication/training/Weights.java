@@ -83,7 +83,7 @@ public final class Weights {
    * @throws IOException if a file is missing, is damaged or has another format; names the file
    */
   public static Weights read(Path file) throws IOException {
-    return WeightFiles.read(file);
+    return WeightFileReader.read(file);
   }
 
   static Weights join(List<Weights> parts) {

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.core.flow.Window;
+import io.quorate.core.flow.CongestionWindow;
 import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.remote.RequestTimeouts;
 import io.quorate.core.sim.Simulation;
@@ -36,8 +36,9 @@ class PipelineTest {
   private final PeerChannel channel = PeerChannel.open(sender, "bulk", loop, Handler.NONE);
   private final RequestTimeouts timeouts =
       new RequestTimeouts(sender.clock(), Duration.ofSeconds(10));
-  private final Window window = Window.of(sender);
-  private final Pipeline pipeline = new Pipeline(channel, timeouts, receiver.self(), window, loop);
+  private final CongestionWindow window = CongestionWindow.of(sender);
+  private final BulkTransferPipeline pipeline =
+      new BulkTransferPipeline(channel, timeouts, receiver.self(), window, loop);
   private final List<CompletableFuture<byte[]>> answers = new ArrayList<>();
 
   /** The requests that wait for the receiver's disk. */

@@ -15,7 +15,7 @@ import io.quorate.core.sim.Simulation;
 import io.quorate.core.storage.StorageException;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.JobDescription;
-import io.quorate.replication.training.node.StateShards;
+import io.quorate.replication.training.node.StateShardCodec;
 import java.io.ByteArrayOutputStream;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -970,8 +970,8 @@ class CheckpointArchiveTest {
         simulation.await(trainer.whenArchived(), PATIENCE);
 
         CheckpointInfo found =
-            simulation.await(StateShards.newestOf(reader, "first"), PATIENCE).orElseThrow();
-        assertThat(StateShards.jobOf(found)).contains("first");
+            simulation.await(StateShardCodec.newestOf(reader, "first"), PATIENCE).orElseThrow();
+        assertThat(StateShardCodec.jobOf(found)).contains("first");
         assertThat(found.step()).isEqualTo(step);
 
         filesOf(readerNode).writeChunk(found.id(), "w", 0, new byte[] {99});
@@ -982,7 +982,8 @@ class CheckpointArchiveTest {
 
       // The newest checkpoint belongs to no job.
       simulation.await(trainer.save(9, Map.of(), shards, SaveProgress.NONE), PATIENCE);
-      assertThat(simulation.await(StateShards.newestOf(trainer, "first"), PATIENCE).get().step())
+      assertThat(
+              simulation.await(StateShardCodec.newestOf(trainer, "first"), PATIENCE).get().step())
           .isEqualTo(2);
     }
   }
@@ -1065,8 +1066,8 @@ class CheckpointArchiveTest {
       Environment environment = trainer.environment();
       EventLoop loop = environment.eventLoop("checkpoints");
       Scope scope = new Scope(loop, environment.clock(), "other");
-      Archiver archiver =
-          new Archiver(
+      ArchiveScheduler archiver =
+          new ArchiveScheduler(
               environment, CheckpointOptions.in("other"), scope, archive, filesOf(trainer));
       List<CheckpointInfo> archived = new ArrayList<>();
       SaveProgress progress =

@@ -59,7 +59,7 @@ class UsableCheckpointsTest {
   }
 
   private Optional<CheckpointInfo> usable(boolean readOnly) {
-    Newest.Here here = new Newest(files, readOnly).find();
+    NewestCheckpointFinder.Here here = new NewestCheckpointFinder(files, readOnly).find();
     return here.requireUsable("c", here.good());
   }
 

@@ -96,7 +96,7 @@ class IncarnationTest {
   @Test
   void a_witness_of_version_1_is_read_and_a_damaged_one_marks_a_copy() {
     storage.createDirectories("store");
-    Witness witness = new Witness(storage, "store");
+    RestoredDirectoryDetector witness = new RestoredDirectoryDetector(storage, "store");
     String withoutMarks = "0100" + "e2c3efa5";
     String withMissingMark = "0101" + "066d61726b2d31" + "ff".repeat(16) + "acea1e3d";
 

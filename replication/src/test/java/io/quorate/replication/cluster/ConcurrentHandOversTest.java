@@ -44,12 +44,13 @@ class ConcurrentHandOversTest {
         .allSatisfy(handoff -> assertThat(handoff).isCompletedWithValue(finished));
   }
 
-  private void open(NodeId node, Consumer<HandOver> use) {
+  private void open(NodeId node, Consumer<DecommissionProtocol> use) {
     Environment environment = simulation.environment(node);
     EventLoop loop = environment.eventLoop("store");
     loop.execute(
         () ->
             use.accept(
-                new HandOver(environment, "store", loop, nodes -> CompletableFuture.allOf())));
+                new DecommissionProtocol(
+                    environment, "store", loop, nodes -> CompletableFuture.allOf())));
   }
 }

@@ -28,11 +28,11 @@ class SortedTableTest {
       IntStream rows = IntStream.range(file * ROWS / files, (file + 1) * ROWS / files);
       folder.with("part-" + file, rows.mapToObj(line).collect(Collectors.joining("\n")));
     }
-    return new ExampleFiles<>(folder, format).count(0);
+    return new ExampleFileOpener<>(folder, format).count(0);
   }
 
   private int places(ExampleIndex index) {
-    return OPTIONS.shards() * Interleaving.strands(index, OPTIONS, warnings::add);
+    return OPTIONS.shards() * InterleavePlanner.strands(index, OPTIONS, warnings::add);
   }
 
   @ParameterizedTest

@@ -1,7 +1,7 @@
 package io.quorate.replication.eventual;
 
 import io.quorate.core.OperationException;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
@@ -156,7 +156,7 @@ public final class MergingCampaign {
         .update("k" + key, (count, actor) -> whim(count.add(actor, 1)))
         .whenComplete(
             (count, failure) -> {
-              Throwable cause = failure == null ? null : Failures.cause(failure);
+              Throwable cause = failure == null ? null : FailureInspector.cause(failure);
               if (cause == null) {
                 unknown[key]--;
                 acknowledged[key]++;

@@ -172,9 +172,9 @@ class MergingDeletionTest {
   @Test
   void a_value_behind_a_deletion_has_a_header_and_others_have_none() {
     byte[] value = {1, 2, 3};
-    byte[] plain = new Content(0, value).stored();
-    byte[] behind = new Content(0x1234, value).stored();
-    byte[] alike = new Content(0, behind).stored();
+    byte[] plain = new MergeableContent(0, value).stored();
+    byte[] behind = new MergeableContent(0x1234, value).stored();
+    byte[] alike = new MergeableContent(0, behind).stored();
 
     assertThat(plain).isEqualTo(value);
     assertThat(HexFormat.of().formatHex(behind))
@@ -185,7 +185,7 @@ class MergingDeletionTest {
     assertThat(read(alike).value()).isEqualTo(behind);
   }
 
-  private static Content read(byte[] stored) {
-    return Content.of(Cell.value(Tag.NONE, 0, stored));
+  private static MergeableContent read(byte[] stored) {
+    return MergeableContent.of(Cell.value(Tag.NONE, 0, stored));
   }
 }

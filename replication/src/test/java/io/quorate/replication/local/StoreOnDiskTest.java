@@ -293,7 +293,10 @@ class StoreOnDiskTest extends LocalStoreConformance {
   void the_bytes_of_version_1_never_change() {
     RunFile run = new RunFile("run-0123456789abcdef", 300, 7);
     SavedIndex saved =
-        new SavedIndex(new IndexFiles.Position(1, 2, 3), new Totals(4, 5, 6), List.of(run));
+        new SavedIndex(
+            new LogIndexPersistence.Position(1, 2, 3),
+            new LogIndexStatistics(4, 5, 6),
+            List.of(run));
     byte[] bytes = saved.toBytes();
 
     assertThat(HexFormat.of().formatHex(Arrays.copyOf(bytes, bytes.length - 4)))
@@ -311,7 +314,8 @@ class StoreOnDiskTest extends LocalStoreConformance {
                 + "ac02"
                 + "00000007");
     ByteWriter place = new ByteWriter();
-    Place.CODEC.write(place, new Place(true, new Tag(1, NODE, 2), 0, 3, 300, 5, 6));
+    LogRecordLocation.CODEC.write(
+        place, new LogRecordLocation(true, new Tag(1, NODE, 2), 0, 3, 300, 5, 6));
     assertThat(HexFormat.of().formatHex(place.toByteArray()))
         .isEqualTo(
             "01"

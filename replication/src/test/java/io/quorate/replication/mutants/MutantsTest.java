@@ -182,7 +182,7 @@ class MutantsTest {
             ON_DISK + "no_read_returns_an_older_value_than_was_there_when_it_began"),
         new Bug(
             "an index on disk loses the order of writes",
-            "local/Place",
+            "local/LogRecordLocation",
             "        entry.sequence);",
             "        0);",
             "quorum.KeysOnDiskTest#"
@@ -318,10 +318,10 @@ class MutantsTest {
             "quorum.OldCopyTest#what_was_deleted_since_does_not_come_back_with_it"),
         new Bug(
             "a disk that was absent brings back what was deleted",
-            "replica/FirstContact",
+            "replica/StaleDiskDetector",
             "standing.floor() > newestTime",
             "false",
-            "replica.FirstContactTest#a_floor_above_all_versions_on_the_disk_marks_an_old_copy"),
+            "replica.StaleDiskDetectorTest#a_floor_above_all_versions_on_the_disk_marks_an_old_copy"),
         new Bug(
             "a directory returns unnoticed after another one",
             "replica/GenerationExchange",
@@ -330,21 +330,21 @@ class MutantsTest {
             "quorum.ReturningDirectoryTest#deleted_keys_stay_deleted_if_the_keys_are_spread"),
         new Bug(
             "a count believes fewer than a read quorum",
-            "quorum/core/Answers",
+            "quorum/core/KeyRangeAnswerSet",
             "answered < sizes.read(set.size())",
             "answered < 1",
             "quorum.QuorumCampaign",
             "a visit missed"),
         new Bug(
             "a scan during a move asks the old replicas alone",
-            "quorum/core/Answers",
+            "quorum/core/KeyRangeAnswerSet",
             "Stream.concat(Stream.of(state.current()), state.next().stream())",
             "Stream.of(state.current())",
-            "quorum.core.AnswersTest#"
+            "quorum.core.KeyRangeAnswerSetTest#"
                 + "while_keys_move_a_quorum_of_the_next_replicas_is_needed_too"),
         new Bug(
             "opening a directory sweeps the save under way",
-            "checkpoint/SaveLocks",
+            "checkpoint/CheckpointLockTable",
             "      log.info(\"unfinished checkpoint kept directory={} reason={}\", directory, "
                 + "e.getMessage());\n      return false;",
             "      return true;",
@@ -359,26 +359,26 @@ class MutantsTest {
                 + "a_value_that_one_node_cannot_read_stays_out_and_all_others_arrive"),
         new Bug(
             "a node that was cut off never hears of new members",
-            "eventual/AgreedMembers",
+            "eventual/MemberListExchange",
             "loop.schedule(ROUND_NANOS, this::round);",
             "",
             "eventual.EventualMembersTest#a_node_that_was_cut_off_hears_of_the_new_members"),
         new Bug(
             "of two lists of members the last to arrive wins",
-            "eventual/AgreedMembers",
+            "eventual/MemberListExchange",
             "its.listing().tag().compareTo(newest.tag()) > 0",
             "!its.listing().tag().equals(newest.tag())",
             "eventual.EventualMembersTest#"
                 + "who_was_down_or_starts_with_the_members_of_before_hears_of_the_new_ones"),
         new Bug(
             "a backup ends with its first page",
-            "scan/Scan",
+            "scan/KeyValueScan",
             "if (page.nextLeaf() < MerkleTree.LEAVES) {",
             "if (false) {",
             "quorum.WholeStoreTest#a_visit_holds_the_values_of_few_keys_at_a_time"),
         new Bug(
             "hints for who has left are thrown away",
-            "quorum/node/Hints",
+            "quorum/node/HintSender",
             "      owners.forEach(owner -> hintLog.keep(owner, key, cell));\n",
             "",
             CHANGE + "p18_a_hint_for_a_node_that_has_left_goes_to_those_that_came"));

@@ -25,7 +25,7 @@ class ParameterMutantsTest {
     return Stream.of(
         bug(
             "an update is applied twice",
-            "rows.Slot",
+            "rows.RowSlot",
             "    if (at < clocks[shard]) {",
             "    if (false) {",
             "was used"),
@@ -37,19 +37,19 @@ class ParameterMutantsTest {
             "was used"),
         bug(
             "gradients that wait are lost in a move",
-            "rows.Slot",
+            "rows.RowSlot",
             "    waiting.putAll(taken);\n",
             "",
             "not done after"),
         bug(
             "a stale version is served: changes do not reach the cache",
-            "rows.RowReads",
+            "rows.SlotRowReader",
             "      if (!same) {",
             "      if (false) {",
             "was served as"),
         bug(
             "a lookup mixes two versions",
-            "node.VersionReader",
+            "node.RowVersionReader",
             "    late.forEach(row -> cache.remove((int) row[0], row[1]));\n",
             "",
             "was served as"),
@@ -61,7 +61,7 @@ class ParameterMutantsTest {
             "was used"),
         bug(
             "the checkpoint exists before its rows do",
-            "node.JointCheckpoints",
+            "node.JointCheckpointStore",
             "    return leader\n        .cut(cut)\n",
             "    leader.cut(cut);\n    return CompletableFuture.<Void>completedFuture(null)\n",
             "rows did not come in time"),
@@ -73,14 +73,14 @@ class ParameterMutantsTest {
             "rows_beyond_the_bound_on_staleness_must_wait"),
         bug(
             "a copy counts that others have gone on without",
-            "core.LeaderCore",
+            "core.SlotLeaderCore",
             "status.complete().get(slot) && gained[slot] <= status.epoch()",
             "status.complete().get(slot)",
             "a_copy_from_before_its_node_became_an_owner_does_not_count"),
         bug(
             "state is cut at another moment than values",
-            "rows.SlotRows",
-            "    boolean kept = former == null || former.get(key) != KeyIndex.ABSENT;",
+            "rows.VersionedSlotTable",
+            "    boolean kept = former == null || former.get(key) != RowKeyIndex.ABSENT;",
             "    boolean kept = true;",
             "was served as"));
   }
@@ -107,7 +107,7 @@ class ParameterMutantsTest {
 
   @Test
   void the_unchanged_sources_pass_what_finds_the_bugs() {
-    Mutant none = bug("none", "rows.Slot", "final class Slot {", "final class Slot {", "");
+    Mutant none = bug("none", "rows.RowSlot", "final class RowSlot {", "final class RowSlot {", "");
 
     assertThat(lab(none).firstFailureOf(ParameterCampaign.class, "run", Scale.of(2, 30))).isEmpty();
   }

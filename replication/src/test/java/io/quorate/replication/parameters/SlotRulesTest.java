@@ -4,13 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.storage.Storage;
-import io.quorate.replication.parameters.core.Answer;
 import io.quorate.replication.parameters.core.CutId;
-import io.quorate.replication.parameters.core.Job;
-import io.quorate.replication.parameters.core.LeaderCore;
-import io.quorate.replication.parameters.core.Plan;
-import io.quorate.replication.parameters.core.Question;
-import io.quorate.replication.parameters.core.Status;
+import io.quorate.replication.parameters.core.ParameterJobSettings;
+import io.quorate.replication.parameters.core.ParameterRequest;
+import io.quorate.replication.parameters.core.ParameterResponse;
+import io.quorate.replication.parameters.core.RowServerStatus;
+import io.quorate.replication.parameters.core.SlotAssignmentPlan;
+import io.quorate.replication.parameters.core.SlotLeaderCore;
 import io.quorate.replication.parameters.rows.RowServer;
 import io.quorate.replication.training.Speculation;
 import io.quorate.replication.training.SyncPolicy;
@@ -27,14 +27,14 @@ class SlotRulesTest {
   private static final NodeId SECOND = NodeId.of("second");
   private static final long NOW_NANOS = 1_000_000_000;
 
-  private final Job job =
-      new Job(
+  private final ParameterJobSettings job =
+      new ParameterJobSettings(
           TrainingOptions.of("job", "m", 1, 1)
               .withSpeculation(Speculation.none())
               .withSync(new SyncPolicy.BoundedStaleness(1)),
           List.of(ParameterTable.of("t", 1)),
           2);
-  private final LeaderCore leader = new LeaderCore(1, 0, job, 2, 1, 10, NOW_NANOS);
+  private final SlotLeaderCore leader = new SlotLeaderCore(1, 0, job, 2, 1, 10, NOW_NANOS);
   private final RowServer server =
       new RowServer(
           job, Storage.inMemory(), "rows", 1 << 20, Runnable::run, Runnable::run, () -> {});
@@ -50,28 +50,29 @@ class SlotRulesTest {
 
   @Test
   void rows_beyond_the_bound_on_staleness_must_wait() {
-    assertThat(fetch(1)).isInstanceOf(Answer.Values.class);
-    assertThat(fetch(2)).isInstanceOf(Answer.Later.class);
+    assertThat(fetch(1)).isInstanceOf(ParameterResponse.Values.class);
+    assertThat(fetch(2)).isInstanceOf(ParameterResponse.Later.class);
   }
 
-  private Answer fetch(long step) {
-    return server.answer(new Question.Fetch(leader.term(), step, 0, new long[] {7}), FIRST);
+  private ParameterResponse fetch(long step) {
+    return server.answer(new ParameterRequest.Fetch(leader.term(), step, 0, new long[] {7}), FIRST);
   }
 
   @Test
   void a_copy_from_before_its_node_became_an_owner_does_not_count() {
-    Plan plan = reportCopy(0, 0);
+    SlotAssignmentPlan plan = reportCopy(0, 0);
     long epoch = plan.owners().orElseThrow().epoch();
 
     assertThat(reportCopy(plan.ticket(), epoch - 1).settled()).isFalse();
     assertThat(reportCopy(plan.ticket(), epoch).settled()).isTrue();
   }
 
-  private Plan reportCopy(long ticket, long epoch) {
+  private SlotAssignmentPlan reportCopy(long ticket, long epoch) {
     BitSet slots = server.status().complete();
     return leader.hello(
         SECOND,
-        new Status(true, false, leader.term(), ticket, epoch, slots, new TreeMap<>(), new byte[0]),
+        new RowServerStatus(
+            true, false, leader.term(), ticket, epoch, slots, new TreeMap<>(), new byte[0]),
         NOW_NANOS);
   }
 }

@@ -14,7 +14,7 @@ import io.quorate.replication.Tag;
 import io.quorate.replication.Versioned;
 import io.quorate.replication.disk.DiskCopy;
 import io.quorate.replication.local.LocalOptions;
-import io.quorate.replication.scan.Backup;
+import io.quorate.replication.scan.KeyValueBackupFormat;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -287,9 +287,9 @@ public final class QuorumCampaign {
 
   private static List<String> keysIn(byte[] backup) {
     List<String> keys = new ArrayList<>();
-    Backup.Reader reader = new Backup.Reader(new ByteArrayInputStream(backup));
+    KeyValueBackupFormat.Reader reader = new KeyValueBackupFormat.Reader(new ByteArrayInputStream(backup));
     try {
-      for (Backup.Item item = backup.length == 0 ? null : reader.next();
+      for (KeyValueBackupFormat.Item item = backup.length == 0 ? null : reader.next();
           item != null;
           item = reader.next()) {
         keys.add(Codec.STRING.decode(item.key().bytes()));

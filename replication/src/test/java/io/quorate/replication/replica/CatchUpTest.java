@@ -19,7 +19,7 @@ class CatchUpTest {
       new RepairMessage.Standing(true, true, 0);
   private static final RepairMessage.Standing NEW = new RepairMessage.Standing(false, false, 0);
   private static final RepairMessage.Standing LOST = new RepairMessage.Standing(false, true, 0);
-  private static final Quorums MAJORITIES = quorums(0, 0);
+  private static final SyncQuorumRule MAJORITIES = quorums(0, 0);
 
   /** Keys are at {@code sources}, and move to {@code targets} if there are any. */
   private record Sets(List<List<NodeId>> sources, List<NodeId> targets) implements Topology {
@@ -80,8 +80,8 @@ class CatchUpTest {
   }
 
   /** Read and write quorums; 0 for majorities. */
-  private static Quorums quorums(int read, int write) {
-    return new Quorums() {
+  private static SyncQuorumRule quorums(int read, int write) {
+    return new SyncQuorumRule() {
       @Override
       public int catchUp(int members) {
         int majority = members / 2 + 1;

@@ -27,7 +27,7 @@ class ReductionMutantsTest {
     return Stream.of(
         bug(
             "an owner adds its own shards first",
-            "node.PeerService",
+            "node.AllReducePeerService",
             "parts.add(\n",
             "parts.add(holder.equals(channels.self()) ? 0 : shard,\n",
             "bits of the model"),
@@ -45,13 +45,13 @@ class ReductionMutantsTest {
             "bits of the model"),
         bug(
             "the results of a lost worker still count",
-            "core.LockStep",
+            "core.LockStepScheduler",
             "board.reopen(worker);",
             "",
             "the master failed"),
         bug(
             "the sum is used before its last segment",
-            "node.Gathering",
+            "node.GradientSumFetch",
             "--missing == 0",
             "--missing == 1",
             "bits of the model"),
@@ -63,13 +63,13 @@ class ReductionMutantsTest {
             "bits of the model"),
         bug(
             "the segments of a failed gathering stay in the sum",
-            "core.LockStep",
+            "core.LockStepScheduler",
             "reduction++; board.recall(nowNanos);",
             "board.recall(nowNanos);",
             "bits of the model"),
         bug(
             "the master does not take over from workers that are parted",
-            "core.LockStep",
+            "core.LockStepScheduler",
             "stopGather(); phase = Phase.SENDING;",
             "if (phase == Phase.GATHERING) { return; } phase = Phase.SENDING;",
             "not within"));
@@ -95,7 +95,12 @@ class ReductionMutantsTest {
   void the_unchanged_sources_pass() {
     assertThat(
             complaint(
-                bug("none", "core.Peers", "final class Peers", "final class Peers", ""),
+                bug(
+                    "none",
+                    "core.AllReduceMembership",
+                    "final class Peers",
+                    "final class Peers",
+                    ""),
                 Scale.of(1, 5)))
         .isEmpty();
   }

@@ -16,7 +16,7 @@ final class Affinity<T> extends Policy<T> {
   private final LongFunction<? extends List<? extends T>> preference;
   private final double maxLoad;
   private final Policy<T> fallback;
-  private final Failures failures = new Failures("affinity's preference");
+  private final CallbackFailureLog failures = new CallbackFailureLog("affinity's preference");
 
   Affinity(
       LongFunction<? extends List<? extends T>> preference, double maxLoad, Policy<T> fallback) {

@@ -161,7 +161,7 @@ public final class HealthChecker<T> implements AutoCloseable {
             builder.options,
             builder.clock,
             builder.timer,
-            UserCode.executor(builder.executor, builder.timer, builder.clock),
+            CallbackExecutorSelector.executor(builder.executor, builder.timer, builder.clock),
             builder.listener,
             builder.credit);
     random = new SplittableRandom(builder.seed);

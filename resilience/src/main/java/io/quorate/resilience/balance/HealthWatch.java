@@ -33,7 +33,7 @@ final class HealthWatch<T> {
 
   private static final Logger log = LoggerFactory.getLogger(HealthWatch.class);
   private static final Runnable NOTHING = () -> {};
-  private static final Failures HUNG = new Failures("health probe");
+  private static final CallbackFailureLog HUNG = new CallbackFailureLog("health probe");
 
   private final T target;
   private final Parts<T> parts;

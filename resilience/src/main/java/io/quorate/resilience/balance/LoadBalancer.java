@@ -124,15 +124,15 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
   private final Decay decay;
   private final PickRandom random;
   private final Roster<T> roster;
-  private final Calls<T> calls;
-  private final Sweeps sweeps;
+  private final ReplicaCallTracker<T> calls;
+  private final SweepScheduler sweeps;
   /** Null without a probe. */
   private final HealthChecker<T> checker;
 
   private final AtomicLong passedProbes = new AtomicLong();
 
   /** Null without a resolver. */
-  private final Following<T> following;
+  private final ResolverPoller<T> following;
   private final boolean releases;
   private final ReentrantLock watching = new ReentrantLock();
   /** Written under {@link #watching}. */
@@ -155,7 +155,7 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
             builder.listener,
             builder.release);
     calls =
-        new Calls<>(
+        new ReplicaCallTracker<>(
             roster,
             decay,
             builder.options,
@@ -165,7 +165,7 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
             clock.getAsLong());
     policy.begin(random.next());
     checker = builder.checker(new Probes());
-    sweeps = new Sweeps(clock);
+    sweeps = new SweepScheduler(clock);
     following = builder.following(this::follow);
     releases = builder.release.isPresent();
     set(replicas);
@@ -241,13 +241,13 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
   }
 
   /** Records all calls for a comparison of {@code targets} with the rest, until {@link #endSoak}. */
-  Soak<T> beginSoak(Set<T> targets) {
-    Soak<T> soak = new Soak<>(targets, clock.getAsLong());
+  DeploymentSoakMonitor<T> beginSoak(Set<T> targets) {
+    DeploymentSoakMonitor<T> soak = new DeploymentSoakMonitor<>(targets, clock.getAsLong());
     calls.soaks.add(soak);
     return soak;
   }
 
-  void endSoak(Soak<T> soak) {
+  void endSoak(DeploymentSoakMonitor<T> soak) {
     calls.soaks.remove(soak);
   }
 
@@ -284,7 +284,7 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
   /** Does what has become due. */
   void passTime(long nowNanos) {
     long backNanos = sweeps.due(nowNanos);
-    if (backNanos == Sweeps.NOT_DUE) {
+    if (backNanos == SweepScheduler.NOT_DUE) {
       return;
     }
     if (backNanos > 0) {
@@ -472,7 +472,7 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
    * asked for among them.
    */
   public Measured measuredAs(String name) {
-    return new BalancerFigures<>(name, roster, calls, following);
+    return new BalancerMetrics<>(name, roster, calls, following);
   }
 
   /**
@@ -651,17 +651,17 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
     }
 
     private Executor executor() {
-      return UserCode.executor(executor, timer, clock);
+      return CallbackExecutorSelector.executor(executor, timer, clock);
     }
 
     private Timer timerOrReal() {
-      return UserCode.timer(timer, clock);
+      return CallbackExecutorSelector.timer(timer, clock);
     }
 
-    private Following<T> following(Consumer<Collection<Replica<T>>> members) {
+    private ResolverPoller<T> following(Consumer<Collection<Replica<T>>> members) {
       return resolver == null
           ? null
-          : new Following<>(
+          : new ResolverPoller<>(
               resolver, resolveInterval, members, clock, timerOrReal(), executor(), seed);
     }
 

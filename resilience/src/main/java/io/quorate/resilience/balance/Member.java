@@ -35,7 +35,7 @@ final class Member<T> {
   final PeakEwma latency;
 
   /** Guarded by the balancer's lock. */
-  final Pause pause;
+  final EjectionBackoff pause;
 
   /** {@code [picks: 40 | in flight: 24]}: the count of picks wraps off the top without harm. */
   private volatile long work;
@@ -115,7 +115,7 @@ final class Member<T> {
     this.replica = replica;
     this.target = replica.target();
     this.latency = new PeakEwma(decay);
-    this.pause = new Pause(ejection);
+    this.pause = new EjectionBackoff(ejection);
     costsAnew();
   }
 

@@ -126,8 +126,8 @@ public final class RegionRouter<T> implements Picker<T>, AutoCloseable {
 
   private final LongSupplier clock;
   private final PickRandom random;
-  private final Regions<T> regions;
-  private final Sweeps sweeps;
+  private final RegionHealthTracker<T> regions;
+  private final SweepScheduler sweeps;
   /** Null without a probe. */
   private final HealthChecker<String> checker;
 
@@ -179,12 +179,12 @@ public final class RegionRouter<T> implements Picker<T>, AutoCloseable {
     }
     random = new PickRandom(builder.seed);
     regions =
-        new Regions<>(
+        new RegionHealthTracker<>(
             builder.regions,
             builder.options,
             clock,
             new Notices<>(builder.listener, builder.executor()));
-    sweeps = new Sweeps(clock);
+    sweeps = new SweepScheduler(clock);
     checker = builder.checker(probes());
     if (checker != null) {
       builder.regions.keySet().forEach(checker::watch);
@@ -320,7 +320,7 @@ public final class RegionRouter<T> implements Picker<T>, AutoCloseable {
 
   private void passTime(long nowNanos) {
     long backNanos = sweeps.due(nowNanos);
-    if (backNanos != Sweeps.NOT_DUE) {
+    if (backNanos != SweepScheduler.NOT_DUE) {
       // The clock itself: the caller may have slept since it read it.
       regions.passTime(clock.getAsLong(), backNanos);
     }
@@ -438,7 +438,7 @@ public final class RegionRouter<T> implements Picker<T>, AutoCloseable {
     }
 
     private Executor executor() {
-      return UserCode.executor(executor, timer, clock);
+      return CallbackExecutorSelector.executor(executor, timer, clock);
     }
 
     private HealthChecker<String> checker(HealthChecker.Listener<String> found) {
@@ -446,7 +446,7 @@ public final class RegionRouter<T> implements Picker<T>, AutoCloseable {
           ? null
           : HealthChecker.builder(probe)
               .options(probeOptions)
-              .time(clock, UserCode.timer(timer, clock))
+              .time(clock, CallbackExecutorSelector.timer(timer, clock))
               .executor(executor())
               .seed(PickRandom.mix(seed))
               .credit()

@@ -41,7 +41,7 @@ public interface Resolver<T> {
    * @param open opens the client of a target; may block
    */
   default <C> Resolver<C> connectedBy(Function<? super T, ? extends C> open) {
-    return new Clients<>(this, open);
+    return new ClientCachingResolver<>(this, open);
   }
 
   /** Uses the targets that {@code source} returns, each with weight 1. */
@@ -71,11 +71,11 @@ public interface Resolver<T> {
    * @param port 0 to 65535
    */
   static Resolver<InetSocketAddress> dns(String host, int port) {
-    return new HostNames(host, port, Optional.empty());
+    return new HostNameResolver(host, port, Optional.empty());
   }
 
   /** Uses the addresses of one family: {@code INET} or {@code INET6}. */
   static Resolver<InetSocketAddress> dns(String host, int port, StandardProtocolFamily family) {
-    return new HostNames(host, port, Optional.of(family));
+    return new HostNameResolver(host, port, Optional.of(family));
   }
 }

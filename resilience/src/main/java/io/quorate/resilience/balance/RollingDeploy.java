@@ -1,7 +1,7 @@
 package io.quorate.resilience.balance;
 
 import io.quorate.resilience.Timer;
-import io.quorate.resilience.judge.Comparison;
+import io.quorate.resilience.judge.FailureRateComparison;
 import java.time.Duration;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
@@ -193,7 +193,7 @@ public final class RollingDeploy<T> {
       private final Set<T> before;
       private final CompletableFuture<Void> good;
       private final Set<T> targets;
-      private final Soak<T> soak;
+      private final DeploymentSoakMonitor<T> soak;
       private final long picksBefore;
 
       Watch(T target, Set<T> before, CompletableFuture<Void> good) {
@@ -227,17 +227,17 @@ public final class RollingDeploy<T> {
         }
         long overNanos = elapsedNanos - options.soak().toNanos();
         boolean isLast = overNanos >= options.stepTimeout().toNanos();
-        Optional<Comparison.Result> found = soak.result(picks() - picksBefore, isLast);
+        Optional<FailureRateComparison.Result> found = soak.result(picks() - picksBefore, isLast);
         Optional<String> problem = notWell(target, before);
         // A short outage ejects a good replica too, so the comparison decides about ejections.
         boolean mayRecover = problem.filter(TEMPORARY::contains).isPresent() && !isLast;
-        if (found.equals(Optional.of(Comparison.Result.WORSE))) {
+        if (found.equals(Optional.of(FailureRateComparison.Result.WORSE))) {
           stop("worse than its peers: " + soak.describe(picks() - picksBefore));
         } else if (overNanos >= 0 && problem.isPresent() && !mayRecover) {
           stop(problem.get());
         } else if (overNanos >= 0
             && problem.isEmpty()
-            && (isLast || found.orElse(Comparison.Result.GOOD) == Comparison.Result.GOOD)) {
+            && (isLast || found.orElse(FailureRateComparison.Result.GOOD) == FailureRateComparison.Result.GOOD)) {
           endSoak.run();
           good.complete(null);
         } else {

@@ -49,7 +49,7 @@ final class Roster<T> {
   private final ReentrantLock lock = new ReentrantLock();
   private final Map<T, Member<T>> members = new LinkedHashMap<>();
   private final SlowStart slowStart;
-  private final Ejections<T> ejections;
+  private final ReplicaEjector<T> ejections;
   /** Members that the change at hand takes out for good or to drain. */
   private final List<Member<T>> closing = new ArrayList<>();
   /** The targets released by and since {@link #close}; null before. */
@@ -80,7 +80,7 @@ final class Roster<T> {
     this.release = release;
     this.fleet = new Fleet<>(List.of(), localZone, options, decay);
     this.slowStart = new SlowStart(options.slowStart().toNanos());
-    this.ejections = new Ejections<>(ejection, members.values(), slowStart, notices, () -> fleet);
+    this.ejections = new ReplicaEjector<>(ejection, members.values(), slowStart, notices, () -> fleet);
   }
 
   /** The fleet for picks. After many changes at once it may lack those of the last sweep. */
@@ -393,7 +393,7 @@ final class Roster<T> {
         });
   }
 
-  /** As {@link Ejections#decideProbation}. */
+  /** As {@link ReplicaEjector#decideProbation}. */
   void decideProbation(Member<T> member, boolean success, long startNanos, long endNanos) {
     change(nowNanos -> ejections.decideProbation(member, success, startNanos, endNanos, nowNanos));
   }
@@ -403,7 +403,7 @@ final class Roster<T> {
     change(nowNanos -> member.reviewProof());
   }
 
-  /** As {@link Ejections#ejectIfFailing}. */
+  /** As {@link ReplicaEjector#ejectIfFailing}. */
   void ejectIfFailing(Member<T> member) {
     change(nowNanos -> ejections.ejectIfFailing(member, nowNanos));
   }

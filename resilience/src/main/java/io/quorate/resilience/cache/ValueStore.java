@@ -66,11 +66,11 @@ public interface ValueStore<K, V> {
 
     private static final class Held<K, V> {
       final V entry;
-      final Order<K> queue;
-      final Order.Place<K> place;
+      final InsertionOrderList<K> queue;
+      final InsertionOrderList.Place<K> place;
       volatile boolean used;
 
-      Held(V entry, Order<K> queue, Order.Place<K> place, boolean used) {
+      Held(V entry, InsertionOrderList<K> queue, InsertionOrderList.Place<K> place, boolean used) {
         this.entry = entry;
         this.queue = queue;
         this.place = place;
@@ -81,8 +81,8 @@ public interface ValueStore<K, V> {
     private final int maxEntries;
     private final int maxRecent;
     private final ConcurrentMap<K, Held<K, V>> map = new ConcurrentHashMap<>();
-    private final Order<K> recent = new Order<>();
-    private final Order<K> lasting = new Order<>();
+    private final InsertionOrderList<K> recent = new InsertionOrderList<>();
+    private final InsertionOrderList<K> lasting = new InsertionOrderList<>();
 
     /** Hashes of evicted keys, each at a place that depends on it. Null before the first. */
     private volatile AtomicIntegerArray evicted;
@@ -117,7 +117,7 @@ public interface ValueStore<K, V> {
                   : new Held<>(entry, held.queue, held.place, held.used));
       for (int looks = 0; map.size() > maxEntries; looks++) {
         boolean isRecent = recent.size() > maxRecent || lasting.size() == 0;
-        Order.Place<K> first = (isRecent ? recent : lasting).poll();
+        InsertionOrderList.Place<K> first = (isRecent ? recent : lasting).poll();
         if (first == null) {
           return;
         }
@@ -128,7 +128,7 @@ public interface ValueStore<K, V> {
       }
     }
 
-    private Held<K, V> added(K key, V entry, Order<K> queue) {
+    private Held<K, V> added(K key, V entry, InsertionOrderList<K> queue) {
       return new Held<>(entry, queue, queue.add(key), false);
     }
 

@@ -4,7 +4,7 @@ package io.quorate.resilience.limits;
  * Compares the present rate of calls with the rate that the callee has served at a low latency. If
  * the rate is the usual one, the calls are not the reason for a higher latency.
  *
- * <p>Not thread-safe: owned by a {@link LimitCore}.
+ * <p>Not thread-safe: owned by a {@link AdaptiveLimitCore}.
  */
 final class DemandRate {
   private static final double PRESENT_NANOS = 2e9;
@@ -21,7 +21,7 @@ final class DemandRate {
 
   private double learnedNanos;
 
-  void learn(LimitCore.Window window, long leastNanos, boolean isQuick) {
+  void learn(AdaptiveLimitCore.Window window, long leastNanos, boolean isQuick) {
     double nanos = Math.max(leastNanos, window.nowNanos() - window.startNanos());
     double rate = (window.samples() + window.refused()) / nanos;
     present += (rate - present) * (1 - Math.exp(-nanos / PRESENT_NANOS));

@@ -26,7 +26,7 @@ public final class LeasedSlots {
   private static final int MAX_OVERDUE = 1000;
 
   private final AtomicInteger inUse = new AtomicInteger();
-  private final PlaceBlock first;
+  private final LeasedSlotBlock first;
 
   /** Since when the clock has been seen behind, shifted by one, bit 0 set; 0 while it is not. */
   private final AtomicLong behindSince = new AtomicLong();
@@ -40,19 +40,19 @@ public final class LeasedSlots {
 
   /** Adds the holdings whose places are taken over to {@code overdue}, which must be concurrent. */
   public LeasedSlots(int size, Set<Long> overdue) {
-    this.first = new PlaceBlock(0, size);
+    this.first = new LeasedSlotBlock(0, size);
     this.overdue = overdue;
   }
 
   /** Makes sure that there are {@code size} places. */
   public void grow(int size) {
-    PlaceBlock last = first;
+    LeasedSlotBlock last = first;
     while (last.end() < size) {
-      PlaceBlock next = last.next.get();
+      LeasedSlotBlock next = last.next.get();
       if (next == null) {
         // At least as many again, so that many small steps do not make a long chain.
         int more = Math.min(MAX_SIZE - last.end(), Math.max(size - last.end(), last.end()));
-        last.next.compareAndSet(null, new PlaceBlock(last.end(), more));
+        last.next.compareAndSet(null, new LeasedSlotBlock(last.end(), more));
         next = last.next.get();
       }
       last = next;
@@ -75,13 +75,13 @@ public final class LeasedSlots {
         return leaseTicks == 0 ? NONE : takeOver(nowTick, leaseTicks, clock);
       }
     } while (!inUse.compareAndSet(count, count + 1));
-    PlaceBlock block = first;
+    LeasedSlotBlock block = first;
     while (true) {
       long holding = block.take(nowTick);
       if (holding != NONE) {
         return holding;
       }
-      PlaceBlock next = block.next.get();
+      LeasedSlotBlock next = block.next.get();
       block = next == null ? first : next;
     }
   }
@@ -93,21 +93,21 @@ public final class LeasedSlots {
    */
   private long takeOver(long nowTick, long leaseTicks, LongSupplier clock) {
     long behind = behindSince.get();
-    boolean wasBehind = behind != 0 && Ticks.since(behind >>> 1, nowTick) > leaseTicks;
+    boolean wasBehind = behind != 0 && TickArithmetic.since(behind >>> 1, nowTick) > leaseTicks;
     boolean isBehind = false;
-    for (PlaceBlock block = first; block != null; block = block.next.get()) {
+    for (LeasedSlotBlock block = first; block != null; block = block.next.get()) {
       for (int i = 0; i < block.size; i++) {
         long held = block.holding(i);
         if ((held & 1) == 0) {
           continue;
         }
-        long heldTicks = Ticks.since(held >>> 1, nowTick);
+        long heldTicks = TickArithmetic.since(held >>> 1, nowTick);
         boolean over = heldTicks > leaseTicks;
-        if (Ticks.isSetBack(heldTicks)) {
+        if (TickArithmetic.isSetBack(heldTicks)) {
           isBehind = true;
           over = clock == null ? wasBehind : isSetBack(held >>> 1, clock);
         }
-        long tick = Ticks.after(held >>> 1, nowTick);
+        long tick = TickArithmetic.after(held >>> 1, nowTick);
         if (over && block.takeOver(i, held, tick)) {
           if (overdue != null && overdue.size() < MAX_OVERDUE) {
             overdue.add(holding(block.base + i, held >>> 1));
@@ -144,13 +144,14 @@ public final class LeasedSlots {
   }
 
   private static boolean isSetBack(long heldTick, LongSupplier clock) {
-    return Ticks.isSetBack(Ticks.since(heldTick, Ticks.of(clock.getAsLong())));
+    return TickArithmetic.isSetBack(
+        TickArithmetic.since(heldTick, TickArithmetic.of(clock.getAsLong())));
   }
 
   /** Gives the place back; false if this holding has ended before. */
   public boolean release(long holding) {
     int slot = slot(holding);
-    PlaceBlock block = first;
+    LeasedSlotBlock block = first;
     while (block != null && slot >= block.end()) {
       block = block.next.get();
     }
@@ -168,10 +169,10 @@ public final class LeasedSlots {
   /** The number of slots that have been held for longer than {@code ticks}. */
   public int heldLongerThan(long ticks, long nowTick) {
     int count = 0;
-    for (PlaceBlock block = first; block != null; block = block.next.get()) {
+    for (LeasedSlotBlock block = first; block != null; block = block.next.get()) {
       for (int i = 0; i < block.size; i++) {
         long held = block.holding(i);
-        if ((held & 1) != 0 && Ticks.since(held >>> 1, nowTick) > ticks) {
+        if ((held & 1) != 0 && TickArithmetic.since(held >>> 1, nowTick) > ticks) {
           count++;
         }
       }

@@ -256,9 +256,9 @@ public final class Batcher<I, O> implements AutoCloseable {
         closed ? name + " is closed" : name + " has " + options.maxWaiting() + " waiting requests");
   }
 
-  private final class Lane implements SerialSteps.Task {
-    final SerialSteps steps = new SerialSteps(this, timer);
-    final BatchSize size = new BatchSize(options);
+  private final class Lane implements SerialStepRunner.Task {
+    final SerialStepRunner steps = new SerialStepRunner(this, timer);
+    final BatchSizeTuner size = new BatchSizeTuner(options);
     final CompletableFuture<Void> ended = new CompletableFuture<>();
 
     /** Halves of failed batches, to be computed before the queue. */

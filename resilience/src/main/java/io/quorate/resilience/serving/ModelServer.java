@@ -71,7 +71,7 @@ public final class ModelServer<I, O> implements AutoCloseable {
   private final ServingOptions options;
   private final Timer timer;
   private final ModelTable<I, O> models;
-  private final ServingVersions<I, O> serving;
+  private final ServingVersionTracker<I, O> serving;
 
   /** True once {@link #isServing} has found a loaded model. */
   private volatile boolean hasServed;
@@ -82,7 +82,7 @@ public final class ModelServer<I, O> implements AutoCloseable {
     this.loader = loader;
     this.timer = timer;
     this.models = new ModelTable<>(Objects.requireNonNull(loader, "loader"), options, clock, timer);
-    this.serving = new ServingVersions<>(this, loader, models, clock, timer);
+    this.serving = new ServingVersionTracker<>(this, loader, models, clock, timer);
   }
 
   public static <I, O> ModelServer<I, O> open(Loader<I, O> loader, ServingOptions options) {

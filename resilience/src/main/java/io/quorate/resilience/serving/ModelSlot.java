@@ -17,7 +17,7 @@ import org.slf4j.LoggerFactory;
  * One version of a model that is being loaded, is loaded, or could not be loaded. Guarded by the
  * lock of {@link ModelTable}.
  */
-final class ModelSlot<I, O> extends ModelMemory.Share {
+final class ModelSlot<I, O> extends ModelMemoryAllocator.Share {
   /** The longest wait of a model for memory. */
   static final long LONGEST_WAIT_NANOS = 10_000_000_000L;
 
@@ -37,7 +37,7 @@ final class ModelSlot<I, O> extends ModelMemory.Share {
   }
 
   final Key key;
-  final ModelUse use;
+  final ModelPopularity use;
   final CompletableFuture<Batcher<I, O>> ready = new CompletableFuture<>();
   Model<I, O> model;
   Batcher<I, O> batcher;
@@ -73,7 +73,7 @@ final class ModelSlot<I, O> extends ModelMemory.Share {
   /** Requests that wait for {@link #ready}. A future could not drop those that have expired. */
   private final Queue<Runnable> waiting = new ConcurrentLinkedQueue<>();
 
-  ModelSlot(Key key, ModelUse use, long number) {
+  ModelSlot(Key key, ModelPopularity use, long number) {
     this.use = use;
     this.number = number;
     this.key = key;

@@ -4,7 +4,7 @@ import io.quorate.resilience.Figure;
 import io.quorate.resilience.Measured;
 import io.quorate.resilience.RejectedException;
 import io.quorate.resilience.Timer;
-import io.quorate.resilience.serving.ModelMemory.Claim;
+import io.quorate.resilience.serving.ModelMemoryAllocator.Claim;
 import io.quorate.resilience.serving.ModelServer.Loaded;
 import io.quorate.resilience.serving.ModelSlot.Key;
 import java.util.ArrayList;
@@ -50,7 +50,7 @@ final class ModelTable<I, O> {
   /** The interval at which waiting models check whether a popular model has gone out of use. */
   private static final long LOOK_NANOS = 500_000_000;
 
-  private final ModelLoads<I, O> loads;
+  private final ModelLoadRunner<I, O> loads;
   private final ServingOptions options;
   private final LongSupplier clock;
   private final Timer timer;
@@ -61,7 +61,7 @@ final class ModelTable<I, O> {
   private final Map<Key, ModelSlot<I, O>> slots = new LinkedHashMap<>(16, 0.75f, true);
 
   /** The least recently used first. Outlives evictions, so that a model can earn its place. */
-  private final Map<Key, ModelUse> uses = new LinkedHashMap<>(16, 0.75f, true);
+  private final Map<Key, ModelPopularity> uses = new LinkedHashMap<>(16, 0.75f, true);
 
   private long slotCount;
 
@@ -75,7 +75,7 @@ final class ModelTable<I, O> {
   private final Queue<CompletableFuture<Void>> loading = new ConcurrentLinkedQueue<>();
 
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
-  private final ModelMemory<ModelSlot<I, O>> memory;
+  private final ModelMemoryAllocator<ModelSlot<I, O>> memory;
 
   /** True if a warning has named a model of unknown size. */
   private final AtomicBoolean isSizeMissing = new AtomicBoolean();
@@ -92,9 +92,9 @@ final class ModelTable<I, O> {
 
   ModelTable(
       ModelServer.Loader<I, O> loader, ServingOptions options, LongSupplier clock, Timer timer) {
-    this.loads = new ModelLoads<>(loader, options, clock, timer, this::fail);
+    this.loads = new ModelLoadRunner<>(loader, options, clock, timer, this::fail);
     this.options = options;
-    this.memory = new ModelMemory<>(options.maxBytes());
+    this.memory = new ModelMemoryAllocator<>(options.maxBytes());
     this.clock = clock;
     this.timer = timer;
   }
@@ -165,7 +165,7 @@ final class ModelTable<I, O> {
   void countUse(Key key) {
     locked(
         () -> {
-          uses.getOrDefault(key, new ModelUse()).add(clock.getAsLong());
+          uses.getOrDefault(key, new ModelPopularity()).add(clock.getAsLong());
           return key;
         });
   }
@@ -224,7 +224,7 @@ final class ModelTable<I, O> {
     lock.lock();
     try {
       slot = slots.get(key);
-      uses.computeIfAbsent(key, any -> new ModelUse()).add(clock.getAsLong());
+      uses.computeIfAbsent(key, any -> new ModelPopularity()).add(clock.getAsLong());
       if (uses.size() > MAX_USES) {
         uses.remove(uses.keySet().iterator().next());
       }
@@ -389,7 +389,7 @@ final class ModelTable<I, O> {
         .whenComplete(
             (done, failure) -> {
               if (failure != null) {
-                ModelLoads.close(model);
+                ModelLoadRunner.close(model);
               }
             });
   }
@@ -431,7 +431,7 @@ final class ModelTable<I, O> {
     } finally {
       lock.unlock();
     }
-    ModelLoads.report(slot.key, reason);
+    ModelLoadRunner.report(slot.key, reason);
     failedLoads.increment();
     slot.ready.completeExceptionally(reason);
     slot.ended.complete(null);

@@ -7,7 +7,7 @@ import io.quorate.resilience.Outcome;
 import io.quorate.resilience.RealTime;
 import io.quorate.resilience.RejectedException;
 import io.quorate.resilience.Verdict;
-import io.quorate.resilience.judge.Discarded;
+import io.quorate.resilience.judge.DiscardedResultCloser;
 import io.quorate.resilience.judge.JudgedCall;
 import java.time.Duration;
 import java.util.List;
@@ -71,16 +71,16 @@ public final class SplitRouter {
 
   private final ReentrantLock lock = new ReentrantLock();
   // Guarded by the lock.
-  private final Canaries canaries = new Canaries();
+  private final CanaryMonitor canaries = new CanaryMonitor();
   private final SplittableRandom random;
 
   /** Written under the lock. */
-  private volatile Rollbacks splits;
+  private volatile SplitRollbackState splits;
 
   private volatile Optional<Consumer<Split>> onWorse = Optional.empty();
 
   private SplitRouter(Builder builder) {
-    splits = Rollbacks.none(builder.split);
+    splits = SplitRollbackState.none(builder.split);
     slow = builder.slow;
     classifier = builder.classifier;
     listener = builder.listener;
@@ -131,7 +131,7 @@ public final class SplitRouter {
   }
 
   /** Returns the split to propose, if any. Called under the lock. */
-  private Optional<Split> follow(Rollbacks next) {
+  private Optional<Split> follow(SplitRollbackState next) {
     splits = next;
     canaries.follow(next.routed(), clock.getAsLong());
     copies.keySet().removeIf(version -> !next.routed().isShadow(version));
@@ -207,7 +207,7 @@ public final class SplitRouter {
     private final String version;
     private final Function<String, ? extends CompletionStage<R>> call;
     private final long beganNanos = clock.getAsLong();
-    private volatile Optional<Canaries.Call> trial = Optional.empty();
+    private volatile Optional<CanaryMonitor.Call> trial = Optional.empty();
     private volatile CompletableFuture<R> attempt;
 
     Routed(
@@ -258,7 +258,7 @@ public final class SplitRouter {
 
     private void answered(CompletableFuture<R> first, R value, Throwable failure) {
       if (isDone()) {
-        Discarded.close(value);
+        DiscardedResultCloser.close(value);
         return;
       }
       Verdict verdict = verdict(first, value, failure);
@@ -267,7 +267,7 @@ public final class SplitRouter {
         deliver(value, failure);
         return;
       }
-      Discarded.close(value);
+      DiscardedResultCloser.close(value);
       CompletableFuture<R> second = begin(split.main(), call);
       attempt = second;
       second.whenComplete((answer, thrown) -> fellBack(second, verdict, answer, thrown));
@@ -325,7 +325,7 @@ public final class SplitRouter {
       if (failure != null) {
         completeExceptionally(ModelServer.unwrapped(failure));
       } else if (!complete(value)) {
-        Discarded.close(value);
+        DiscardedResultCloser.close(value);
       }
     }
 
@@ -403,7 +403,7 @@ public final class SplitRouter {
                         shadows.release(place, Outcome.IGNORED, clock.getAsLong());
                         tell(() -> listener.onShadow(version, answer, shadowAnswer, failure));
                         if (shadowAnswer != answer) {
-                          Discarded.close(shadowAnswer);
+                          DiscardedResultCloser.close(shadowAnswer);
                         }
                       }));
     } catch (RuntimeException e) {

@@ -10,7 +10,7 @@ import java.lang.invoke.VarHandle;
  * <p>While the register is full and all good, a good call leaves it as it is and writes nothing:
  * healthy traffic shares no written memory, however many threads it comes from.
  */
-public final class RegisterWindow extends Window {
+public final class RegisterWindow extends CallOutcomeWindow {
   static final int MAX_CALLS = 63;
 
   private static final VarHandle BITS;

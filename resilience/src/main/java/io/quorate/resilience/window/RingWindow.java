@@ -9,7 +9,7 @@ import java.util.concurrent.atomic.AtomicLongArray;
  * good ones. Under concurrent writes a reading may be off by the calls just being recorded; once
  * they are recorded it is exact.
  */
-public final class RingWindow extends Window {
+public final class RingWindow extends CallOutcomeWindow {
   private final int calls;
   private final AtomicLongArray words;
   private final AtomicLong recorded = new AtomicLong();

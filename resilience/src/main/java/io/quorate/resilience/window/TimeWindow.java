@@ -18,7 +18,7 @@ import java.util.function.LongSupplier;
  *       other threads may be lost.
  * </ul>
  */
-public final class TimeWindow extends Window {
+public final class TimeWindow extends CallOutcomeWindow {
   static final int SLICES = 16;
 
   private static final int MANY = 16;

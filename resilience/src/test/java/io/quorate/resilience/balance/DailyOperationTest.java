@@ -549,7 +549,7 @@ class DailyOperationTest {
   @Test
   void a_host_with_addresses_of_both_families_is_one_replica() throws Exception {
     List<InetSocketAddress> found =
-        new HostNames("localhost", 80, Optional.empty())
+        new HostNameResolver("localhost", 80, Optional.empty())
             .resolve().stream().map(Replica::target).toList();
 
     Class<?> family = found.get(0).getAddress().getClass();

@@ -16,7 +16,7 @@ class WindowTest {
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 60, 62, 63, 64, 65, 100, 128, 200})
   void a_window_of_calls_equals_a_list_of_the_last_calls(int size) {
-    Window window = Window.ofCalls(size);
+    CallOutcomeWindow window = CallOutcomeWindow.ofCalls(size);
     Deque<Boolean> model = new ArrayDeque<>();
     SplittableRandom random = new SplittableRandom(size);
     for (int i = 0; i < 5000; i++) {
@@ -28,22 +28,22 @@ class WindowTest {
       }
 
       long reading = window.reading(0);
-      assertThat(Window.total(reading)).isEqualTo(model.size());
-      assertThat(Window.bad(reading)).isEqualTo((int) model.stream().filter(b -> b).count());
+      assertThat(CallOutcomeWindow.total(reading)).isEqualTo(model.size());
+      assertThat(CallOutcomeWindow.bad(reading)).isEqualTo((int) model.stream().filter(b -> b).count());
     }
   }
 
   @Test
   void a_full_window_of_good_calls_is_not_written_by_good_calls() {
     for (int size : new int[] {60, 100}) {
-      Window window = Window.ofCalls(size);
+      CallOutcomeWindow window = CallOutcomeWindow.ofCalls(size);
       for (int i = 0; i < size; i++) {
-        assertThat(window.record(false, 0)).isNotEqualTo(Window.UNCHANGED);
+        assertThat(window.record(false, 0)).isNotEqualTo(CallOutcomeWindow.UNCHANGED);
       }
 
-      assertThat(window.record(false, 0)).isEqualTo(Window.UNCHANGED);
-      assertThat(Window.bad(window.record(true, 0))).isEqualTo(1);
-      assertThat(window.record(false, 0)).isNotEqualTo(Window.UNCHANGED);
+      assertThat(window.record(false, 0)).isEqualTo(CallOutcomeWindow.UNCHANGED);
+      assertThat(CallOutcomeWindow.bad(window.record(true, 0))).isEqualTo(1);
+      assertThat(window.record(false, 0)).isNotEqualTo(CallOutcomeWindow.UNCHANGED);
     }
   }
 
@@ -63,8 +63,8 @@ class WindowTest {
       }
 
       long reading = window.reading(now);
-      assertThat(Window.total(reading)).isEqualTo(model.size());
-      assertThat(Window.bad(reading)).isEqualTo((int) model.stream().mapToLong(c -> c[1]).sum());
+      assertThat(CallOutcomeWindow.total(reading)).isEqualTo(model.size());
+      assertThat(CallOutcomeWindow.bad(reading)).isEqualTo((int) model.stream().mapToLong(c -> c[1]).sum());
     }
   }
 
@@ -78,7 +78,7 @@ class WindowTest {
       window.record(false, 5 * SLICE);
     }
 
-    assertThat(window.reading(5 * SLICE)).isEqualTo(Window.reading(500, 1010));
+    assertThat(window.reading(5 * SLICE)).isEqualTo(CallOutcomeWindow.reading(500, 1010));
   }
 
   @Test
@@ -88,8 +88,8 @@ class WindowTest {
       TimeWindow window = new TimeWindow(16 * SLICE, 0, () -> now);
       window.record(true, 20 * SLICE);
 
-      assertThat(window.record(true, now)).isEqualTo(Window.reading(1, 1));
-      assertThat(window.reading(now + 17 * SLICE)).isEqualTo(Window.reading(0, 0));
+      assertThat(window.record(true, now)).isEqualTo(CallOutcomeWindow.reading(1, 1));
+      assertThat(window.reading(now + 17 * SLICE)).isEqualTo(CallOutcomeWindow.reading(0, 0));
     }
   }
 
@@ -99,7 +99,7 @@ class WindowTest {
     window.record(true, 3 * SLICE);
     long around = (1L << 24) * SLICE;
 
-    assertThat(window.reading(3 * SLICE + around)).isEqualTo(Window.reading(0, 0));
+    assertThat(window.reading(3 * SLICE + around)).isEqualTo(CallOutcomeWindow.reading(0, 0));
 
     // Also when the clock has been followed all the way by calls that skip the slice's place.
     window = new TimeWindow(16 * SLICE, 0, null);
@@ -108,7 +108,7 @@ class WindowTest {
       window.record(false, now);
     }
     long last = window.reading(around + 3 * SLICE);
-    assertThat(Window.bad(last)).isZero();
+    assertThat(CallOutcomeWindow.bad(last)).isZero();
   }
 
   @Test
@@ -119,7 +119,7 @@ class WindowTest {
     }
 
     long reading = window.reading(0);
-    assertThat(Window.total(reading)).isBetween(1 << 18, 1 << 20);
-    assertThat((double) Window.bad(reading) / Window.total(reading)).isBetween(0.249, 0.251);
+    assertThat(CallOutcomeWindow.total(reading)).isBetween(1 << 18, 1 << 20);
+    assertThat((double) CallOutcomeWindow.bad(reading) / CallOutcomeWindow.total(reading)).isBetween(0.249, 0.251);
   }
 }

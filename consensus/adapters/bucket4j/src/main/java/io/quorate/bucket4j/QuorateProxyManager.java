@@ -27,7 +27,7 @@ import java.util.concurrent.TimeUnit;
  */
 public final class QuorateProxyManager extends AbstractCompareAndSwapBasedProxyManager<String> {
   private final ConsistentStore<String, byte[]> buckets;
-  private final Batches batches;
+  private final BucketCallBatcher batches;
 
   /** Keeps the buckets in the store {@code bucket4j} of {@code coordination}. */
   public QuorateProxyManager(Coordination coordination) {
@@ -40,7 +40,7 @@ public final class QuorateProxyManager extends AbstractCompareAndSwapBasedProxyM
   public QuorateProxyManager(Coordination coordination, ClientSideConfig config) {
     super(config);
     this.buckets = coordination.store("bucket4j", Codec.STRING, Codec.BYTES);
-    this.batches = new Batches(super::executeAsync, buckets.environment());
+    this.batches = new BucketCallBatcher(super::executeAsync, buckets.environment());
   }
 
   @Override

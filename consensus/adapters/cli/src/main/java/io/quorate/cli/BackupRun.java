@@ -4,11 +4,11 @@ import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Futures;
-import io.quorate.core.status.Group;
-import io.quorate.core.status.Part;
-import io.quorate.core.status.Survey;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.status.ClusterSurvey;
+import io.quorate.core.status.ReportedComponent;
+import io.quorate.core.status.ReportedRaftGroup;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -40,32 +40,32 @@ final class BackupRun implements AutoCloseable {
   private static final Duration PROGRESS = Duration.ofSeconds(10);
   private static final int MAX_REASON_LENGTH = 500;
 
-  private final Session session;
-  private final Terminal out;
-  private final Survey survey;
-  private final Inventory inventory;
+  private final ClusterSession session;
+  private final CommandOutput out;
+  private final ClusterSurvey survey;
+  private final ClusterInventory inventory;
   private final boolean partial;
-  private final Tally tally;
-  private final Archive.Trailer trailer = Archive.Trailer.empty();
-  private final List<Transfer> transfers = new ArrayList<>();
+  private final ArchiveTally tally;
+  private final ArchiveFormat.Trailer trailer = ArchiveFormat.Trailer.empty();
+  private final List<BackupTransfer> transfers = new ArrayList<>();
 
   /** The positions of the topics on nodes that cannot secure them, by title. */
   private final Map<String, Report> positions = new TreeMap<>();
 
-  private Archive.Writer archive;
+  private ArchiveFormat.Writer archive;
 
   private interface Step {
-    void take(Part best, List<Part> parts) throws IOException;
+    void take(ReportedComponent best, List<ReportedComponent> parts) throws IOException;
   }
 
   /** Prepares a backup, which continues after the failure of a component if {@code partial}. */
-  BackupRun(Session session, Terminal out, boolean partial) {
+  BackupRun(ClusterSession session, CommandOutput out, boolean partial) {
     this.session = session;
     this.out = out;
     this.partial = partial;
     this.survey = session.settledSurvey();
-    this.inventory = new Inventory(survey);
-    this.tally = new Tally(out, session, "saving");
+    this.inventory = new ClusterInventory(survey);
+    this.tally = new ArchiveTally(out, session, "saving");
   }
 
   void write(OutputStream target) throws IOException {
@@ -75,19 +75,23 @@ final class BackupRun implements AutoCloseable {
     }
     OutputStream bytes = new BufferedOutputStream(target);
     archive =
-        new Archive.Writer(
+        new ArchiveFormat.Writer(
             bytes,
-            new Archive.Header(
-                session.cluster(), session.nowMillis(), Archive.identityOf(survey), omissions()));
-    forEach(Layer.CHECKPOINTS, (part, parts) -> secureIfAble(part));
-    forEach(Layer.TOPICS, (part, parts) -> securePositions(part));
-    forEach(Layer.CAPTURED, (part, parts) -> capture(part));
-    forEach(Layer.SCANNED, (part, parts) -> secureIfAble(part));
-    forEach(Layer.SCANNED, (part, parts) -> saveSecuredOrPresent(part));
-    forEach(Layer.CHECKPOINTS, (part, parts) -> secureLaterCheckpoints(part));
-    forEach(Layer.TABLES, (part, parts) -> secureTables(parts));
-    forEach(Layer.TOPICS, (part, parts) -> saveMessages(part));
-    for (Layer layer : List.of(Layer.CAPTURED, Layer.CHECKPOINTS, Layer.TABLES)) {
+            new ArchiveFormat.Header(
+                session.cluster(),
+                session.nowMillis(),
+                ArchiveFormat.identityOf(survey),
+                omissions()));
+    forEach(ArchiveLayer.CHECKPOINTS, (part, parts) -> secureIfAble(part));
+    forEach(ArchiveLayer.TOPICS, (part, parts) -> securePositions(part));
+    forEach(ArchiveLayer.CAPTURED, (part, parts) -> capture(part));
+    forEach(ArchiveLayer.SCANNED, (part, parts) -> secureIfAble(part));
+    forEach(ArchiveLayer.SCANNED, (part, parts) -> saveSecuredOrPresent(part));
+    forEach(ArchiveLayer.CHECKPOINTS, (part, parts) -> secureLaterCheckpoints(part));
+    forEach(ArchiveLayer.TABLES, (part, parts) -> secureTables(parts));
+    forEach(ArchiveLayer.TOPICS, (part, parts) -> saveMessages(part));
+    for (ArchiveLayer layer :
+        List.of(ArchiveLayer.CAPTURED, ArchiveLayer.CHECKPOINTS, ArchiveLayer.TABLES)) {
       forEach(layer, (part, parts) -> saveSecured(part));
     }
     if (tally.titles().isEmpty() && !isComplete()) {
@@ -103,7 +107,7 @@ final class BackupRun implements AutoCloseable {
     inventory.saved().stream()
         .map(parts -> parts.get(0))
         .filter(inventory::isPending)
-        .map(Part::title)
+        .map(ReportedComponent::title)
         .forEach(title -> out.say(title + " has not begun, and has no data."));
     tally.print(tally.titles());
     omissions().forEach(out::say);
@@ -117,8 +121,8 @@ final class BackupRun implements AutoCloseable {
     return trailer.failed().isEmpty();
   }
 
-  private void forEach(Layer layer, Step step) throws IOException {
-    for (List<Part> parts : inventory.saved()) {
+  private void forEach(ArchiveLayer layer, Step step) throws IOException {
+    for (List<ReportedComponent> parts : inventory.saved()) {
       String title = parts.get(0).title();
       if (layer.includes(parts.get(0))
           && !trailer.unsaved().containsKey(title)
@@ -141,45 +145,48 @@ final class BackupRun implements AutoCloseable {
           title + ": " + cause.getMessage() + ". To save the other components, add --partial",
           cause);
     }
-    trailer.unsaved().put(title, Text.excerpt(Failures.reason(cause), MAX_REASON_LENGTH));
+    trailer.unsaved().put(title, Text.excerpt(FailureInspector.reason(cause), MAX_REASON_LENGTH));
     tally.remove(title);
-    transfersOf(title).forEach(Transfer::close);
+    transfersOf(title).forEach(BackupTransfer::close);
   }
 
-  private List<Transfer> transfersOf(String title) {
+  private List<BackupTransfer> transfersOf(String title) {
     return transfers.stream().filter(each -> each.part().title().equals(title)).toList();
   }
 
-  private CompletableFuture<Report> begin(Part part, Report arguments) {
+  private CompletableFuture<Report> begin(ReportedComponent part, Report arguments) {
     return session.begin(
-        part, part.status().recoverable() ? "secure" : "backup", arguments, Transfer.PATIENCE);
+        part,
+        part.status().recoverable() ? "secure" : "backup",
+        arguments,
+        BackupTransfer.PATIENCE);
   }
 
-  private Transfer open(Part part, CompletableFuture<Report> begun) {
-    Transfer transfer = new Transfer(session, part, await(part, begun));
+  private BackupTransfer open(ReportedComponent part, CompletableFuture<Report> begun) {
+    BackupTransfer transfer = new BackupTransfer(session, part, await(part, begun));
     transfers.add(transfer);
-    if (Layer.CAPTURED.includes(part)) {
+    if (ArchiveLayer.CAPTURED.includes(part)) {
       trailer.indexes().merge(part.title(), indexOf(transfer), Math::max);
     }
     return transfer;
   }
 
   /** Nodes up to 0f55ed9e do not describe their data, so their last report is used instead. */
-  private long indexOf(Transfer transfer) {
+  private long indexOf(BackupTransfer transfer) {
     return inventory.groupsOf(transfer.part()).stream()
         .flatMap(group -> survey.group(group).stream())
-        .mapToLong(Group::commitIndex)
+        .mapToLong(ReportedRaftGroup::commitIndex)
         .reduce(transfer.description().number("index"), Math::max);
   }
 
-  private boolean secureIfAble(Part part) {
+  private boolean secureIfAble(ReportedComponent part) {
     if (part.status().recoverable()) {
       open(part, begin(part, Report.EMPTY));
     }
     return part.status().recoverable();
   }
 
-  private void securePositions(Part part) throws IOException {
+  private void securePositions(ReportedComponent part) throws IOException {
     if (!part.status().selects()) {
       // 4aa5a810 saves the positions with the messages.
       savePresent(part, Report.EMPTY);
@@ -188,14 +195,14 @@ final class BackupRun implements AutoCloseable {
     }
   }
 
-  private void saveMessages(Part part) throws IOException {
+  private void saveMessages(ReportedComponent part) throws IOException {
     if (positions.containsKey(part.title())) {
       savePresent(part, positions.get(part.title()));
     }
     saveSecured(part);
   }
 
-  private void capture(Part part) throws IOException {
+  private void capture(ReportedComponent part) throws IOException {
     if (part.kind().equals("sharded")) {
       captureShards(part);
     } else if (!secureIfAble(part)) {
@@ -204,39 +211,39 @@ final class BackupRun implements AutoCloseable {
   }
 
   /** Pauses the commits across shards until each leader has captured its shards. */
-  private void captureShards(Part store) throws IOException {
+  private void captureShards(ReportedComponent store) throws IOException {
     SortedMap<String, List<String>> shards = shardsByLeader(store);
     if (shards.isEmpty()) {
       out.say(store.title() + " is not formed, and has no data.");
       return;
     }
-    List<Part> leaders =
+    List<ReportedComponent> leaders =
         shards.keySet().stream()
             .map(node -> survey.node(node).part(store.id()).orElse(store.on(node)))
             .toList();
     Report paused = session.act(store, "pause", Report.EMPTY);
-    List<Transfer> running = new ArrayList<>();
+    List<BackupTransfer> running = new ArrayList<>();
     try {
       List<CompletableFuture<Report>> begun =
           leaders.stream()
               .map(part -> begin(part, Report.of("groups", shards.get(part.node()))))
               .toList();
       for (int i = 0; i < leaders.size(); i++) {
-        Transfer transfer = open(leaders.get(i), begun.get(i));
+        BackupTransfer transfer = open(leaders.get(i), begun.get(i));
         if (!transfer.part().status().recoverable()) {
           running.add(transfer);
         }
       }
-      session.await(Futures.each(running, Transfer::prefetch));
+      session.await(FutureCombinators.each(running, BackupTransfer::prefetch));
     } finally {
       session.act(store, "resume", paused);
     }
-    for (Transfer transfer : running) {
+    for (BackupTransfer transfer : running) {
       save(transfer);
     }
   }
 
-  private SortedMap<String, List<String>> shardsByLeader(Part store) {
+  private SortedMap<String, List<String>> shardsByLeader(ReportedComponent store) {
     if (!survey.older().isEmpty()) {
       throw new RefusedException(
           "a backup of " + store.name() + " needs this release on " + survey.older());
@@ -255,7 +262,7 @@ final class BackupRun implements AutoCloseable {
     return shards;
   }
 
-  private void secureLaterCheckpoints(Part part) throws IOException {
+  private void secureLaterCheckpoints(ReportedComponent part) throws IOException {
     if (part.status().recoverable()) {
       open(part, begin(part, transfersOf(part.title()).get(0).description()));
     } else {
@@ -264,17 +271,17 @@ final class BackupRun implements AutoCloseable {
   }
 
   /** Secures the cuts on all nodes, which must have every row of the job's newest checkpoint. */
-  private void secureTables(List<Part> parts) {
+  private void secureTables(List<ReportedComponent> parts) {
     parts.forEach(this::secureIfAble);
     Map<String, String> newestCuts = new TreeMap<>();
-    for (Transfer each : transfers) {
+    for (BackupTransfer each : transfers) {
       Report rows = each.description().report("rows");
-      if (Layer.CHECKPOINTS.includes(each.part()) && rows.has(parts.get(0).name())) {
+      if (ArchiveLayer.CHECKPOINTS.includes(each.part()) && rows.has(parts.get(0).name())) {
         newestCuts.put(each.part().title(), rows.text(parts.get(0).name()));
       }
     }
     List<Report> nodes =
-        transfersOf(parts.get(0).title()).stream().map(Transfer::description).toList();
+        transfersOf(parts.get(0).title()).stream().map(BackupTransfer::description).toList();
     for (String cut : newestCuts.values()) {
       BitSet slots = new BitSet();
       nodes.forEach(node -> slots.or(BitSet.valueOf(node.report("cuts").bytes(cut))));
@@ -285,7 +292,7 @@ final class BackupRun implements AutoCloseable {
     }
   }
 
-  private void saveSecuredOrPresent(Part part) throws IOException {
+  private void saveSecuredOrPresent(ReportedComponent part) throws IOException {
     if (part.status().recoverable()) {
       saveSecured(part);
     } else {
@@ -293,18 +300,18 @@ final class BackupRun implements AutoCloseable {
     }
   }
 
-  private void savePresent(Part part, Report arguments) throws IOException {
+  private void savePresent(ReportedComponent part, Report arguments) throws IOException {
     save(open(part, begin(part, arguments)));
   }
 
-  private void saveSecured(Part part) throws IOException {
-    for (Transfer transfer : transfersOf(part.title())) {
+  private void saveSecured(ReportedComponent part) throws IOException {
+    for (BackupTransfer transfer : transfersOf(part.title())) {
       save(transfer);
     }
   }
 
-  private void save(Transfer transfer) throws IOException {
-    Part part = transfer.part();
+  private void save(BackupTransfer transfer) throws IOException {
+    ReportedComponent part = transfer.part();
     archive.beginSection(part.title());
     Report next;
     try {
@@ -329,7 +336,7 @@ final class BackupRun implements AutoCloseable {
   }
 
   /** A node may be reachable from this command, but not from the node that saves {@code part}. */
-  private void noteUnread(Part part, List<String> nodes) {
+  private void noteUnread(ReportedComponent part, List<String> nodes) {
     List<String> unnamed = nodes.stream().filter(node -> !survey.silent().contains(node)).toList();
     if (!unnamed.isEmpty()) {
       trailer
@@ -337,12 +344,12 @@ final class BackupRun implements AutoCloseable {
           .add(
               part.title()
                   + " was saved without "
-                  + Units.names(unnamed)
+                  + UnitFormat.names(unnamed)
                   + ". The archive lacks its writes at weak levels that no other node has.");
     }
   }
 
-  private Report await(Part part, CompletableFuture<Report> answer) {
+  private Report await(ReportedComponent part, CompletableFuture<Report> answer) {
     while (!session.awaitFor(answer, PROGRESS)) {
       out.progress("waiting for " + part.title() + " on " + part.node());
     }
@@ -356,7 +363,7 @@ final class BackupRun implements AutoCloseable {
     if (!unheard.isEmpty()) {
       sentences.add(
           "No report from "
-              + Units.names(unheard)
+              + UnitFormat.names(unheard)
               + ". The archive lacks stores, and writes at weak levels, that no other node has.");
     }
     if (!inventory.withoutBackup().isEmpty()) {
@@ -365,8 +372,8 @@ final class BackupRun implements AutoCloseable {
               + String.join(", ", inventory.withoutBackup())
               + ".");
     }
-    for (List<Part> parts : survey.ofKind("topics")) {
-      Part part = survey.best(parts);
+    for (List<ReportedComponent> parts : survey.ofKind("topics")) {
+      ReportedComponent part = survey.best(parts);
       if (!part.status().recoverable()) {
         sentences.add(
             part.node()
@@ -379,6 +386,6 @@ final class BackupRun implements AutoCloseable {
 
   @Override
   public void close() {
-    transfers.forEach(Transfer::close);
+    transfers.forEach(BackupTransfer::close);
   }
 }

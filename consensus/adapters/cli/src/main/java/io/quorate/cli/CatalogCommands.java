@@ -6,9 +6,9 @@ import io.quorate.core.admin.Report;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Spec;
-import io.quorate.core.status.StatusCodec;
-import io.quorate.core.status.Survey;
-import io.quorate.core.status.Words;
+import io.quorate.core.status.ClusterSurvey;
+import io.quorate.core.status.PhraseFormatter;
+import io.quorate.core.status.StatusReportCodec;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -26,25 +26,25 @@ final class CatalogCommands {
   }
 
   private static String names(Collection<?> names) {
-    return names.isEmpty() ? "-" : Words.names(names);
+    return names.isEmpty() ? "-" : PhraseFormatter.names(names);
   }
 
   @Command(
       name = "catalog",
       description = "List all stores and jobs, open or not, and the receipts of nodes.")
-  static final class Show extends Operation {
-    Show(Context context) {
+  static final class Show extends CliCommand {
+    Show(CommandContext context) {
       super(context);
     }
 
     @Override
     public Integer call() {
-      Survey survey = session().survey();
+      ClusterSurvey survey = session().survey();
       Catalog catalog = session().catalog(survey);
       out.table(
           "entries",
           List.copyOf(catalog.entries().entrySet()),
-          row -> StatusCodec.encodeEntry(row.getKey(), row.getValue()),
+          row -> StatusReportCodec.encodeEntry(row.getKey(), row.getValue()),
           "ENTRY,PHASE,GENERATION,OPEN ON",
           row ->
               List.of(
@@ -56,7 +56,7 @@ final class CatalogCommands {
       out.table(
           "nodes",
           List.copyOf(catalog.members().entrySet()),
-          row -> StatusCodec.encodeMember(row.getKey(), row.getValue()),
+          row -> StatusReportCodec.encodeMember(row.getKey(), row.getValue()),
           "NODE,STATE,HANDED OFF,MAY BE LOST",
           row ->
               List.of(
@@ -69,7 +69,7 @@ final class CatalogCommands {
   }
 
   @Command(name = "drop", description = "Delete a store, state machine or job on all nodes.")
-  static final class Drop extends Operation.Planned {
+  static final class Drop extends CliCommand.Planned {
     @Parameters(paramLabel = "ENTRY", description = "KIND/NAME, as quorate catalog lists it.")
     private String name;
 
@@ -81,18 +81,18 @@ final class CatalogCommands {
     @Option(
         names = "--patience",
         paramLabel = "TIME",
-        converter = Units.Time.class,
+        converter = UnitFormat.Time.class,
         description = "The time to wait for the deletion. Default: 10m.")
     private Duration timeout = Duration.ofMinutes(10);
 
-    Drop(Context context) {
+    Drop(CommandContext context) {
       super(context);
     }
 
     @Override
     public Integer call() {
       ComponentId id = ComponentId.parse(name);
-      Survey survey = session().survey();
+      ClusterSurvey survey = session().survey();
       Catalog catalog = session().catalog(survey);
       Catalog.Entry entry = catalog.entries().get(id);
       if (entry == null) {
@@ -119,16 +119,16 @@ final class CatalogCommands {
             .await(
                 session()
                     .begin(
-                        Session.catalogHolder(survey),
+                        ClusterSession.catalogHolder(survey),
                         "drop",
                         arguments,
-                        timeout.plus(Session.TIMEOUT)));
+                        timeout.plus(ClusterSession.TIMEOUT)));
         out.say("Done.");
       }
       return Main.DONE;
     }
 
-    private void describe(Spec spec, Survey survey) {
+    private void describe(Spec spec, ClusterSurvey survey) {
       if (spec.data() == Spec.Data.LOCAL) {
         out.say(
             spec.directories().isEmpty()

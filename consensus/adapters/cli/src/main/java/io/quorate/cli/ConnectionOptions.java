@@ -78,17 +78,17 @@ final class ConnectionOptions {
   @Option(
       names = "--silence",
       paramLabel = "TIME",
-      converter = Units.Time.class,
+      converter = UnitFormat.Time.class,
       scope = ScopeType.INHERIT,
       description = "The time after which a node counts as silent. Default: 1500ms.")
   private Duration silence = Duration.ofMillis(1_500);
 
-  Session connect(Map<String, String> variables) {
+  ClusterSession connect(Map<String, String> variables) {
     List<Address> addresses = addresses(variables);
     String name = setting(cluster, "cluster", variables).orElse("quorate");
     EnvironmentOptions options = options(name, variables);
     if (options.transport().security() instanceof Security.Tls tls) {
-      Optional<Session> own = asOneOfSeveral(options.self(), tls.options(), name, addresses);
+      Optional<ClusterSession> own = asOneOfSeveral(options.self(), tls.options(), name, addresses);
       if (own.isPresent()) {
         return own.get();
       }
@@ -117,13 +117,13 @@ final class ConnectionOptions {
    * Connects under a name of this run, so that other commands can use the same certificate. Empty
    * if that fails, or a node runs {@code 4aa5a810} or earlier and would refuse such a name.
    */
-  private Optional<Session> asOneOfSeveral(
+  private Optional<ClusterSession> asOneOfSeveral(
       NodeId operator, TlsOptions tls, String name, List<Address> addresses) {
     String run = operator + ".run-" + UUID.randomUUID().toString().substring(0, 8);
     if (run.length() > MAX_NAME_LENGTH) {
       return Optional.empty();
     }
-    Session session = null;
+    ClusterSession session = null;
     try {
       session = open(EnvironmentOptions.of(NodeId.of(run), name).withTls(tls), addresses);
       if (session.survey().up().stream().allMatch(node -> node.host().orElseThrow().hasRights())) {
@@ -132,15 +132,15 @@ final class ConnectionOptions {
     } catch (RefusedException e) {
       // The attempt under the certificate's own name reports the cause.
     }
-    Optional.ofNullable(session).ifPresent(Session::close);
+    Optional.ofNullable(session).ifPresent(ClusterSession::close);
     return Optional.empty();
   }
 
-  private Session open(EnvironmentOptions options, List<Address> addresses) {
+  private ClusterSession open(EnvironmentOptions options, List<Address> addresses) {
     String name = options.cluster();
     Environment environment = Environment.real(options);
     try {
-      return Session.open(environment, name, addresses, silence, Session::block);
+      return ClusterSession.open(environment, name, addresses, silence, ClusterSession::block);
     } catch (RuntimeException e) {
       environment.close();
       throw e;

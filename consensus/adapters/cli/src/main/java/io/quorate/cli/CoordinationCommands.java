@@ -3,7 +3,7 @@ package io.quorate.cli;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Report;
-import io.quorate.core.status.Part;
+import io.quorate.core.status.ReportedComponent;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
@@ -17,11 +17,12 @@ import picocli.CommandLine.Parameters;
 final class CoordinationCommands {
   private CoordinationCommands() {}
 
-  private static Part coordination(Session session) {
+  private static ReportedComponent coordination(ClusterSession session) {
     return session.survey().find("coordination", List.of("coordination"), "");
   }
 
-  private static List<Report> rows(Session session, Part part, String action, Terminal out) {
+  private static List<Report> rows(
+      ClusterSession session, ReportedComponent part, String action, CommandOutput out) {
     Report result = session.act(part, action, Report.EMPTY);
     if (result.flag("more")) {
       out.say("There are too many " + action + " to show them all.");
@@ -30,8 +31,8 @@ final class CoordinationCommands {
   }
 
   @Command(name = "locks", description = "List locks and elections, their holders and waiters.")
-  static final class Locks extends Operation {
-    Locks(Context context) {
+  static final class Locks extends CliCommand {
+    Locks(CommandContext context) {
       super(context);
     }
 
@@ -49,7 +50,7 @@ final class CoordinationCommands {
   @Command(
       name = "release",
       description = "Take a lock from its holder, or give users a version of a model.")
-  static final class Release extends Operation.Planned {
+  static final class Release extends CliCommand.Planned {
     @Parameters(index = "0", paramLabel = "LOCK|MODEL", description = "Its name, or election/NAME.")
     private String name;
 
@@ -60,9 +61,9 @@ final class CoordinationCommands {
         description = "A published version of MODEL.")
     private Optional<String> version = Optional.empty();
 
-    @Mixin private final ModelRelease model = new ModelRelease();
+    @Mixin private final ModelReleaseRun model = new ModelReleaseRun();
 
-    Release(Context context) {
+    Release(CommandContext context) {
       super(context);
     }
 
@@ -73,7 +74,7 @@ final class CoordinationCommands {
       } else if (!model.options().equals(Report.EMPTY)) {
         throw new IllegalArgumentException("the release of a model needs a VERSION");
       }
-      Part part = coordination(session());
+      ReportedComponent part = coordination(session());
       Report lock =
           Stream.of(name, "lock/" + name)
               .map(key -> session().act(part, "holder", Report.of("lock", key)))
@@ -96,14 +97,14 @@ final class CoordinationCommands {
   }
 
   @Command(name = "jobs", description = "List daily jobs and their last runs.")
-  static final class Jobs extends Operation {
-    Jobs(Context context) {
+  static final class Jobs extends CliCommand {
+    Jobs(CommandContext context) {
       super(context);
     }
 
     @Override
     public Integer call() {
-      Part part = coordination(session());
+      ReportedComponent part = coordination(session());
       List<Report> locks = rows(session(), part, "locks", out);
       out.table(
           "jobs",
@@ -128,8 +129,8 @@ final class CoordinationCommands {
   }
 
   @Command(name = "limits", description = "List shared rate limits and their use.")
-  static final class Limits extends Operation {
-    Limits(Context context) {
+  static final class Limits extends CliCommand {
+    Limits(CommandContext context) {
       super(context);
     }
 

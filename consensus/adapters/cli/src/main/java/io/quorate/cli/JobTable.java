@@ -1,8 +1,8 @@
 package io.quorate.cli;
 
 import io.quorate.core.admin.Report;
-import io.quorate.core.status.Part;
-import io.quorate.core.status.Survey;
+import io.quorate.core.status.ClusterSurvey;
+import io.quorate.core.status.ReportedComponent;
 import java.util.Comparator;
 import java.util.List;
 
@@ -18,13 +18,13 @@ final class JobTable {
 
   private JobTable() {}
 
-  static List<Report> jobs(Survey survey) {
+  static List<Report> jobs(ClusterSurvey survey) {
     return survey.components(part -> part.kind().equals("training")).stream()
         .map(JobTable::newest)
         .toList();
   }
 
-  private static Report newest(List<Part> parts) {
+  private static Report newest(List<ReportedComponent> parts) {
     return parts.stream()
         .map(part -> Report.from(part.fields()).with("job", part.name()))
         .max(PROGRESS)

@@ -2,7 +2,7 @@ package io.quorate.cli;
 
 import io.quorate.core.Text;
 import io.quorate.core.admin.Report;
-import io.quorate.core.status.Part;
+import io.quorate.core.status.ReportedComponent;
 import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
 import java.util.List;
@@ -26,7 +26,7 @@ final class KeyCommands {
     @Option(names = "--hex", description = "Arguments that begin with 0x are hexadecimal bytes.")
     private boolean hex;
 
-    Part find(Session session) {
+    ReportedComponent find(ClusterSession session) {
       return session.survey().find("store", KINDS, store);
     }
 
@@ -47,17 +47,17 @@ final class KeyCommands {
   }
 
   private static String present(Report found) {
-    return found.has("value") ? Text.quote(Terminal.shown(found.bytes("value"))) : "no value";
+    return found.has("value") ? Text.quote(CommandOutput.shown(found.bytes("value"))) : "no value";
   }
 
   @Command(name = "get", description = "Print the value of a key.")
-  static final class Get extends Operation {
+  static final class Get extends CliCommand {
     @Mixin private final Target target = new Target();
 
     @Parameters(index = "1", paramLabel = "KEY", description = "Text, or a number.")
     private String key;
 
-    Get(Context context) {
+    Get(CommandContext context) {
       super(context);
     }
 
@@ -68,15 +68,15 @@ final class KeyCommands {
         out.error("key " + Text.quote(key) + " has no value");
         return Main.NO;
       }
-      Report item = Terminal.data("value", found.bytes("value"));
+      Report item = CommandOutput.data("value", found.bytes("value"));
       out.field("item", item);
-      out.value(Terminal.shown(item, "value"));
+      out.value(CommandOutput.shown(item, "value"));
       return Main.DONE;
     }
   }
 
   @Command(name = "scan", description = "List keys and values.")
-  static final class Scan extends Operation {
+  static final class Scan extends CliCommand {
     @Mixin private final Target target = new Target();
 
     @Parameters(index = "1", arity = "0..1", paramLabel = "PREFIX", description = "Of the keys.")
@@ -85,7 +85,7 @@ final class KeyCommands {
     @Option(names = "--limit", paramLabel = "COUNT", description = "Default: 100.")
     private int limit = 100;
 
-    Scan(Context context) {
+    Scan(CommandContext context) {
       super(context);
     }
 
@@ -98,11 +98,11 @@ final class KeyCommands {
           page.reports("items").stream()
               .map(
                   item ->
-                      Terminal.data("key", item.bytes("key"))
-                          .with(Terminal.data("value", item.bytes("value"))))
+                      CommandOutput.data("key", item.bytes("key"))
+                          .with(CommandOutput.data("value", item.bytes("value"))))
               .toList(),
           "KEY,VALUE",
-          row -> List.of(Terminal.shown(row, "key"), Terminal.shown(row, "value")));
+          row -> List.of(CommandOutput.shown(row, "key"), CommandOutput.shown(row, "value")));
       out.field("more", page.flag("more"));
       if (page.flag("more")) {
         out.say("There are more. Raise --limit, or give a longer prefix.");
@@ -112,7 +112,7 @@ final class KeyCommands {
   }
 
   @Command(name = "put", description = "Write the value of a key.")
-  static final class Put extends Operation.Planned {
+  static final class Put extends CliCommand.Planned {
     @Mixin private final Target target = new Target();
 
     @Parameters(index = "1", paramLabel = "KEY", description = "Text, or a number.")
@@ -121,13 +121,13 @@ final class KeyCommands {
     @Parameters(index = "2", paramLabel = "VALUE", description = "The store's codec checks it.")
     private String value;
 
-    Put(Context context) {
+    Put(CommandContext context) {
       super(context);
     }
 
     @Override
     public Integer call() {
-      Part store = target.find(session());
+      ReportedComponent store = target.find(session());
       Report arguments = target.argument("key", key).with(target.argument("value", value));
       session().act(store, "check", arguments);
       if (confirm(
@@ -148,19 +148,19 @@ final class KeyCommands {
   }
 
   @Command(name = "delete", description = "Delete a key.")
-  static final class Delete extends Operation.Planned {
+  static final class Delete extends CliCommand.Planned {
     @Mixin private final Target target = new Target();
 
     @Parameters(index = "1", paramLabel = "KEY", description = "Text, or a number.")
     private String key;
 
-    Delete(Context context) {
+    Delete(CommandContext context) {
       super(context);
     }
 
     @Override
     public Integer call() {
-      Part store = target.find(session());
+      ReportedComponent store = target.find(session());
       Report arguments = target.argument("key", key);
       String now = present(session().act(store, "get", arguments));
       if (confirm("Delete " + Text.quote(key) + " in " + store.name() + ". It has " + now + ".")) {

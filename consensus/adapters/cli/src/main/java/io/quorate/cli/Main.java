@@ -1,7 +1,7 @@
 package io.quorate.cli;
 
 import io.quorate.core.IndeterminateException;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
@@ -62,16 +62,16 @@ public final class Main {
                 System.getProperties().putIfAbsent("org.slf4j.simpleLogger." + name, value));
     System.exit(
         run(
-            Host.real(options -> options.connect(System.getenv())),
+            CommandHost.real(options -> options.connect(System.getenv())),
             new PrintWriter(System.out, true, StandardCharsets.UTF_8),
             new PrintWriter(System.err, true, StandardCharsets.UTF_8),
             arguments));
   }
 
-  static int run(Host host, PrintWriter out, PrintWriter err, String... arguments) {
+  static int run(CommandHost host, PrintWriter out, PrintWriter err, String... arguments) {
     Main main = new Main();
-    Terminal terminal = new Terminal(out, err, () -> main.json);
-    try (Context context = new Context(terminal, host, main.connection)) {
+    CommandOutput terminal = new CommandOutput(out, err, () -> main.json);
+    try (CommandContext context = new CommandContext(terminal, host, main.connection)) {
       CommandLine line = new CommandLine(main);
       needed(commands(context), arguments).forEach(line::addSubcommand);
       line.getCommandSpec()
@@ -83,7 +83,7 @@ public final class Main {
       int code =
           line.setOut(out)
               .setErr(err)
-              .setUsageHelpWidth(Terminal.WIDTH)
+              .setUsageHelpWidth(CommandOutput.WIDTH)
               // A key or a value may begin with @.
               .setExpandAtFiles(false)
               .setParameterExceptionHandler((wrong, all) -> misused(terminal, wrong))
@@ -105,11 +105,11 @@ public final class Main {
     return commands;
   }
 
-  private static List<Object> commands(Context context) {
+  private static List<Object> commands(CommandContext context) {
     return List.of(
-        new Status(context),
-        new Doctor(context),
-        new CanStop(context),
+        new StatusCommand(context),
+        new DoctorCommand(context),
+        new CanStopCommand(context),
         new CatalogCommands.Show(context),
         new CatalogCommands.Drop(context),
         new KeyCommands.Get(context),
@@ -125,23 +125,23 @@ public final class Main {
         new TopicCommands.Rewind(context),
         new TopicCommands.Resend(context),
         new ModelCommands.Models(context),
-        new Publish(context),
+        new PublishCommand(context),
         new ModelCommands.Rollback(context),
         new ModelCommands.Delete(context),
         new MemberCommands.Add(context),
         new MemberCommands.Replace(context),
         new MemberCommands.Remove(context),
-        new MoveLeader(context),
-        new Backup(context),
-        new Restore(context),
-        new Verify(context),
+        new MoveLeaderCommand(context),
+        new BackupCommand(context),
+        new RestoreCommand(context),
+        new VerifyCommand(context),
         new RecoveryCommands.Inspect(context),
         new RecoveryCommands.Recover(context),
-        new Fork(context),
+        new ForkCommand(context),
         new RecoveryCommands.AcceptLoss(context));
   }
 
-  private static int misused(Terminal terminal, CommandLine.ParameterException wrong) {
+  private static int misused(CommandOutput terminal, CommandLine.ParameterException wrong) {
     String command = wrong.getCommandLine().getCommandSpec().qualifiedName();
     terminal.error(wrong.getMessage() + "; see " + command + " --help");
     return CommandLine.ExitCode.USAGE;
@@ -154,11 +154,11 @@ public final class Main {
     }
     return failure instanceof NoSuchFileException missing
         ? "no such file: " + missing.getFile()
-        : Failures.reason(failure);
+        : FailureInspector.reason(failure);
   }
 
-  private static int failed(Terminal terminal, Exception failure) {
-    Throwable cause = Failures.cause(failure);
+  private static int failed(CommandOutput terminal, Exception failure) {
+    Throwable cause = FailureInspector.cause(failure);
     terminal.error(reason(cause));
     if (terminal.hasChanged()) {
       return UNKNOWN;

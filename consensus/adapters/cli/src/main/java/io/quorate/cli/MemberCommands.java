@@ -4,12 +4,12 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
 import io.quorate.core.catalog.ComponentId;
-import io.quorate.core.status.Detail;
-import io.quorate.core.status.Group;
-import io.quorate.core.status.Judge;
-import io.quorate.core.status.Part;
-import io.quorate.core.status.Survey;
-import io.quorate.core.status.Words;
+import io.quorate.core.status.ClusterSurvey;
+import io.quorate.core.status.ComponentDetail;
+import io.quorate.core.status.HealthEvaluator;
+import io.quorate.core.status.PhraseFormatter;
+import io.quorate.core.status.ReportedComponent;
+import io.quorate.core.status.ReportedRaftGroup;
 import io.quorate.core.transport.Address;
 import java.time.Duration;
 import java.util.List;
@@ -27,7 +27,7 @@ final class MemberCommands {
 
   private MemberCommands() {}
 
-  abstract static class Change extends Operation.Planned {
+  abstract static class Change extends CliCommand.Planned {
     @Option(
         names = "--group",
         paramLabel = "NAME",
@@ -37,14 +37,14 @@ final class MemberCommands {
     @Option(
         names = "--patience",
         paramLabel = "TIME",
-        converter = Units.Time.class,
+        converter = UnitFormat.Time.class,
         description = "The time to wait for the change. Default: 30m.")
     private Duration patience = Duration.ofMinutes(30);
 
     /** True if the plan has said that the node which leaves cannot hand over its data. */
     private boolean isLossPlanned;
 
-    Change(Context context) {
+    Change(CommandContext context) {
       super(context);
     }
 
@@ -57,8 +57,8 @@ final class MemberCommands {
               .filter(node -> node.contains("="))
               .map(node -> Address.parse(node.split("=", 2)[1]))
               .findFirst();
-      Survey survey = session().settledSurvey();
-      Part part = group.isEmpty() ? list(survey) : replica(survey.requireGroup(group));
+      ClusterSurvey survey = session().settledSurvey();
+      ReportedComponent part = group.isEmpty() ? list(survey) : replica(survey.requireGroup(group));
       List<String> present = part.status().members();
       if (present.isEmpty()) {
         // The list begins with the members of its group.
@@ -94,7 +94,7 @@ final class MemberCommands {
         String name = group.isEmpty() ? action : "change-members";
         Report result =
             follow(
-                session().begin(part, name, arguments, patience.plus(Session.TIMEOUT)),
+                session().begin(part, name, arguments, patience.plus(ClusterSession.TIMEOUT)),
                 !joining.isEmpty());
         if (result.has("missed")) {
           out.say("The list has changed, but " + result.text("missed") + ".");
@@ -111,41 +111,41 @@ final class MemberCommands {
     }
 
     /** The change itself would report these nodes only after all earlier steps. */
-    private void noteSilent(Survey survey, List<String> staying) {
+    private void noteSilent(ClusterSurvey survey, List<String> staying) {
       List<String> silent = staying.stream().filter(survey::isSilent).toList();
       if (group.isEmpty() && !silent.isEmpty()) {
         out.say(
             "No answer from "
-                + Words.names(silent)
+                + PhraseFormatter.names(silent)
                 + ". The change may have to wait until you start or remove these nodes.");
       }
     }
 
     /** A silent node cannot hand over the data that has not reached other nodes. */
-    private void noteLoss(Survey survey, List<String> leaving) {
+    private void noteLoss(ClusterSurvey survey, List<String> leaving) {
       for (String node : leaving) {
-        List<ComponentId> weak = Judge.removalLosses(survey, node);
+        List<ComponentId> weak = HealthEvaluator.removalLosses(survey, node);
         if (group.isEmpty() && !weak.isEmpty() && !survey.isOlder(node)) {
           isLossPlanned = true;
           out.say(
               node
                   + " cannot hand over "
-                  + Words.names(weak)
+                  + PhraseFormatter.names(weak)
                   + ": writes that have reached no other node will be lost.");
           List<ComponentId> closed = weak.stream().filter(survey.unopened()::contains).toList();
           if (!closed.isEmpty()) {
             out.say(
                 "These are closed, and have one replica fewer until the application opens them: "
-                    + Words.names(closed)
+                    + PhraseFormatter.names(closed)
                     + ".");
           }
         }
       }
     }
 
-    private void requireOpen(Survey survey, List<String> leaving, SortedSet<String> next) {
+    private void requireOpen(ClusterSurvey survey, List<String> leaving, SortedSet<String> next) {
       List<String> obstacles =
-          Judge.handoffObstacles(
+          HealthEvaluator.handoffObstacles(
               survey.entries(),
               survey,
               leaving.stream().map(NodeId::of).toList(),
@@ -155,11 +155,14 @@ final class MemberCommands {
       }
     }
 
-    private void requireMovable(Survey survey, List<String> leaving) {
-      for (List<Part> parts : survey.ofKind("quorum")) {
-        Part store = parts.get(0);
+    private void requireMovable(ClusterSurvey survey, List<String> leaving) {
+      for (List<ReportedComponent> parts : survey.ofKind("quorum")) {
+        ReportedComponent store = parts.get(0);
         if (group.isEmpty()
-            && store.detail(Detail.Quorum.class).filter(Detail.Quorum::fixed).isPresent()
+            && store
+                .detail(ComponentDetail.Quorum.class)
+                .filter(ComponentDetail.Quorum::fixed)
+                .isPresent()
             && leaving.stream().anyMatch(store.status().members()::contains)) {
           throw new RefusedException(
               "the keys of "
@@ -172,7 +175,7 @@ final class MemberCommands {
 
     /** The node still has data if it fell silent, or if a component does not follow the list. */
     private int checkGone(String node) {
-      Survey survey;
+      ClusterSurvey survey;
       try {
         survey = session().survey();
       } catch (RefusedException e) {
@@ -201,47 +204,53 @@ final class MemberCommands {
         return done(" Stop " + node + " if it runs.");
       }
       out.say(
-          "The list has changed, but these still use " + node + ": " + Units.names(users) + ".");
+          "The list has changed, but these still use "
+              + node
+              + ": "
+              + UnitFormat.names(users)
+              + ".");
       return Main.NO;
     }
 
-    private static Optional<Detail.Membership> change(Part list) {
-      return list.detail(Detail.Membership.class).filter(Detail.Membership::changing);
+    private static Optional<ComponentDetail.Membership> change(ReportedComponent list) {
+      return list.detail(ComponentDetail.Membership.class)
+          .filter(ComponentDetail.Membership::changing);
     }
 
-    private static boolean names(Part part, String node) {
+    private static boolean names(ReportedComponent part, String node) {
       return part.status().members().contains(node);
     }
 
-    private static Part list(Survey survey) {
+    private static ReportedComponent list(ClusterSurvey survey) {
       if (survey.ofKind("list").isEmpty()) {
         throw new RefusedException("the cluster has no list of nodes; change each --group");
       }
-      Part best = survey.find("list of nodes", List.of("list"), "");
+      ReportedComponent best = survey.find("list of nodes", List.of("list"), "");
       // Only nodes with a catalog check the receipts.
-      List<Part> upgraded =
+      List<ReportedComponent> upgraded =
           survey.parts(best.id()).stream()
               .filter(part -> !survey.withoutCatalog().contains(part.node()))
               .toList();
       return upgraded.isEmpty() ? best : survey.best(upgraded);
     }
 
-    private static Part replica(Group group) {
+    private static ReportedComponent replica(ReportedRaftGroup group) {
       return group.leader().orElse(group.newest());
     }
 
-    private void noteOthers(Survey survey, Part list, List<String> leaving) {
+    private void noteOthers(ClusterSurvey survey, ReportedComponent list, List<String> leaving) {
       List<String> others =
           survey.groups().stream()
               .filter(each -> survey.storeOf(each).isEmpty())
               .filter(each -> !survey.isManaged(each.newest().id()))
               .filter(each -> each.replicas().stream().noneMatch(part -> part.replica().listed()))
               .filter(each -> leaving.isEmpty() || each.members().containsAll(leaving))
-              .map(Group::name)
+              .map(ReportedRaftGroup::name)
               .filter(name -> !name.equals(list.status().group()))
               .toList();
       if (group.isEmpty() && !others.isEmpty()) {
-        out.say("These groups do not follow the list; see --group: " + Units.names(others) + ".");
+        out.say(
+            "These groups do not follow the list; see --group: " + UnitFormat.names(others) + ".");
       }
     }
 
@@ -259,11 +268,11 @@ final class MemberCommands {
 
     private String progress(boolean adds) {
       try {
-        Survey survey = session().survey();
+        ClusterSurvey survey = session().survey();
         if (!group.isEmpty()) {
           return "moving data";
         }
-        Optional<Detail.Membership> change = change(list(survey));
+        Optional<ComponentDetail.Membership> change = change(list(survey));
         if (change.isEmpty()) {
           return adds
               ? "waiting until the new node runs, and has found the others"
@@ -284,7 +293,7 @@ final class MemberCommands {
     @Parameters(paramLabel = "NODE", description = "The new node: NAME, or NAME=HOST:PORT.")
     private String node;
 
-    Add(Context context) {
+    Add(CommandContext context) {
       super(context);
     }
 
@@ -305,7 +314,7 @@ final class MemberCommands {
         description = "The new node: NAME, or NAME=HOST:PORT.")
     private String successor;
 
-    Replace(Context context) {
+    Replace(CommandContext context) {
       super(context);
     }
 
@@ -320,7 +329,7 @@ final class MemberCommands {
     @Parameters(paramLabel = "NODE", description = "The name of the node.")
     private String node;
 
-    Remove(Context context) {
+    Remove(CommandContext context) {
       super(context);
     }
 

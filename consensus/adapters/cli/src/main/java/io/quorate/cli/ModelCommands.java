@@ -3,10 +3,10 @@ package io.quorate.cli;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Report;
-import io.quorate.core.status.Finding;
-import io.quorate.core.status.Group;
-import io.quorate.core.status.Part;
-import io.quorate.core.status.Survey;
+import io.quorate.core.status.ClusterSurvey;
+import io.quorate.core.status.HealthFinding;
+import io.quorate.core.status.ReportedComponent;
+import io.quorate.core.status.ReportedRaftGroup;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -25,16 +25,16 @@ final class ModelCommands {
   private ModelCommands() {}
 
   /** The registry on a node that follows the leader of the cluster's store, if there is one. */
-  static Part registry(Survey survey) {
-    Part first = survey.find("model registry", List.of(KIND), "");
-    Optional<Group> group =
+  static ReportedComponent registry(ClusterSurvey survey) {
+    ReportedComponent first = survey.find("model registry", List.of(KIND), "");
+    Optional<ReportedRaftGroup> group =
         survey.group(survey.find("coordination", List.of("coordination"), "").status().group());
     return survey.ofKind(KIND).get(0).stream()
         .min(Comparator.comparing(part -> group.map(known -> known.rank(part.node())).orElse(0)))
         .orElse(first);
   }
 
-  static ModelReport requireModel(Part registry, String name) {
+  static ModelReport requireModel(ReportedComponent registry, String name) {
     return ModelReport.find(registry, name)
         .orElseThrow(
             () ->
@@ -45,7 +45,7 @@ final class ModelCommands {
                         + Text.quote(name)));
   }
 
-  static ModelReport requireVersion(Part registry, String name, String version) {
+  static ModelReport requireVersion(ReportedComponent registry, String name, String version) {
     ModelReport model = requireModel(registry, name);
     if (!model.versions().contains(version)) {
       throw new IllegalArgumentException(
@@ -55,20 +55,24 @@ final class ModelCommands {
   }
 
   /** Names the replicas that lack a version with users in two surveys. */
-  static List<Finding> findings(Survey before, Survey now) {
+  static List<HealthFinding> findings(ClusterSurvey before, ClusterSurvey now) {
     SortedMap<String, SortedMap<String, ModelReport>> lacking = lacking(now);
     SortedMap<String, SortedMap<String, ModelReport>> earlier = lacking(before);
     lacking.forEach(
         (title, nodes) ->
             nodes.keySet().retainAll(earlier.getOrDefault(title, new TreeMap<>()).keySet()));
     lacking.values().removeIf(Map::isEmpty);
-    List<Finding> findings = new ArrayList<>();
+    List<HealthFinding> findings = new ArrayList<>();
     lacking.forEach(
         (title, nodes) -> {
           ModelReport first = nodes.get(nodes.firstKey());
           findings.add(
-              new Finding(
-                  "Version " + title + " is not loaded on " + Units.names(nodes.keySet()) + ".",
+              new HealthFinding(
+                  "Version "
+                      + title
+                      + " is not loaded on "
+                      + UnitFormat.names(nodes.keySet())
+                      + ".",
                   "On "
                       + nodes.firstKey()
                       + ", "
@@ -84,9 +88,9 @@ final class ModelCommands {
   }
 
   /** For each {@code VERSION of MODEL}, the model's report from each node that lacks it. */
-  private static SortedMap<String, SortedMap<String, ModelReport>> lacking(Survey survey) {
+  private static SortedMap<String, SortedMap<String, ModelReport>> lacking(ClusterSurvey survey) {
     SortedMap<String, SortedMap<String, ModelReport>> lacking = new TreeMap<>();
-    for (Part part : survey.ofKind(KIND).stream().flatMap(List::stream).toList()) {
+    for (ReportedComponent part : survey.ofKind(KIND).stream().flatMap(List::stream).toList()) {
       for (ModelReport model : ModelReport.all(part)) {
         for (String version : model.missing()) {
           lacking
@@ -99,21 +103,21 @@ final class ModelCommands {
   }
 
   @Command(name = "models", description = "List the models, or the history of one.")
-  static final class Models extends Operation {
+  static final class Models extends CliCommand {
     @Parameters(
         paramLabel = "MODEL",
         arity = "0..1",
         description = "Show its lineage and history too.")
     private String name = "";
 
-    Models(Context context) {
+    Models(CommandContext context) {
       super(context);
     }
 
     @Override
     public Integer call() {
-      Survey survey = session().survey();
-      Part registry = registry(survey);
+      ClusterSurvey survey = session().survey();
+      ReportedComponent registry = registry(survey);
       List<ModelReport> models =
           name.isEmpty() ? ModelReport.all(registry) : List.of(requireModel(registry, name));
       out.table(
@@ -161,9 +165,9 @@ final class ModelCommands {
     }
 
     /** Only the members that keep a version's files know its lineage. */
-    private void showLineage(Survey survey, ModelReport model) {
+    private void showLineage(ClusterSurvey survey, ModelReport model) {
       Map<String, Report> found = new TreeMap<>();
-      for (Part part : survey.ofKind(KIND).get(0)) {
+      for (ReportedComponent part : survey.ofKind(KIND).get(0)) {
         if (!found.keySet().containsAll(model.versions())
             && ModelReport.find(part, name).isPresent()) {
           for (Report version :
@@ -188,7 +192,7 @@ final class ModelCommands {
       }
     }
 
-    private static Report row(ModelReport model, List<Part> nodes) {
+    private static Report row(ModelReport model, List<ReportedComponent> nodes) {
       List<ModelReport> known =
           nodes.stream().flatMap(node -> ModelReport.find(node, model.name()).stream()).toList();
       return Report.of("name", model.name())
@@ -214,7 +218,7 @@ final class ModelCommands {
   }
 
   @Command(name = "delete-model", description = "Delete a model, or one version without users.")
-  static final class Delete extends Operation.Planned {
+  static final class Delete extends CliCommand.Planned {
     @Parameters(index = "0", paramLabel = "MODEL", description = "The name of the model.")
     private String name;
 
@@ -225,13 +229,13 @@ final class ModelCommands {
         description = "Delete only this version.")
     private Optional<String> version = Optional.empty();
 
-    Delete(Context context) {
+    Delete(CommandContext context) {
       super(context);
     }
 
     @Override
     public Integer call() {
-      Part registry = registry(session().survey());
+      ReportedComponent registry = registry(session().survey());
       ModelReport model =
           version
               .map(one -> requireVersion(registry, name, one))
@@ -253,20 +257,20 @@ final class ModelCommands {
   }
 
   @Command(name = "rollback", description = "Take all users away from a version of a model.")
-  static final class Rollback extends Operation.Planned {
+  static final class Rollback extends CliCommand.Planned {
     @Parameters(index = "0", paramLabel = "MODEL", description = "The name of the model.")
     private String name;
 
     @Parameters(index = "1", paramLabel = "VERSION", description = "Its candidate or main version.")
     private String version;
 
-    Rollback(Context context) {
+    Rollback(CommandContext context) {
       super(context);
     }
 
     @Override
     public Integer call() {
-      Part registry = registry(session().survey());
+      ReportedComponent registry = registry(session().survey());
       ModelReport model = requireVersion(registry, name, version);
       boolean isMain = model.main().equals(Optional.of(version));
       if (!isMain && !model.candidate().equals(Optional.of(version))) {

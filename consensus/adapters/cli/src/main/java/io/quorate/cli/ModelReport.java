@@ -1,7 +1,7 @@
 package io.quorate.cli;
 
 import io.quorate.core.admin.Report;
-import io.quorate.core.status.Part;
+import io.quorate.core.status.ReportedComponent;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
@@ -31,13 +31,13 @@ record ModelReport(
     String problem,
     long remoteReplicas,
     long remoteServing) {
-  static List<ModelReport> all(Part registry) {
+  static List<ModelReport> all(ReportedComponent registry) {
     return Report.from(registry.fields()).reports("models").stream()
         .map(ModelReport::decode)
         .toList();
   }
 
-  static Optional<ModelReport> find(Part registry, String name) {
+  static Optional<ModelReport> find(ReportedComponent registry, String name) {
     return all(registry).stream().filter(model -> model.name.equals(name)).findFirst();
   }
 

@@ -1,13 +1,13 @@
 package io.quorate.cli;
 
-import io.quorate.consensus.raft.node.StoppedNode;
+import io.quorate.consensus.raft.node.OfflineRaftFiles;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
 import io.quorate.core.catalog.ComponentId;
-import io.quorate.core.status.Aspect;
-import io.quorate.core.status.Part;
-import io.quorate.core.status.Survey;
+import io.quorate.core.status.ClusterSurvey;
+import io.quorate.core.status.HealthAspect;
+import io.quorate.core.status.ReportedComponent;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,9 +26,9 @@ final class RecoveryCommands {
 
   /** Calls {@code work} with the files of a node, which cannot start meanwhile. */
   private static int withNode(
-      Host host, Path directory, ToIntBiFunction<StoppedNode, Session> work) {
-    try (Session files = host.files().apply(directory)) {
-      StoppedNode node = files.await(StoppedNode.open(files.environment()));
+      CommandHost host, Path directory, ToIntBiFunction<OfflineRaftFiles, ClusterSession> work) {
+    try (ClusterSession files = host.files().apply(directory)) {
+      OfflineRaftFiles node = files.await(OfflineRaftFiles.open(files.environment()));
       try {
         return work.applyAsInt(node, files);
       } finally {
@@ -37,7 +37,7 @@ final class RecoveryCommands {
     }
   }
 
-  private static void print(Terminal out, List<Report> groups) {
+  private static void print(CommandOutput out, List<Report> groups) {
     out.table(
         "groups",
         groups,
@@ -54,11 +54,11 @@ final class RecoveryCommands {
   }
 
   @Command(name = "inspect", description = "Read and check the Raft files of a stopped node.")
-  static final class Inspect extends Operation {
+  static final class Inspect extends CliCommand {
     @Parameters(paramLabel = "DIRECTORY", description = "The data directory of the node.")
     private Path directory;
 
-    Inspect(Context context) {
+    Inspect(CommandContext context) {
       super(context);
     }
 
@@ -86,7 +86,7 @@ final class RecoveryCommands {
   }
 
   @Command(name = "recover", description = "Make a stopped node the only voter of its groups.")
-  static final class Recover extends Operation.Planned {
+  static final class Recover extends CliCommand.Planned {
     @Parameters(paramLabel = "DIRECTORY", description = "The data directory of the survivor.")
     private Path directory;
 
@@ -97,7 +97,7 @@ final class RecoveryCommands {
         description = "Default: all groups and shards of the node.")
     private List<String> names = new ArrayList<>();
 
-    Recover(Context context) {
+    Recover(CommandContext context) {
       super(context);
     }
 
@@ -106,7 +106,7 @@ final class RecoveryCommands {
       return withNode(host(), directory, this::recover);
     }
 
-    private int recover(StoppedNode node, Session files) {
+    private int recover(OfflineRaftFiles node, ClusterSession files) {
       String name = files.environment().self().value();
       List<Report> all = files.await(node.groups());
       List<String> stored = all.stream().map(group -> group.text("group")).toList();
@@ -142,7 +142,7 @@ final class RecoveryCommands {
               + " the only voter of those of these groups that have no majority ten seconds after"
               + " its start. Their acknowledged writes after each last index are lost: those that"
               + " only "
-              + Units.names(others)
+              + UnitFormat.names(others)
               + " stored. Sequences of lost messages are used again, and components may disagree."
               + " Recover each group on one node only, and never start the lost nodes with"
               + " their old directories.")) {
@@ -161,19 +161,19 @@ final class RecoveryCommands {
   }
 
   @Command(name = "accept-loss", description = "Let a store go on without its lost disks or nodes.")
-  static final class AcceptLoss extends Operation.Planned {
+  static final class AcceptLoss extends CliCommand.Planned {
     @Parameters(
         paramLabel = "STORE",
         description = "The name of a quorum store, or KIND/NAME of a closed component.")
     private String store;
 
-    AcceptLoss(Context context) {
+    AcceptLoss(CommandContext context) {
       super(context);
     }
 
     @Override
     public Integer call() {
-      Survey survey = session().survey();
+      ClusterSurvey survey = session().survey();
       Optional<ComponentId> closed =
           survey.entries().keySet().stream()
               .filter(
@@ -186,22 +186,24 @@ final class RecoveryCommands {
         return Main.DONE;
       }
       String title = survey.find("quorum store", List.of("quorum"), store).title();
-      List<Part> parts = survey.components(part -> part.title().equals(title)).get(0);
+      List<ReportedComponent> parts = survey.components(part -> part.title().equals(title)).get(0);
       List<String> silent = survey.silentMembers(parts);
-      List<Part> waiting =
+      List<ReportedComponent> waiting =
           parts.stream()
               .filter(part -> part.status().keys().isPresent())
-              .filter(part -> !silent.isEmpty() || !part.status().is(Aspect.CAUGHT_UP))
+              .filter(part -> !silent.isEmpty() || !part.status().is(HealthAspect.CAUGHT_UP))
               .toList();
       if (waiting.isEmpty()) {
         out.say("All replicas of " + store + " have caught up.");
       } else if (confirm(
           "Let "
-              + Units.names(waiting.stream().map(Part::node).toList())
+              + UnitFormat.names(waiting.stream().map(ReportedComponent::node).toList())
               + " serve with the keys that they get from the other nodes. Writes that only the lost"
               + " disks stored are lost."
-              + (silent.isEmpty() ? "" : " Keys may move without " + Units.names(silent) + "."))) {
-        for (Part part : waiting) {
+              + (silent.isEmpty()
+                  ? ""
+                  : " Keys may move without " + UnitFormat.names(silent) + "."))) {
+        for (ReportedComponent part : waiting) {
           session().act(part, "accept-loss", Report.of("nodes", silent));
           out.stepDone("accepted on " + part.node());
         }
@@ -210,7 +212,7 @@ final class RecoveryCommands {
       return Main.DONE;
     }
 
-    private void acceptForClosed(Survey survey, ComponentId id) {
+    private void acceptForClosed(ClusterSurvey survey, ComponentId id) {
       List<String> silent =
           survey.silent().stream()
               .filter(node -> survey.entries().get(id).holders().contains(NodeId.of(node)))
@@ -219,13 +221,13 @@ final class RecoveryCommands {
         out.say("All nodes with data of " + id + " answer.");
       } else if (confirm(
           "Let "
-              + Units.names(silent)
+              + UnitFormat.names(silent)
               + " be removed although "
               + id
               + " is closed. It may lose any or all of its data.")) {
         session()
             .act(
-                Session.catalogHolder(survey),
+                ClusterSession.catalogHolder(survey),
                 "accept-loss",
                 Report.of("entry", id.toString()).with("nodes", silent));
         out.say("Done.");

@@ -3,10 +3,10 @@ package io.quorate.cli;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Recoverable.Comparison;
 import io.quorate.core.admin.Report;
-import io.quorate.core.status.Kinds;
+import io.quorate.core.status.ClusterSurvey;
+import io.quorate.core.status.ComponentKinds;
 import io.quorate.core.status.NodeStatus;
-import io.quorate.core.status.Part;
-import io.quorate.core.status.Survey;
+import io.quorate.core.status.ReportedComponent;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -29,14 +29,15 @@ final class RestoreChecks {
   /** With this much room, a store frees the space of overwritten values as it goes. */
   private static final long COMPACTION_BYTES = 260 << 20;
 
-  private final Session session;
-  private final Terminal out;
-  private final ArchiveFile archive;
+  private final ClusterSession session;
+  private final CommandOutput out;
+  private final VerifiedArchive archive;
   private final RestoreTargets targets;
-  private final Survey survey;
+  private final ClusterSurvey survey;
   private final Map<String, Long> counts = new TreeMap<>();
 
-  RestoreChecks(Session session, Terminal out, ArchiveFile archive, RestoreTargets targets) {
+  RestoreChecks(
+      ClusterSession session, CommandOutput out, VerifiedArchive archive, RestoreTargets targets) {
     this.session = session;
     this.out = out;
     this.archive = archive;
@@ -50,11 +51,14 @@ final class RestoreChecks {
 
   /** The title of a target that is not empty. */
   Optional<String> firstWithData() {
-    return targets.parts().stream().filter(part -> count(part) > 0).map(Part::title).findFirst();
+    return targets.parts().stream()
+        .filter(part -> count(part) > 0)
+        .map(ReportedComponent::title)
+        .findFirst();
   }
 
   /** The number of items; at most 1 for a component that cannot count them. */
-  private long count(Part part) {
+  private long count(ReportedComponent part) {
     return counts.computeIfAbsent(
         part.title(),
         title ->
@@ -63,18 +67,18 @@ final class RestoreChecks {
                 : hasData(part) ? 1L : 0L);
   }
 
-  private long count(Part part, Report arguments) {
+  private long count(ReportedComponent part, Report arguments) {
     return session
-        .await(session.begin(part, "count", arguments, Transfer.PATIENCE))
+        .await(session.begin(part, "count", arguments, BackupTransfer.PATIENCE))
         .number("items");
   }
 
-  private boolean hasData(Part part) {
+  private boolean hasData(ReportedComponent part) {
     if (List.of("sharded", "quorum", "eventual").contains(part.kind())) {
       return !session.act(part, "scan", Report.of("limit", 1)).reports("items").isEmpty();
     }
-    try (Transfer transfer =
-        new Transfer(session, part, session.act(part, "backup", Report.EMPTY))) {
+    try (BackupTransfer transfer =
+        new BackupTransfer(session, part, session.act(part, "backup", Report.EMPTY))) {
       // An empty component writes only its framing.
       Report next = session.await(transfer.read());
       for (long bytes = 0; next.has("chunk") && bytes < MAX_FRAMING_BYTES; ) {
@@ -90,8 +94,8 @@ final class RestoreChecks {
     if (isSameCluster() && !replace) {
       return;
     }
-    for (Part tables : targets.in(Layer.TABLES)) {
-      for (Part part : targets.replicasOf(tables)) {
+    for (ReportedComponent tables : targets.in(ArchiveLayer.TABLES)) {
+      for (ReportedComponent part : targets.replicasOf(tables)) {
         if (count(part, Report.of("idle", true)) > 0 && !replace) {
           throw new RefusedException(
               part.title() + " has rows that cannot be merged; add --replace");
@@ -102,28 +106,28 @@ final class RestoreChecks {
 
   /** The checks of a restore with neither {@code --replace} nor {@code --merge}. */
   void requireOneState() throws IOException {
-    List<Part> parts = targets.parts().stream().filter(this::isCompared).toList();
+    List<ReportedComponent> parts = targets.parts().stream().filter(this::isCompared).toList();
     List<String> others = new ArrayList<>(unopenedOthers());
     othersWithData().stream().filter(this::isCompared).forEach(part -> others.add(part.title()));
     if (others.isEmpty() && parts.stream().allMatch(part -> count(part) == 0)) {
       return;
     }
 
-    NewerData newer = new NewerData(isSameCluster() || wasRestoredOrForked());
-    for (Part part : parts) {
-      if (OlderStore.includes(part)) {
-        new OlderStore(session, targets, part).compare(archive, newer);
+    MergeEffects newer = new MergeEffects(isSameCluster() || wasRestoredOrForked());
+    for (ReportedComponent part : parts) {
+      if (LegacyStoreComparison.includes(part)) {
+        new LegacyStoreComparison(session, targets, part).compare(archive, newer);
       }
     }
     others.forEach(title -> newer.add(title, 1, Comparison.NONE));
-    List<Part> compared =
+    List<ReportedComponent> compared =
         parts.stream()
             .filter(part -> part.status().recoverable())
             // A state machine without commands has no newer data.
             .filter(part -> count(part) > 0 || !part.kind().equals("group"))
             .toList();
     Map<String, List<Report>> answers = compare(compared);
-    for (Part part : compared) {
+    for (ReportedComponent part : compared) {
       newer.add(
           part.title(),
           count(part),
@@ -152,16 +156,16 @@ final class RestoreChecks {
   }
 
   /** The rows of tables count through the checkpoints that name them. */
-  private boolean isCompared(Part part) {
-    return !Layer.TABLES.includes(part);
+  private boolean isCompared(ReportedComponent part) {
+    return !ArchiveLayer.TABLES.includes(part);
   }
 
-  private static boolean isOfOlderRelease(Part part) {
+  private static boolean isOfOlderRelease(ReportedComponent part) {
     return !part.status().recoverable()
-        && (!Layer.SCANNED.includes(part) || LEADERLESS.contains(part.kind()));
+        && (!ArchiveLayer.SCANNED.includes(part) || LEADERLESS.contains(part.kind()));
   }
 
-  private Map<String, List<Report>> compare(List<Part> parts) throws IOException {
+  private Map<String, List<Report>> compare(List<ReportedComponent> parts) throws IOException {
     return parts.isEmpty()
         ? Map.of()
         : archive.send(
@@ -171,11 +175,11 @@ final class RestoreChecks {
                     .filter(parts::contains)
                     .map(
                         part ->
-                            new Transfer(
+                            new BackupTransfer(
                                 session,
                                 part,
                                 session.act(part, "compare", targets.arguments(title)))),
-            new Tally(out, session, "comparing"));
+            new ArchiveTally(out, session, "comparing"));
   }
 
   private boolean isOther(String title) {
@@ -189,18 +193,18 @@ final class RestoreChecks {
   }
 
   /** The components with data that the archive does not mention. Cuts alone have no effect. */
-  private List<Part> othersWithData() {
+  private List<ReportedComponent> othersWithData() {
     return targets.inventory().saved().stream()
         .filter(
             parts -> isOther(parts.get(0).title()) && !targets.inventory().isPending(parts.get(0)))
         .map(targets.inventory()::best)
-        .filter(part -> !Layer.TABLES.includes(part) && count(part) > 0)
+        .filter(part -> !ArchiveLayer.TABLES.includes(part) && count(part) > 0)
         .toList();
   }
 
   /** The checks of {@code --replace}; returns the components to empty, which the archive lacks. */
-  List<Part> requireReplaceable() throws IOException {
-    List<Part> others = othersWithData();
+  List<ReportedComponent> requireReplaceable() throws IOException {
+    List<ReportedComponent> others = othersWithData();
     List<String> stuck = new ArrayList<>(unopenedOthers());
     // An older archive cannot distinguish the components that it omits from those that were added
     // later.
@@ -214,18 +218,18 @@ final class RestoreChecks {
     if (!stuck.isEmpty()) {
       throw new RefusedException(
           "the archive lacks "
-              + Units.names(stuck)
+              + UnitFormat.names(stuck)
               + ", whose data would stay. Drop that data, or choose the components with --only");
     }
     Stream.concat(targets.parts().stream(), others.stream()).forEach(this::requireReplaceable);
     targets.parts().forEach(this::requireRoom);
     // Fails if the archive lacks a chosen topic, which must not be deleted then.
-    compare(targets.isWhole() ? List.of() : targets.in(Layer.TOPICS));
+    compare(targets.isWhole() ? List.of() : targets.in(ArchiveLayer.TOPICS));
     return others;
   }
 
   /** The bytes that each node needs for a component whose restore must not stop halfway. */
-  private long roomFor(Part component) {
+  private long roomFor(ReportedComponent component) {
     long bytes = archive.contents().bytes(component.title());
     long nodes = targets.replicasOf(component).size();
     return switch (component.kind()) {
@@ -238,25 +242,25 @@ final class RestoreChecks {
     };
   }
 
-  private void requireRoom(Part component) {
+  private void requireRoom(ReportedComponent component) {
     long bytes = roomFor(component);
-    for (Part part : targets.replicasOf(component)) {
+    for (ReportedComponent part : targets.replicasOf(component)) {
       Optional<Long> usable = survey.node(part.node()).host().flatMap(NodeStatus.Host::usableBytes);
       if (usable.filter(free -> free < bytes).isPresent()) {
         throw new RefusedException(
             component.title()
                 + " needs "
-                + Units.bytes(bytes)
+                + UnitFormat.bytes(bytes)
                 + " on "
                 + part.node()
                 + ", which has "
-                + Units.bytes(usable.get())
+                + UnitFormat.bytes(usable.get())
                 + " free. Free space, or choose other components with --only");
       }
     }
   }
 
-  private void requireReplaceable(Part part) {
+  private void requireReplaceable(ReportedComponent part) {
     if (!part.status().recoverable() && count(part) > 0) {
       throw new RefusedException(
           part.title()
@@ -268,9 +272,9 @@ final class RestoreChecks {
         part.status().members().stream()
             .filter(node -> survey.node(node).part(part.id()).isEmpty())
             .toList();
-    if (Kinds.WEAK.contains(part.kind()) && !absent.isEmpty()) {
+    if (ComponentKinds.WEAK.contains(part.kind()) && !absent.isEmpty()) {
       throw new RefusedException(
-          Units.names(absent)
+          UnitFormat.names(absent)
               + " would bring newer data of "
               + part.title()
               + " back. Run the component on all nodes, or remove the missing nodes");

@@ -5,9 +5,9 @@ import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.Futures;
-import io.quorate.core.status.Group;
-import io.quorate.core.status.Part;
+import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.status.ReportedComponent;
+import io.quorate.core.status.ReportedRaftGroup;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -23,15 +23,16 @@ final class RestoreRun {
 
   private static final int SKIP_ATTEMPTS = 5;
 
-  private final Session session;
-  private final Terminal out;
-  private final ArchiveFile archive;
+  private final ClusterSession session;
+  private final CommandOutput out;
+  private final VerifiedArchive archive;
   private final RestoreTargets targets;
 
   /** The component that was changed last; empty before the first change. */
   private String reached = "";
 
-  RestoreRun(Session session, Terminal out, ArchiveFile archive, RestoreTargets targets) {
+  RestoreRun(
+      ClusterSession session, CommandOutput out, VerifiedArchive archive, RestoreTargets targets) {
     this.session = session;
     this.out = out;
     this.archive = archive;
@@ -41,13 +42,13 @@ final class RestoreRun {
   /** Versions are log indexes, so each log first grows to the index that it had in the archive. */
   void continueVersions() {
     long unrecorded = archive.header().isOf(targets.inventory().survey()) ? 0 : VersionRange.UPPER;
-    for (Part part : targets.in(Layer.CAPTURED)) {
+    for (ReportedComponent part : targets.in(ArchiveLayer.CAPTURED)) {
       long version = archive.end().indexes().getOrDefault(part.title(), unrecorded);
       if (VersionRange.startOf(version) > 0) {
         raiseVersions(part);
       }
       long index = VersionRange.indexOf(version);
-      Inventory now = targets.inventory();
+      ClusterInventory now = targets.inventory();
       int failures = 0;
       for (List<String> behind = behind(now, part, index);
           !behind.isEmpty();
@@ -71,7 +72,7 @@ final class RestoreRun {
                 e);
           }
           session.pause(Duration.ofSeconds(1));
-          now = new Inventory(session.survey());
+          now = new ClusterInventory(session.survey());
         }
       }
     }
@@ -80,9 +81,9 @@ final class RestoreRun {
   /**
    * Replicas of earlier releases cannot read the entry, and their restores begin versions again.
    */
-  private void raiseVersions(Part store) {
+  private void raiseVersions(ReportedComponent store) {
     if (targets.replicasOf(store).stream().allMatch(part -> part.status().recoverable())) {
-      Inventory now = new Inventory(session.survey());
+      ClusterInventory now = new ClusterInventory(session.survey());
       now.groupsOf(store)
           .forEach(group -> session.act(now.leaderOf(group), "raise-versions", Report.EMPTY));
     } else {
@@ -94,14 +95,16 @@ final class RestoreRun {
     }
   }
 
-  private List<String> behind(Inventory now, Part part, long index) {
+  private List<String> behind(ClusterInventory now, ReportedComponent part, long index) {
     return targets.inventory().groupsOf(part).stream()
-        .filter(group -> now.survey().group(group).map(Group::commitIndex).orElse(0L) < index)
+        .filter(
+            group ->
+                now.survey().group(group).map(ReportedRaftGroup::commitIndex).orElse(0L) < index)
         .toList();
   }
 
   /** Returns the lowest index that the groups of {@code leaders} have reached. */
-  private long skip(Part component, List<Part> leaders, long index) {
+  private long skip(ReportedComponent component, List<ReportedComponent> leaders, long index) {
     List<CompletableFuture<Report>> answers =
         leaders.stream()
             .map(
@@ -110,16 +113,16 @@ final class RestoreRun {
                         leader,
                         skipAction(component, leader),
                         Report.of("index", index),
-                        Session.TIMEOUT))
+                        ClusterSession.TIMEOUT))
             .toList();
-    return session.await(Futures.values(answers)).stream()
+    return session.await(FutureCombinators.values(answers)).stream()
         .mapToLong(each -> each.number(each.has("index") ? "index" : "lastIndex"))
         .min()
         .orElseThrow();
   }
 
   /** Nodes up to 0f55ed9e append one batch of empty entries for each request. */
-  private String skipAction(Part component, Part leader) {
+  private String skipAction(ReportedComponent component, ReportedComponent leader) {
     return targets.replicasOf(component).stream()
             .anyMatch(part -> part.node().equals(leader.node()) && !part.status().recoverable())
         ? "advance"
@@ -131,16 +134,18 @@ final class RestoreRun {
    *
    * @param emptied further components whose data is deleted
    */
-  void write(boolean replace, List<Part> emptied) throws IOException {
+  void write(boolean replace, List<ReportedComponent> emptied) throws IOException {
     mark("begin-restore");
     try {
       if (replace) {
         // Without messages, running consumers cannot change the stores during the restore.
-        targets.in(Layer.TOPICS).forEach(this::clear);
-        targets.in(Layer.TABLES).forEach(tables -> targets.replicasOf(tables).forEach(this::clear));
+        targets.in(ArchiveLayer.TOPICS).forEach(this::clear);
+        targets
+            .in(ArchiveLayer.TABLES)
+            .forEach(tables -> targets.replicasOf(tables).forEach(this::clear));
       }
-      for (Layer layer : Layer.values()) {
-        if (layer == Layer.TOPICS) {
+      for (ArchiveLayer layer : ArchiveLayer.values()) {
+        if (layer == ArchiveLayer.TOPICS) {
           // As late as possible, but before consumers can write again.
           emptied.forEach(this::clear);
         }
@@ -151,10 +156,10 @@ final class RestoreRun {
                       .of(title)
                       .filter(layer::includes)
                       .map(part -> open(part, section, replace)),
-              new Tally(out, session, "restoring"));
+              new ArchiveTally(out, session, "restoring"));
         }
       }
-      if (!targets.in(Layer.SCANNED).isEmpty()) {
+      if (!targets.in(ArchiveLayer.SCANNED).isEmpty()) {
         session.pause(MAX_CLOCK_SKEW);
       }
       if (targets.isWhole()) {
@@ -178,26 +183,28 @@ final class RestoreRun {
         .ifPresent(part -> session.act(part, action, Report.of("whole", targets.isWhole())));
   }
 
-  private void clear(Part part) {
+  private void clear(ReportedComponent part) {
     // The checks have found all other components empty.
     if (part.status().recoverable()) {
       reached = part.title();
-      session.await(session.begin(part, "clear", targets.arguments(reached), Transfer.PATIENCE));
+      session.await(
+          session.begin(part, "clear", targets.arguments(reached), BackupTransfer.PATIENCE));
     }
   }
 
-  private Transfer open(Part component, int section, boolean replace) {
-    Part part = component;
-    if (Layer.TABLES.includes(component)) {
+  private BackupTransfer open(ReportedComponent component, int section, boolean replace) {
+    ReportedComponent part = component;
+    if (ArchiveLayer.TABLES.includes(component)) {
       // Each section has the rows of one node, so rows keep their copies if there are enough nodes.
-      List<Part> replicas = targets.replicasOf(component);
+      List<ReportedComponent> replicas = targets.replicasOf(component);
       part = replicas.get(section % replicas.size());
     } else if (component.kind().equals("group")) {
-      part = new Inventory(session.survey()).leaderOf(component.name());
+      part = new ClusterInventory(session.survey()).leaderOf(component.name());
     }
     String action = replace && section == 0 && part.status().recoverable() ? "replace" : "restore";
-    Transfer transfer =
-        new Transfer(session, part, session.act(part, action, targets.arguments(part.title())));
+    BackupTransfer transfer =
+        new BackupTransfer(
+            session, part, session.act(part, action, targets.arguments(part.title())));
     reached = part.title();
     return transfer;
   }

@@ -2,8 +2,8 @@ package io.quorate.cli;
 
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
-import io.quorate.core.status.Part;
-import io.quorate.core.status.Survey;
+import io.quorate.core.status.ClusterSurvey;
+import io.quorate.core.status.ReportedComponent;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -18,10 +18,10 @@ import java.util.TreeSet;
 final class RestoreTargets {
   private static final String TOPIC = "topic/";
 
-  private final Survey survey;
-  private final Inventory inventory;
+  private final ClusterSurvey survey;
+  private final ClusterInventory inventory;
   private final boolean isWhole;
-  private final Map<String, Part> parts = new LinkedHashMap<>();
+  private final Map<String, ReportedComponent> parts = new LinkedHashMap<>();
 
   /** The stores or topics to restore, for each section that is not restored whole. */
   private final Map<String, List<String>> selected = new TreeMap<>();
@@ -31,9 +31,9 @@ final class RestoreTargets {
    *
    * @param only the arguments of {@code --only}
    */
-  RestoreTargets(Survey survey, Tally contents, List<String> only) {
+  RestoreTargets(ClusterSurvey survey, ArchiveTally contents, List<String> only) {
     this.survey = survey;
-    this.inventory = new Inventory(survey);
+    this.inventory = new ClusterInventory(survey);
     this.isWhole = only.isEmpty();
     Set<String> whole = new TreeSet<>(only.isEmpty() ? contents.titles() : List.of());
     only.forEach(name -> choose(name, contents.titles(), whole));
@@ -41,7 +41,7 @@ final class RestoreTargets {
     List<String> missing = new ArrayList<>();
     for (String title : contents.titles()) {
       if (whole.contains(title) || selected.containsKey(title)) {
-        List<Part> found = replicasOf(title);
+        List<ReportedComponent> found = replicasOf(title);
         if (!found.isEmpty()) {
           parts.put(title, inventory.best(found));
         }
@@ -52,7 +52,7 @@ final class RestoreTargets {
     }
     if (!missing.isEmpty()) {
       throw new RefusedException(
-          "the application has not opened " + Units.names(missing) + "; see --only");
+          "the application has not opened " + UnitFormat.names(missing) + "; see --only");
     }
     requireAble();
   }
@@ -60,7 +60,7 @@ final class RestoreTargets {
   private void choose(String name, List<String> titles, Set<String> whole) {
     Map<String, String> sections = new TreeMap<>();
     titles.forEach(title -> sections.put(title, title));
-    for (List<Part> view : survey.ofKind("view")) {
+    for (List<ReportedComponent> view : survey.ofKind("view")) {
       sections.put(view.get(0).title(), "coordination/" + view.get(0).status().group());
     }
     sections.values().retainAll(titles);
@@ -93,7 +93,7 @@ final class RestoreTargets {
 
   private void requireAble() {
     SortedSet<String> older = new TreeSet<>(survey.older());
-    for (List<Part> all : survey.components(part -> parts.containsKey(part.title()))) {
+    for (List<ReportedComponent> all : survey.components(part -> parts.containsKey(part.title()))) {
       if (all.get(0).kind().equals("topics") || selected.containsKey(all.get(0).title())) {
         // 4aa5a810 knows neither the sequences of a backup nor the choice of stores and topics.
         all.stream()
@@ -118,7 +118,7 @@ final class RestoreTargets {
     return List.copyOf(parts.keySet());
   }
 
-  Inventory inventory() {
+  ClusterInventory inventory() {
     return inventory;
   }
 
@@ -127,20 +127,20 @@ final class RestoreTargets {
     return isWhole;
   }
 
-  List<Part> parts() {
+  List<ReportedComponent> parts() {
     return List.copyOf(parts.values());
   }
 
-  List<Part> in(Layer layer) {
+  List<ReportedComponent> in(ArchiveLayer layer) {
     return parts.values().stream().filter(layer::includes).toList();
   }
 
   /** The parts of {@code component} on all nodes that can restore it. */
-  List<Part> replicasOf(Part component) {
+  List<ReportedComponent> replicasOf(ReportedComponent component) {
     return replicasOf(component.title());
   }
 
-  private List<Part> replicasOf(String title) {
+  private List<ReportedComponent> replicasOf(String title) {
     return inventory.saved().stream()
         .flatMap(List::stream)
         .filter(part -> part.title().equals(title))
@@ -148,7 +148,7 @@ final class RestoreTargets {
   }
 
   /** The component for the section {@code title}; empty if the section is not restored. */
-  Optional<Part> of(String title) {
+  Optional<ReportedComponent> of(String title) {
     return Optional.ofNullable(parts.get(title));
   }
 

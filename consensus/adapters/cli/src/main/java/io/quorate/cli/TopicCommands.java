@@ -2,7 +2,7 @@ package io.quorate.cli;
 
 import io.quorate.core.Text;
 import io.quorate.core.admin.Report;
-import io.quorate.core.status.Part;
+import io.quorate.core.status.ReportedComponent;
 import java.time.Duration;
 import java.time.OffsetDateTime;
 import java.time.format.DateTimeParseException;
@@ -26,16 +26,16 @@ final class TopicCommands {
     @Option(names = "--bus", paramLabel = "NAME", description = "Needed if there are several.")
     private String name = "";
 
-    Part find(Session session) {
+    ReportedComponent find(ClusterSession session) {
       return session.survey().find("bus", List.of("topics"), name);
     }
   }
 
   @Command(name = "topics", description = "List topics, and the lag of each group.")
-  static final class Topics extends Operation {
+  static final class Topics extends CliCommand {
     @Mixin private final Bus bus = new Bus();
 
-    Topics(Context context) {
+    Topics(CommandContext context) {
       super(context);
     }
 
@@ -49,7 +49,7 @@ final class TopicCommands {
               List.of(
                   row.text("topic"),
                   row.number("messages"),
-                  Units.bytes(row.number("bytes")),
+                  UnitFormat.bytes(row.number("bytes")),
                   row.number("scheduled"),
                   row.reports("groups").stream()
                       .map(Topics::group)
@@ -58,13 +58,13 @@ final class TopicCommands {
     }
 
     private static String group(Report group) {
-      String subscribers = Units.count(group.number("subscribers"), "subscriber");
+      String subscribers = UnitFormat.count(group.number("subscribers"), "subscriber");
       return group.text("group") + " (lag " + group.number("lag") + ", " + subscribers + ")";
     }
   }
 
   @Command(name = "peek", description = "Print messages without consuming them.")
-  static final class Peek extends Operation {
+  static final class Peek extends CliCommand {
     @Mixin private final Bus bus = new Bus();
 
     @Parameters(paramLabel = "TOPIC", description = "The name of the topic.")
@@ -79,7 +79,7 @@ final class TopicCommands {
         description = "For each partition; default 10.")
     private int limit = 10;
 
-    Peek(Context context) {
+    Peek(CommandContext context) {
       super(context);
     }
 
@@ -96,7 +96,7 @@ final class TopicCommands {
                   row.number("partition"),
                   row.number("sequence"),
                   row.text("key"),
-                  Terminal.shown(row, "payload")
+                  CommandOutput.shown(row, "payload")
                       + (row.has("reason") ? "  (dead: " + row.text("reason") + ")" : "")));
       if (page.flag("more")) {
         out.say("The other messages are too large to show them at once; see --from.");
@@ -108,13 +108,13 @@ final class TopicCommands {
       return Report.of("partition", message.number("partition"))
           .with("sequence", message.number("sequence"))
           .with("key", message.text("key"))
-          .with(Terminal.data("payload", message.bytes("payload")))
+          .with(CommandOutput.data("payload", message.bytes("payload")))
           .with("reason", Optional.of(message.text("reason")).filter(any -> message.has("reason")));
     }
   }
 
   @Command(name = "rewind", description = "Move a group to a time, even while it has subscribers.")
-  static final class Rewind extends Operation.Planned {
+  static final class Rewind extends CliCommand.Planned {
     @Mixin private final Bus bus = new Bus();
 
     @Parameters(index = "0", paramLabel = "TOPIC", description = "The name of the topic.")
@@ -129,14 +129,14 @@ final class TopicCommands {
         description = "An age such as 2h, or a time such as 2026-03-01T09:30Z. 0s skips all.")
     private String time;
 
-    Rewind(Context context) {
+    Rewind(CommandContext context) {
       super(context);
     }
 
     @Override
     public Integer call() {
       long sinceMillis = sinceMillis();
-      Part part = bus.find(session());
+      ReportedComponent part = bus.find(session());
       Report plan = session().act(part, "rewind", arguments(sinceMillis));
       if (confirm(
           "Move group "
@@ -144,7 +144,7 @@ final class TopicCommands {
               + " of "
               + topic
               + ". It receives "
-              + Units.count(plan.number("repeated"), "message")
+              + UnitFormat.count(plan.number("repeated"), "message")
               + " again, and skips "
               + plan.number("skipped")
               + ".")) {
@@ -166,7 +166,7 @@ final class TopicCommands {
       try {
         return time.contains("T")
             ? OffsetDateTime.parse(time).toInstant().toEpochMilli()
-            : session().nowMillis() - new Units.Time().convert(time).toMillis();
+            : session().nowMillis() - new UnitFormat.Time().convert(time).toMillis();
       } catch (DateTimeParseException | CommandLine.TypeConversionException e) {
         throw new IllegalArgumentException(
             "TIME must be like 2h, or like 2026-03-01T09:30Z with a zone, was " + Text.quote(time),
@@ -176,19 +176,19 @@ final class TopicCommands {
   }
 
   @Command(name = "resend", description = "Publish new dead letters to their topics again.")
-  static final class Resend extends Operation.Planned {
+  static final class Resend extends CliCommand.Planned {
     @Mixin private final Bus bus = new Bus();
 
     @Parameters(paramLabel = "TOPIC", description = "The dead-letter topic.")
     private String topic;
 
-    Resend(Context context) {
+    Resend(CommandContext context) {
       super(context);
     }
 
     @Override
     public Integer call() {
-      Part part = bus.find(session());
+      ReportedComponent part = bus.find(session());
       List<Report> targets = resend(part, false);
       if (targets.isEmpty()) {
         out.say(topic + " has no dead letters that have not been sent again.");
@@ -199,7 +199,7 @@ final class TopicCommands {
       return Main.DONE;
     }
 
-    private List<Report> resend(Part part, boolean execute) {
+    private List<Report> resend(ReportedComponent part, boolean execute) {
       Report arguments = Report.of("topic", topic).with("execute", execute);
       var sent = session().begin(part, "resend", arguments, RESEND_TIMEOUT);
       while (!session().awaitFor(sent, Duration.ofSeconds(5))) {
@@ -210,7 +210,9 @@ final class TopicCommands {
 
     private static String text(List<Report> targets) {
       return targets.stream()
-          .map(each -> Units.count(each.number("letters"), "letter") + " to " + each.text("topic"))
+          .map(
+              each ->
+                  UnitFormat.count(each.number("letters"), "letter") + " to " + each.text("topic"))
           .collect(Collectors.joining(", "));
     }
   }

@@ -15,13 +15,14 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 class ArchiveTest {
-  private static final Archive.Trailer TRAILER =
-      new Archive.Trailer(
+  private static final ArchiveFormat.Trailer TRAILER =
+      new ArchiveFormat.Trailer(
           new TreeMap<>(Map.of("a/b", "no")), new TreeMap<>(Map.of("c/d", 300L)), List.of("x"));
 
   private static byte[] archive() throws IOException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    Archive.Writer writer = new Archive.Writer(bytes, new Archive.Header("q", 1, "", List.of()));
+    ArchiveFormat.Writer writer =
+        new ArchiveFormat.Writer(bytes, new ArchiveFormat.Header("q", 1, "", List.of()));
     writer.beginSection("c/d");
     writer.chunk(new byte[] {7});
     writer.endSection(1);
@@ -29,8 +30,8 @@ class ArchiveTest {
     return bytes.toByteArray();
   }
 
-  private static Optional<Archive.Trailer> read(byte[] bytes) throws IOException {
-    Archive.Reader reader = new Archive.Reader(new ByteArrayInputStream(bytes));
+  private static Optional<ArchiveFormat.Trailer> read(byte[] bytes) throws IOException {
+    ArchiveFormat.Reader reader = new ArchiveFormat.Reader(new ByteArrayInputStream(bytes));
     while (reader.nextSection().isPresent()) {
       for (var chunk = reader.nextChunk(); chunk.isPresent(); chunk = reader.nextChunk()) {
         assertThat(chunk.get()).containsExactly(7);

@@ -48,7 +48,7 @@ class CommandsTest {
 
       assertThat(status.text())
           .contains("n2 silent", "old up - older", "n1, old (older release)", "4 without a leader");
-      assertThat(status.out().lines()).allMatch(line -> line.length() <= Terminal.WIDTH);
+      assertThat(status.out().lines()).allMatch(line -> line.length() <= CommandOutput.WIDTH);
     }
   }
 
@@ -71,7 +71,7 @@ class CommandsTest {
       assertThat(Duration.ofNanos(cluster.simulation.nowNanos() - beganNanos))
           .isLessThan(Duration.ofSeconds(2));
       assertThat(status.text()).contains("n50 silent", "n100 up");
-      assertThat(status.out().lines()).allMatch(line -> line.length() <= Terminal.WIDTH);
+      assertThat(status.out().lines()).allMatch(line -> line.length() <= CommandOutput.WIDTH);
     }
   }
 
@@ -233,8 +233,8 @@ class CommandsTest {
       Admin.of(simulation.environment(starting));
       for (String command : List.of("doctor", "backup " + folder.resolve("empty"))) {
         Environment operator = simulation.environment(NodeId.of("operator" + command.length()));
-        Session session =
-            new Session(
+        ClusterSession session =
+            new ClusterSession(
                 operator,
                 "quorate",
                 List.of(starting),
@@ -273,7 +273,7 @@ class CommandsTest {
     for (String command : commands) {
       Output own = Output.of(options -> null, command, "--help");
       assertThat(own.text()).startsWith("Usage: quorate " + command);
-      assertThat(own.out().lines()).allMatch(line -> line.length() <= Terminal.WIDTH);
+      assertThat(own.out().lines()).allMatch(line -> line.length() <= CommandOutput.WIDTH);
     }
   }
 }

@@ -22,13 +22,13 @@ class ContactsTest {
           .zone("office", operator)
           .zone("far", late)
           .roundTrip("office", "far", Duration.ofMillis(200));
-      Session session =
-          Session.open(
+      ClusterSession session =
+          ClusterSession.open(
               cluster.simulation.environment(operator),
               "quorate",
               Stream.of(cluster.node(1).id(), late).map(SimNode::addressOf).toList(),
               Duration.ofSeconds(1),
-              future -> cluster.simulation.runUntil(future::isDone, Session.TIMEOUT));
+              future -> cluster.simulation.runUntil(future::isDone, ClusterSession.TIMEOUT));
       cluster.run(2);
 
       cluster.node(1).kill();

@@ -2,7 +2,7 @@ package io.quorate.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.quorate.consensus.raft.storage.RecoveryOrders;
+import io.quorate.consensus.raft.storage.ForcedRecoveryMarkers;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import java.time.Duration;
@@ -290,7 +290,7 @@ class DoctorTest {
 
   /** Does to a simulated disk what the command does to a directory. */
   private static void recover(Simulated cluster, int node, List<String> groups) {
-    groups.forEach(new RecoveryOrders(cluster.node(node).environment().storage())::add);
+    groups.forEach(new ForcedRecoveryMarkers(cluster.node(node).environment().storage())::add);
     cluster.node(node).kill();
     cluster.node(node).restart();
     cluster.run(10);

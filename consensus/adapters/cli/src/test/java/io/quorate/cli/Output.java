@@ -8,11 +8,11 @@ import java.util.function.Function;
 
 /** The result of one command. */
 record Output(int code, String out, String err) {
-  static Output of(Function<ConnectionOptions, Session> connect, String... arguments) {
-    return of(Host.real(connect), arguments);
+  static Output of(Function<ConnectionOptions, ClusterSession> connect, String... arguments) {
+    return of(CommandHost.real(connect), arguments);
   }
 
-  static Output of(Host host, String... arguments) {
+  static Output of(CommandHost host, String... arguments) {
     StringWriter out = new StringWriter();
     StringWriter err = new StringWriter();
     int code = Main.run(host, new PrintWriter(out), new PrintWriter(err), arguments);

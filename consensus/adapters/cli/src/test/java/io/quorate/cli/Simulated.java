@@ -121,11 +121,11 @@ final class Simulated implements AutoCloseable {
     Environment operator = simulation.environment(NodeId.of("operator" + commands++));
     Consumer<CompletableFuture<?>> waiter = future -> simulation.runUntil(future::isDone, LIMIT);
     return Output.of(
-        new Host(
+        new CommandHost(
             options ->
-                new Session(
+                new ClusterSession(
                     operator, "quorate", List.of(contact), Duration.ofMillis(1_500), waiter),
-            directory -> Session.alone(shell(directory.toString()), waiter),
+            directory -> ClusterSession.alone(shell(directory.toString()), waiter),
             in,
             out),
         line.split(" "));

@@ -100,7 +100,7 @@ class ThreadsAndFilesTest {
             .with("topic", "failed")
             .with("execute", true);
     Supplier<CompletableFuture<Report>> resend =
-        () -> Admin.of(node).ask(node.self(), "resend", request, Session.TIMEOUT);
+        () -> Admin.of(node).ask(node.self(), "resend", request, ClusterSession.TIMEOUT);
     for (CompletableFuture<Report> run : List.of(resend.get(), resend.get())) {
       Throwable failure = run.handle((done, why) -> why).join();
       if (failure != null) {

@@ -20,7 +20,7 @@ public final class QuorateLockRegistry implements LockRegistry {
   private final Coordination coordination;
 
   /** The locks that each thread holds, by key. */
-  private final ThreadLocal<Map<String, SharedLock.Holding>> holdings =
+  private final ThreadLocal<Map<String, ThreadOwnedLock.Holding>> holdings =
       ThreadLocal.withInitial(HashMap::new);
 
   /** Uses the locks of {@code coordination}, which the caller closes. */
@@ -47,6 +47,6 @@ public final class QuorateLockRegistry implements LockRegistry {
               + "; pass a String instead");
     }
     String name = "si-" + UUID.nameUUIDFromBytes(text.getBytes(StandardCharsets.UTF_8));
-    return new SharedLock(text, coordination.lock(name), holdings);
+    return new ThreadOwnedLock(text, coordination.lock(name), holdings);
   }
 }

@@ -16,13 +16,13 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.status.Aspect;
-import io.quorate.core.status.Detail;
-import io.quorate.core.status.Finding;
-import io.quorate.core.status.Status;
-import io.quorate.core.status.StatusCodec;
+import io.quorate.core.callback.StepRetryRule;
+import io.quorate.core.status.ComponentDetail;
+import io.quorate.core.status.ComponentStatus;
+import io.quorate.core.status.HealthAspect;
+import io.quorate.core.status.HealthFinding;
+import io.quorate.core.status.StatusReportCodec;
 import java.io.InputStream;
 import java.time.Duration;
 import java.util.Collection;
@@ -104,7 +104,7 @@ public final class GroupOperations implements Operable {
     return scope
         .repeat(
             () -> node.read(machine -> true, Read.LINEARIZABLE),
-            Repetition.pausing(200_000_000L, 200_000_000L)
+            StepRetryRule.pausing(200_000_000L, 200_000_000L)
                 .after(failure -> scope.nowNanos() - beganNanos < MAJORITY_NANOS))
         .thenAccept(
             answered -> log.info("recovery not needed, a majority answers group={}", node.group()))
@@ -132,20 +132,21 @@ public final class GroupOperations implements Operable {
   private Report report(GroupInspection.Details details) {
     Report report =
         Report.from(
-            StatusCodec.encode(describe(node.status(), details.driver().map(this::withoutData))));
-    List<Finding> links = details.unreached().stream().map(this::brokenLink).toList();
-    return links.isEmpty() ? report : report.with(Report.from(StatusCodec.problems(links)));
+            StatusReportCodec.encode(
+                describe(node.status(), details.driver().map(this::withoutData))));
+    List<HealthFinding> links = details.unreached().stream().map(this::brokenLink).toList();
+    return links.isEmpty() ? report : report.with(Report.from(StatusReportCodec.problems(links)));
   }
 
-  private Finding brokenLink(NodeId member) {
-    return new Finding(
+  private HealthFinding brokenLink(NodeId member) {
+    return new HealthFinding(
         environment.self() + " cannot reach " + member + ".",
         "The link between them is broken, so other nodes have to lead.",
         "Check the addresses of both nodes, and the network between them.");
   }
 
-  private Detail.Driver withoutData(Detail.Driver driver) {
-    return new Detail.Driver(
+  private ComponentDetail.Driver withoutData(ComponentDetail.Driver driver) {
+    return new ComponentDetail.Driver(
         driver.votes(),
         driver.largestLag(),
         driver.diskWaitMillis(),
@@ -162,30 +163,30 @@ public final class GroupOperations implements Operable {
         .orElse(text);
   }
 
-  private Status describe(RaftStatus status, Optional<Detail.Driver> driver) {
+  private ComponentStatus describe(RaftStatus status, Optional<ComponentDetail.Driver> driver) {
     Configuration members = status.configuration();
     // A voter with a new disk gets its vote back once it has caught up.
     boolean counts =
-        driver.filter(Detail.Driver::votes).isPresent()
+        driver.filter(ComponentDetail.Driver::votes).isPresent()
             || !members.voters().contains(environment.self());
-    Detail replica =
-        new Detail.Replica(
+    ComponentDetail replica =
+        new ComponentDetail.Replica(
             status.role().name().toLowerCase(Locale.ROOT),
             status.leader().map(NodeId::value),
             status.term(),
             status.commitIndex(),
             status.appliedIndex(),
             status.lastIndex(),
-            Status.names(members.voters()),
-            Status.names(members.outgoing()),
-            GroupOwners.of(environment).ownerOf(node).isPresent(),
+            ComponentStatus.names(members.voters()),
+            ComponentStatus.names(members.outgoing()),
+            ManagedGroupRegistry.of(environment).ownerOf(node).isPresent(),
             driver);
-    Status described =
-        Status.of(members.members(), replica)
-            .with(Aspect.SERVING, status.leader().isPresent() && counts)
+    ComponentStatus described =
+        ComponentStatus.of(members.members(), replica)
+            .with(HealthAspect.SERVING, status.leader().isPresent() && counts)
             .withFailure(node.failure().map(Throwable::getMessage).map(this::withoutData));
     return inspection.hasDiverged()
-        ? described.with(Aspect.SERVING, false).with(Aspect.CAUGHT_UP, false)
+        ? described.with(HealthAspect.SERVING, false).with(HealthAspect.CAUGHT_UP, false)
         : described;
   }
 
@@ -227,7 +228,7 @@ public final class GroupOperations implements Operable {
   @Override
   public Optional<Recoverable> recoverable() {
     return inspection.isOfUser()
-        ? Optional.of(new MachineRecovery(node, inspection, environment))
+        ? Optional.of(new StateMachineRecovery(node, inspection, environment))
         : Optional.empty();
   }
 

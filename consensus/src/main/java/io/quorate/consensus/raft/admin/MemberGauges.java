@@ -3,12 +3,12 @@ package io.quorate.consensus.raft.admin;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.raft.client.ClientService;
-import io.quorate.consensus.raft.client.NodeQueries;
+import io.quorate.consensus.raft.client.NodeQueryClient;
 import io.quorate.consensus.raft.node.GroupInspection;
 import io.quorate.core.Environment;
 import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
-import io.quorate.core.status.Detail;
+import io.quorate.core.status.ComponentDetail;
 import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
@@ -61,14 +61,17 @@ final class MemberGauges {
                           count ->
                               new Measurement(
                                   count,
-                                  details.driver().map(Detail.Driver::largestLag).orElse(0L))))
+                                  details
+                                      .driver()
+                                      .map(ComponentDetail.Driver::largestLag)
+                                      .orElse(0L))))
           .whenComplete((report, closed) -> measured = closed == null ? report : Measurement.NONE);
     }
     return measured;
   }
 
   private CompletableFuture<Integer> silent() {
-    NodeQueries queries = new NodeQueries(environment);
+    NodeQueryClient queries = new NodeQueryClient(environment);
     SortedSet<NodeId> members = node.status().configuration().members();
     CompletableFuture<Integer> count = CompletableFuture.completedFuture(0);
     for (NodeId member : members) {

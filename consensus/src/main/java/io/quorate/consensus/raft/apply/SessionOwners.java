@@ -26,7 +26,7 @@ public final class SessionOwners {
   static final long FIRST_ROW = 1L << 62;
 
   /** Keeps one client from pushing the sessions of all others out of the table. */
-  private static final int MAX_PER_OWNER = Sessions.MAX_SESSIONS / 2;
+  private static final int MAX_PER_OWNER = ClientSessionTable.MAX_SESSIONS / 2;
 
   private final Map<Long, Long> owners = new ConcurrentSkipListMap<>();
 

@@ -2,8 +2,8 @@ package io.quorate.consensus.raft.apply;
 
 import io.quorate.consensus.raft.Applied;
 import io.quorate.consensus.raft.StateMachine;
-import io.quorate.consensus.raft.core.Entry;
 import io.quorate.consensus.raft.core.Proposal;
+import io.quorate.consensus.raft.core.RaftEntry;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.storage.Storage;
@@ -16,8 +16,8 @@ import java.util.Optional;
 
 /**
  * Replaces the state of a user's machine by a backup, which arrives in entries of the kind {@link
- * Entry#IMPORT}. Each replica collects the pieces in a file, and restores them at the last one. No
- * snapshot is taken in between, so a replay always begins before the first piece.
+ * RaftEntry#IMPORT}. Each replica collects the pieces in a file, and restores them at the last one.
+ * No snapshot is taken in between, so a replay always begins before the first piece.
  *
  * <pre>
  * int8 version 1 | int64 id of the import | varint number of the piece | bool last | bytes
@@ -31,8 +31,8 @@ public final class StateImport {
   private static final long IDLE_MILLIS = 300_000;
 
   private final StateMachine<?, ?> machine;
-  private final Spool archived;
-  private final Spool former;
+  private final SpoolFile archived;
+  private final SpoolFile former;
 
   /** The number of pieces in {@link #archived}. */
   private long pieces;
@@ -42,15 +42,15 @@ public final class StateImport {
 
   /** The paths of the temporary files begin with {@code prefix}. */
   public StateImport(StateMachine<?, ?> machine, Storage storage, String prefix) {
-    this.archived = new Spool(storage, prefix + "archived.tmp");
-    this.former = new Spool(storage, prefix + "former.tmp");
+    this.archived = new SpoolFile(storage, prefix + "archived.tmp");
+    this.former = new SpoolFile(storage, prefix + "former.tmp");
     this.machine = machine;
   }
 
   /** The proposal with one piece; numbers begin at 0. */
   public static Proposal piece(long id, long number, boolean last, byte[] bytes) {
     ByteWriter out = new ByteWriter().int8(VERSION).int64(id).varint(number).bool(last);
-    return new Proposal(Entry.IMPORT, 0, 0, 0, out.bytes(bytes).toByteArray());
+    return new Proposal(RaftEntry.IMPORT, 0, 0, 0, out.bytes(bytes).toByteArray());
   }
 
   boolean isInProgress() {
@@ -95,7 +95,7 @@ public final class StateImport {
       machine.restored(at);
       return refusal;
     } catch (IOException e) {
-      throw new Commands.Accident(e);
+      throw new StateMachineInvoker.Accident(e);
     } finally {
       discard();
     }
@@ -110,7 +110,7 @@ public final class StateImport {
       archived.readInto(machine::restore);
       return Optional.empty();
     } catch (StorageException | FileSystemException e) {
-      throw new Commands.Accident(e);
+      throw new StateMachineInvoker.Accident(e);
     } catch (IOException | RuntimeException e) {
       former.readInto(machine::restore);
       return Optional.of("the state machine cannot read the backup, and keeps its state: " + e);

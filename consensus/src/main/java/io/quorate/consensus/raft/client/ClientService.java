@@ -7,14 +7,14 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
-import io.quorate.core.identity.Identity;
+import io.quorate.core.identity.ClusterIdentityGate;
 import io.quorate.core.remote.LevelProbe;
 import io.quorate.core.remote.PeerChannel;
-import io.quorate.core.rights.ServesClients;
+import io.quorate.core.rights.ClientFacingHandler;
 import io.quorate.core.transport.Request;
 import java.util.List;
 import java.util.Map;
@@ -34,13 +34,13 @@ import java.util.function.Consumer;
  *        9 the state of the group, 10 a member that cannot reach the leader;
  *        from level 2 on: 11 a comparison of outcomes, 12 a snapshot for a diverged replica
  * 8      id of the group
- * 4      only in version 2: the digest of the client's {@link Roster}
- * rest   1: as in {@link Forwarding}; 2: see {@link Questions}; 3: see {@link MemberRequest};
- *        4: nothing, answered with a {@link Roster}; 5: see {@code SnapshotDownload};
- *        6: nothing, see {@code FullDisks}; 7: as 4; 8: nothing, answered with the
+ * 4      only in version 2: the digest of the client's {@link GroupRoster}
+ * rest   1: as in {@link ForwardedBatchCodec}; 2: see {@link RemoteQueryCodec}; 3: see {@link MemberRequest};
+ *        4: nothing, answered with a {@link GroupRoster}; 5: see {@code SnapshotDownload};
+ *        6: nothing, see {@code FullDiskTracker}; 7: as 4; 8: nothing, answered with the
  *        zone as a text, which is empty if the node has none; 9: nothing, answered with a
- *        {@link ReplicaState}; 10: that member, in a list as in a roster; see {@code BrokenLinks};
- *        11, 12: see {@code OutcomeService}
+ *        {@link GroupReplicaReport}; 10: that member, in a list as in a roster; see {@code PartialPartitionMonitor};
+ *        11, 12: see {@code OutcomeRequestClient}
  * </pre>
  *
  * <p>An answer has the same kind as its request. Nodes of {@code fd33471} have no such service.
@@ -73,7 +73,7 @@ public final class ClientService {
 
   private final NodeId self;
   private final String zone;
-  private final Identity identity;
+  private final ClusterIdentityGate identity;
   private final Clock clock;
   private final PeerChannel channel;
   private final PeerChannel bundles;
@@ -89,14 +89,14 @@ public final class ClientService {
   private ClientService(Environment environment, EventLoop loop) {
     this.self = environment.self();
     this.zone = environment.zone().orElse("");
-    this.identity = Identity.of(environment);
+    this.identity = ClusterIdentityGate.of(environment);
     this.clock = environment.clock();
     this.channel =
         PeerChannel.open(
             environment,
             SERVICE,
             loop,
-            new ServesClients() {
+            new ClientFacingHandler() {
               @Override
               public void onMessage(NodeId from, byte[] payload) {
                 announced(from, new ByteReader(payload));
@@ -110,12 +110,12 @@ public final class ClientService {
     this.bundles =
         PeerChannel.open(
             environment,
-            Bundles.SERVICE,
+            RequestBundleService.SERVICE,
             loop,
-            new ServesClients() {
+            new ClientFacingHandler() {
               @Override
               public void onRequest(Request request) {
-                Bundles.serve(request, ClientService.this::requested);
+                RequestBundleService.serve(request, ClientService.this::requested);
               }
             });
   }
@@ -131,7 +131,7 @@ public final class ClientService {
     return channel;
   }
 
-  /** The channel for {@link Bundles}. */
+  /** The channel for {@link RequestBundleService}. */
   PeerChannel bundles() {
     return bundles;
   }
@@ -147,7 +147,7 @@ public final class ClientService {
 
   /** Converts the failure of a request to another node into an {@link OperationException}. */
   public static OperationException operationFailure(Throwable error) {
-    return Failures.ofOperation("the request failed", error);
+    return FailureInspector.ofOperation("the request failed", error);
   }
 
   /** Starts a request of {@code kind} to the group {@code id}. */
@@ -155,7 +155,7 @@ public final class ClientService {
     return new ByteWriter().int8(VERSION).int8(kind).int64(id);
   }
 
-  /** As above, for a member that {@linkplain Roster#announces announces} changes. */
+  /** As above, for a member that {@linkplain GroupRoster#announces announces} changes. */
   public static ByteWriter header(int kind, long id, int digest) {
     return new ByteWriter().int8(VERSION_WITH_DIGEST).int8(kind).int64(id).int32(digest);
   }
@@ -207,7 +207,7 @@ public final class ClientService {
     boolean hasGroup(long group);
 
     /** The state of the log of any group. */
-    ReplicaState.Log logOf(long group);
+    GroupReplicaReport.Log logOf(long group);
 
     /** Returns whether the group runs on this node, and its disk answers. */
     boolean works(long group);
@@ -246,9 +246,9 @@ public final class ClientService {
     this.leaving = leaving;
   }
 
-  private ReplicaState stateOf(Server groups, long group) {
-    return new ReplicaState(
-        groups == null ? ReplicaState.Log.NOT_OPEN : groups.logOf(group),
+  private GroupReplicaReport stateOf(Server groups, long group) {
+    return new GroupReplicaReport(
+        groups == null ? GroupReplicaReport.Log.NOT_OPEN : groups.logOf(group),
         groups != null && !closing && groups.works(group),
         identity.isListening(),
         identity.knownCluster().isPresent());

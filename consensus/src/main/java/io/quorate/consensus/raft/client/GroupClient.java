@@ -4,7 +4,7 @@ import io.quorate.consensus.raft.RaftClient;
 import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.raft.apply.Completion;
+import io.quorate.consensus.raft.apply.ProposalCallback;
 import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
@@ -13,12 +13,12 @@ import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.InFlight;
+import io.quorate.core.callback.InFlightTable;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.MalformedException;
-import io.quorate.core.flow.AnswerSize;
+import io.quorate.core.flow.AnswerSizeEstimator;
 import io.quorate.core.flow.BudgetClaim;
 import io.quorate.core.remote.SendQueue;
 import java.time.Duration;
@@ -53,10 +53,10 @@ public final class GroupClient<C, R> {
   private final Executor decoder;
   private final long tickNanos;
   private final int maxQuestionBytes;
-  private final CommandRetries<C, R> commands;
-  private final InFlight<Query> queries;
+  private final CommandSubmitter<C, R> commands;
+  private final InFlightTable<Query> queries;
   private final SendQueue<Query> reads;
-  private final AnswerSize answers = new AnswerSize();
+  private final AnswerSizeEstimator answers = new AnswerSizeEstimator();
   private final Registration ending;
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
 
@@ -83,13 +83,13 @@ public final class GroupClient<C, R> {
     this.maxQuestionBytes =
         ClientService.of(environment).channel().maxPayloadBytes() - HEADER_BYTES;
     this.commands =
-        new CommandRetries<>(
+        new CommandSubmitter<>(
             new Routes(), loop, Objects.requireNonNull(commands, "commands"), own, options);
     this.reads = SendQueue.forReads(environment, scope, new QuerySender());
     // A node may open thousands of groups, whose first reads must not wait for each other.
     answers.saw(0);
     this.queries =
-        new InFlight<Query>(loop, this::begin, this::failPending)
+        new InFlightTable<Query>(loop, this::begin, this::failPending)
             .expiring(scope::nowNanos, Query::expire);
     this.ending =
         ClosingStage.COMPONENTS.add(
@@ -105,13 +105,13 @@ public final class GroupClient<C, R> {
     return router;
   }
 
-  /** As {@link CommandRetries#windowBytes}. */
+  /** As {@link CommandSubmitter#windowBytes}. */
   public long windowBytes() {
     return commands.windowBytes();
   }
 
-  /** As {@link CommandRetries#submit}. */
-  public void submit(C command, Operation.Answer<? super R> answer) {
+  /** As {@link CommandSubmitter#submit}. */
+  public void submit(C command, PendingCommand.Answer<? super R> answer) {
     commands.submit(command, false, answer);
   }
 
@@ -122,7 +122,7 @@ public final class GroupClient<C, R> {
    */
   public CompletableFuture<RaftClient.Answer> ask(byte[] question, Read mode) {
     ByteWriter out = new ByteWriter();
-    Questions.write(out, Objects.requireNonNull(mode, "mode"), question);
+    RemoteQueryCodec.write(out, Objects.requireNonNull(mode, "mode"), question);
     if (out.size() > maxQuestionBytes) {
       throw new IllegalArgumentException(
           "question of " + out.size() + " bytes, at most " + maxQuestionBytes);
@@ -201,7 +201,7 @@ public final class GroupClient<C, R> {
   }
 
   /** A question, which is repeated with other members until its deadline. Owned by the loop. */
-  private final class Query extends InFlight.Operation {
+  private final class Query extends InFlightTable.Operation {
     private final CompletableFuture<RaftClient.Answer> result = new CompletableFuture<>();
     private final byte[] body;
     private final Read mode;
@@ -281,7 +281,7 @@ public final class GroupClient<C, R> {
     private void answered(byte[] bytes) {
       RaftClient.Answer answer;
       try {
-        answer = Questions.read(bytes);
+        answer = RemoteQueryCodec.read(bytes);
       } catch (RefusedException e) {
         fail(e);
         return;
@@ -318,7 +318,7 @@ public final class GroupClient<C, R> {
   }
 
   /** Sends commands through the router. Owned by the loop. */
-  private final class Routes implements CommandRetries.Routes<R> {
+  private final class Routes implements CommandSubmitter.Routes<R> {
     private boolean ticking;
 
     @Override
@@ -343,7 +343,7 @@ public final class GroupClient<C, R> {
 
     @Override
     public long firstSequence() {
-      return SessionNumbers.first(router.environment());
+      return FirstSequenceGenerator.first(router.environment());
     }
 
     @Override
@@ -375,12 +375,14 @@ public final class GroupClient<C, R> {
     }
 
     @Override
-    public void send(NodeId host, List<Proposal> batch, List<? extends Completion<R>> completions) {
+    public void send(
+        NodeId host, List<Proposal> batch, List<? extends ProposalCallback<R>> completions) {
       router.seekLeader();
       ByteWriter out = router.header(ClientService.COMMANDS, host);
-      Forwarding.writeBatch(out, batch);
+      ForwardedBatchCodec.writeBatch(out, batch);
       Consumer<byte[]> tell =
-          answer -> decoder.execute(() -> Forwarding.tell(answer, results, batch, completions));
+          answer ->
+              decoder.execute(() -> ForwardedBatchCodec.tell(answer, results, batch, completions));
       router
           .attempt(
               host,

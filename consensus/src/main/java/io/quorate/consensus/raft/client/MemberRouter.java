@@ -8,8 +8,8 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
-import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.codec.ByteWriter;
 import java.time.Duration;
 import java.util.Collection;
@@ -51,7 +51,7 @@ public final class MemberRouter {
   private final String group;
   private final long groupId;
   private final ClientService service;
-  private final BundledReads reads;
+  private final ReadBundler reads;
   private final Registration following;
   private volatile EventLoop.Timer learning = () -> {};
 
@@ -76,7 +76,7 @@ public final class MemberRouter {
   /** The members that announce changes, so that this client need not poll them. */
   private final Set<NodeId> announcing = new TreeSet<>();
 
-  /** The digest of the latest {@link Roster}. */
+  /** The digest of the latest {@link GroupRoster}. */
   private int digest;
 
   /** The member that has named itself as the leader and has not failed since; null if none. */
@@ -118,7 +118,7 @@ public final class MemberRouter {
         new Scope(
             environment.eventLoop(ClientService.LOOP), environment.clock(), "client of " + group);
     this.service = ClientService.of(environment);
-    this.reads = new BundledReads(scope, service.channel(), service.bundles());
+    this.reads = new ReadBundler(scope, service.channel(), service.bundles());
     this.first = List.copyOf(members);
     this.members = first;
     // Distributes clients over the members.
@@ -230,7 +230,7 @@ public final class MemberRouter {
   /** Completes once a member names a leader. Callers share the search. Thread-safe. */
   public synchronized CompletableFuture<Void> ready() {
     if (search.isDone()) {
-      search = scope.repeat(this::findLeader, Repetition.pausing(LEARN_NANOS / 10, LEARN_NANOS));
+      search = scope.repeat(this::findLeader, StepRetryRule.pausing(LEARN_NANOS / 10, LEARN_NANOS));
     }
     return search;
   }
@@ -359,12 +359,12 @@ public final class MemberRouter {
             });
   }
 
-  private CompletableFuture<Roster> rosterOf(NodeId member) {
+  private CompletableFuture<GroupRoster> rosterOf(NodeId member) {
     byte[] request = ClientService.header(ClientService.HOSTS, groupId).toByteArray();
-    return request(member, request, options.operationTimeout()).thenApply(Roster::read);
+    return request(member, request, options.operationTimeout()).thenApply(GroupRoster::read);
   }
 
-  private void learn(NodeId member, Roster roster, boolean current) {
+  private void learn(NodeId member, GroupRoster roster, boolean current) {
     if (roster.leader().equals(Optional.of(member))) {
       leader = member;
     } else if (member.equals(leader)) {

@@ -68,7 +68,7 @@ final class ApplyWindow {
   }
 
   /** Takes the entries from {@code from} on, unless a snapshot has been installed meanwhile. */
-  void loaded(long from, List<Entry> entries) {
+  void loaded(long from, List<RaftEntry> entries) {
     loading = false;
     if (from != nextIndex) {
       return;
@@ -89,8 +89,8 @@ final class ApplyWindow {
     backlogBytes = 0;
   }
 
-  private void pass(List<Entry> entries) {
-    long bytes = Entry.bytes(entries);
+  private void pass(List<RaftEntry> entries) {
+    long bytes = RaftEntry.bytes(entries);
     out.add(new Effect.Apply(nextIndex, entries, bytes));
     nextIndex += entries.size();
     backlogBytes = Math.max(0, backlogBytes - bytes);

@@ -9,7 +9,7 @@ import java.util.TreeMap;
 public final class Ballot {
   private final SortedMap<NodeId, Long> granted = new TreeMap<>();
 
-  void grant(Member voter) {
+  void grant(MemberIncarnation voter) {
     granted.put(voter.id(), voter.birth());
   }
 

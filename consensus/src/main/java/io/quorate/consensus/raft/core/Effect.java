@@ -29,11 +29,11 @@ public sealed interface Effect {
       Optional<NodeId> vote,
       Optional<SnapshotMark> reset,
       long fromIndex,
-      List<Entry> entries)
+      List<RaftEntry> entries)
       implements Effect {}
 
   /** Entries from {@code firstIndex} on, encoded in {@code bytes}, are committed: apply them. */
-  record Apply(long firstIndex, List<Entry> entries, long bytes) implements Effect {}
+  record Apply(long firstIndex, List<RaftEntry> entries, long bytes) implements Effect {}
 
   /** Answer with {@link Input.Applied} once all entries of earlier effects are applied. */
   record AwaitApplied(long bytes) implements Effect {}

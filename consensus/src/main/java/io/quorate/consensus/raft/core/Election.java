@@ -17,7 +17,7 @@ public final class Election {
   /** The number of elections that a node lets pass if it could not do a leader's work. */
   private static final int DECLINED_TURNS = 8;
 
-  private final NodeState state;
+  private final RaftCoreState state;
   private final ElectionTimer timer;
   private Ballot ballot = new Ballot();
   /** The vote request sent last, and its time. */
@@ -36,7 +36,7 @@ public final class Election {
   /** The time at which this node last became a pre-candidate. */
   private long askingSinceNanos;
 
-  Election(NodeState state, ElectionTimer timer) {
+  Election(RaftCoreState state, ElectionTimer timer) {
     this.state = state;
     this.timer = timer;
     takeTurn();
@@ -170,7 +170,7 @@ public final class Election {
     }
   }
 
-  void granted(Member by) {
+  void granted(MemberIncarnation by) {
     ballot.grant(by);
   }
 

@@ -128,19 +128,19 @@ public final class Electorate {
    * Returns whether {@code member} votes with its directory, in either half of a joint
    * configuration.
    */
-  boolean votes(Member member) {
+  boolean votes(MemberIncarnation member) {
     return voters().contains(member.id()) && counts(births(), member)
         || outgoing().contains(member.id()) && counts(outgoingBirths(), member);
   }
 
   /** Returns whether {@code member} is a voter, and counts in each half in which it has a seat. */
-  boolean votesFully(Member member) {
+  boolean votesFully(MemberIncarnation member) {
     return votes(member.id())
         && (!voters().contains(member.id()) || counts(births(), member))
         && (!outgoing().contains(member.id()) || counts(outgoingBirths(), member));
   }
 
-  private static boolean counts(SortedMap<NodeId, Long> births, Member member) {
+  private static boolean counts(SortedMap<NodeId, Long> births, MemberIncarnation member) {
     return counts(birth(births, member.id()), member.birth());
   }
 
@@ -169,7 +169,7 @@ public final class Electorate {
   }
 
   /** Returns whether {@code member} does not vote only because its directory is a copy. */
-  public boolean doubts(Member member) {
+  public boolean doubts(MemberIncarnation member) {
     return !votes(member)
         && (isCopy(birth(births(), member.id()), member.birth())
             || isCopy(birth(outgoingBirths(), member.id()), member.birth()));

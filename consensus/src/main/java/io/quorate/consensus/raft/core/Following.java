@@ -11,13 +11,13 @@ import java.util.List;
 
 /** Handles a leader's entries and snapshots on a follower. */
 public final class Following {
-  private final NodeState state;
+  private final RaftCoreState state;
   /** The snapshot that is being received, or null. */
   private SnapshotId receiving;
   private long nextOffset;
   private boolean writing;
 
-  Following(NodeState state) {
+  Following(RaftCoreState state) {
     this.state = state;
   }
 
@@ -34,7 +34,7 @@ public final class Following {
     if (prev == base && base > 0 && state.log.termAt(base) != request.prevTerm()) {
       throw new IllegalStateException(
           "term " + request.prevTerm() + " at base " + base + ", was " + state.log.termAt(base)
-              + NodeState.OTHER_LOG);
+              + RaftCoreState.OTHER_LOG);
     }
     if (prev < base) {
       requireSameLog(request, base);
@@ -59,7 +59,7 @@ public final class Following {
     long term = covered == 0 ? request.prevTerm() : request.entries().get(covered - 1).term;
     if (term > state.log.termAt(base)) {
       throw new IllegalStateException(
-          "a leader contradicts the snapshot at index " + base + NodeState.OTHER_LOG);
+          "a leader contradicts the snapshot at index " + base + RaftCoreState.OTHER_LOG);
     }
   }
 
@@ -113,7 +113,7 @@ public final class Following {
     }
   }
 
-  private void take(List<Entry> entries, long prevIndex) {
+  private void take(List<RaftEntry> entries, long prevIndex) {
     for (int i = 0; i < entries.size(); i++) {
       long index = prevIndex + 1 + i;
       if (index <= state.log.baseIndex()) {

@@ -11,13 +11,13 @@ import java.util.Optional;
  * term, since the word may arrive at any later time.
  */
 public final class Handover {
-  private final NodeState state;
-  private final Replication replication;
+  private final RaftCoreState state;
+  private final LogReplicator replication;
   private NodeId target;
   private long deadlineNanos;
   private boolean nominated;
 
-  Handover(NodeState state, Replication replication) {
+  Handover(RaftCoreState state, LogReplicator replication) {
     this.state = state;
     this.replication = replication;
   }
@@ -95,7 +95,7 @@ public final class Handover {
     Electorate configuration = state.log.configuration();
     return peer != null
         && configuration.voters().contains(node)
-        && (peer.birth == 0 || configuration.votes(new Member(node, peer.birth)));
+        && (peer.birth == 0 || configuration.votes(new MemberIncarnation(node, peer.birth)));
   }
 
   private Optional<NodeId> best() {

@@ -27,7 +27,7 @@ public sealed interface Input {
   }
 
   /** A message has arrived. */
-  record Receive(Member from, Message message, long nowNanos) implements Input {}
+  record Receive(MemberIncarnation from, Message message, long nowNanos) implements Input {}
 
   /**
    * There is no work: a leader may let the group rest, if all members have everything.
@@ -50,7 +50,7 @@ public sealed interface Input {
   record Stored(long persist, long nowNanos) implements Input {}
 
   /** The answer to {@code load}; it has no entries if a snapshot replaces them. */
-  record Loaded(Effect.Load load, List<Entry> entries, long nowNanos) implements Input {}
+  record Loaded(Effect.Load load, List<RaftEntry> entries, long nowNanos) implements Input {}
 
   /** The answer to the {@link Effect.AwaitApplied} with these {@code bytes}. */
   record Applied(long bytes, long nowNanos) implements Input {}

@@ -27,8 +27,8 @@ public final class Leadership {
   /** The largest distance from the end of the log at which a learner may become a voter. */
   private static final int NEARLY_ALL_ENTRIES = 1_000;
 
-  private final NodeState state;
-  private final Replication replication;
+  private final RaftCoreState state;
+  private final LogReplicator replication;
   private final Readers readers;
   private final Rounds rounds = new Rounds();
   private final Handover handover;
@@ -53,14 +53,14 @@ public final class Leadership {
    *
    * @param founded who counts from now on, if that is to be said
    */
-  Leadership(NodeState state, SnapshotId latestSnapshot, Optional<Electorate> founded) {
+  Leadership(RaftCoreState state, SnapshotId latestSnapshot, Optional<Electorate> founded) {
     this.state = state;
     this.electedNanos = state.nowNanos;
     this.awakeSinceNanos = state.nowNanos;
     this.readNanos = state.nowNanos - silenceNanos();
     this.firstTimeMillis = state.log.lastTimeMillis();
     this.firstIndex = state.log.lastIndex() + 1;
-    this.replication = new Replication(state, rounds, latestSnapshot);
+    this.replication = new LogReplicator(state, rounds, latestSnapshot);
     this.readers = new Readers(state);
     this.handover = new Handover(state, replication);
     this.reconfiguration = new Reconfiguration(state, this, replication);
@@ -78,7 +78,7 @@ public final class Leadership {
     return lost;
   }
 
-  Replication replication() {
+  LogReplicator replication() {
     return replication;
   }
 
@@ -89,7 +89,7 @@ public final class Leadership {
     handover.tick();
     reconfiguration.admit();
     boolean quorumHeard =
-        agreedAge(Replication::contactAge) > -CHECK_QUORUM_TIMEOUTS * silenceNanos();
+        agreedAge(LogReplicator::contactAge) > -CHECK_QUORUM_TIMEOUTS * silenceNanos();
     boolean patient = state.nowNanos - patientUntilNanos < 0;
     if (!quorumHeard && !patient || diskHangs()) {
       lost = true;
@@ -98,7 +98,7 @@ public final class Leadership {
 
   /** The answers of {@code node}, or the messages to it, wait behind a long message. */
   void delayed(NodeId node) {
-    long silentNanos = Math.min(awakeNanos(), -agreedAge(Replication::contactAge));
+    long silentNanos = Math.min(awakeNanos(), -agreedAge(LogReplicator::contactAge));
     if (state.log.isVoter(node) && silentNanos / Input.Delayed.MAX_TIMEOUTS < silenceNanos()) {
       patientUntilNanos = state.nowNanos + CHECK_QUORUM_TIMEOUTS * silenceNanos();
     }
@@ -126,7 +126,7 @@ public final class Leadership {
         && !state.log.configuration().isJoint()
         && readers.isEmpty()
         && replication.mayRest(settledRound, awakeNanos())
-        && agreedAge(Replication::contactAge) >= -silenceNanos();
+        && agreedAge(LogReplicator::contactAge) >= -silenceNanos();
   }
 
   /** Records the directories of members that have caught up, which must precede a rest. */
@@ -207,7 +207,7 @@ public final class Leadership {
     handover.request(target);
   }
 
-  void appendReply(Member from, AppendReply reply) {
+  void appendReply(MemberIncarnation from, AppendReply reply) {
     Progress peer = replication.heard(from);
     if (peer != null) {
       heard(peer, reply.round());
@@ -229,7 +229,7 @@ public final class Leadership {
         : Math.max(0, state.options.leaseNanos() - CoreOptions.leaseNanos(promisedNanos));
   }
 
-  void chunkReply(Member from, ChunkReply reply) {
+  void chunkReply(MemberIncarnation from, ChunkReply reply) {
     Progress peer = replication.heard(from);
     if (peer != null) {
       heard(peer, 0);
@@ -299,8 +299,8 @@ public final class Leadership {
         peer.mode == Progress.Mode.REPLICATE
             && peer.matchIndex + NEARLY_ALL_ENTRIES >= state.commitIndex;
     // A voter with a new directory is never admitted during a change, so none must depend on it.
-    boolean counts = peer.birth != 0 && state.log.configuration().votes(new Member(node, peer.birth));
-    return Replication.contactAge(peer, state.nowNanos) < CHECK_QUORUM_TIMEOUTS * silenceNanos()
+    boolean counts = peer.birth != 0 && state.log.configuration().votes(new MemberIncarnation(node, peer.birth));
+    return LogReplicator.contactAge(peer, state.nowNanos) < CHECK_QUORUM_TIMEOUTS * silenceNanos()
         && (state.log.isVoter(node) ? counts : caughtUp);
   }
 
@@ -359,7 +359,7 @@ public final class Leadership {
     if (!termCommitted() || handover.nominated()) {
       return null;
     }
-    long leftNanos = agreedAge(Replication::promiseAge) + state.options.leaseNanos();
+    long leftNanos = agreedAge(LogReplicator::promiseAge) + state.options.leaseNanos();
     return leftNanos > 0 ? new Lease(state.nowNanos + leftNanos, state.commitIndex) : null;
   }
 
@@ -368,8 +368,8 @@ public final class Leadership {
    * another was told to campaign: then nobody may rely on this leader any more.
    */
   OptionalLong confirmedNanos() {
-    long age = agreedAge(Replication::leaseAge);
-    return handover.nominated() || age == -Replication.FOREVER
+    long age = agreedAge(LogReplicator::leaseAge);
+    return handover.nominated() || age == -LogReplicator.FOREVER
         ? OptionalLong.empty()
         : OptionalLong.of(state.nowNanos + age);
   }

@@ -22,7 +22,7 @@ public final class LogView {
   /** The index of the first command since the last reset; 0 if there is none. */
   private long firstCommandIndex;
 
-  private final LatestEntries latest = new LatestEntries();
+  private final LogTailCache latest = new LogTailCache();
 
   /** The terms by the index of their first entry; the lowest is at or below the base. */
   private final TreeMap<Long, Long> terms = new TreeMap<>();
@@ -121,7 +121,7 @@ public final class LogView {
     return index >= lastTermIndex ? lastTerm : terms.floorEntry(index).getValue();
   }
 
-  void append(Entry entry) {
+  void append(RaftEntry entry) {
     if (entry.term < lastTerm()) {
       throw new IllegalStateException(
           "term " + entry.term + " behind term " + lastTerm() + " at index " + (lastIndex + 1));
@@ -133,10 +133,11 @@ public final class LogView {
       enforceLast();
     }
     latest.add(entry);
-    if (firstCommandIndex == 0 && (entry.kind == Entry.COMMAND || entry.kind == Entry.IMPORT)) {
+    if (firstCommandIndex == 0
+        && (entry.kind == RaftEntry.COMMAND || entry.kind == RaftEntry.IMPORT)) {
       firstCommandIndex = lastIndex;
     }
-    if (entry.kind == Entry.CONFIGURATION) {
+    if (entry.kind == RaftEntry.CONFIGURATION) {
       configurations.put(lastIndex, Electorate.CODEC.decode(entry.payload()));
       enforceLast();
     }
@@ -170,7 +171,7 @@ public final class LogView {
    * Entries of {@code [from, to)}, which must be in the heap: at most {@code maxBytes}, but at
    * least one unless the range is empty.
    */
-  List<Entry> entries(long from, long to, long maxBytes) {
+  List<RaftEntry> entries(long from, long to, long maxBytes) {
     long end = from;
     for (long total = 0; end < to; end++) {
       total += latest.get(end).length;
@@ -178,7 +179,7 @@ public final class LogView {
         break;
       }
     }
-    List<Entry> entries = new ArrayList<>((int) (end - from));
+    List<RaftEntry> entries = new ArrayList<>((int) (end - from));
     for (long index = from; index < end; index++) {
       entries.add(latest.get(index));
     }
@@ -230,7 +231,7 @@ public final class LogView {
    * Returns whether {@code node} votes in any configuration that may be in force. This includes a
    * voter whose removal is not known to be committed, since it may have the only log that can win.
    */
-  boolean mayBeVoter(Member node, long commitIndex) {
+  boolean mayBeVoter(MemberIncarnation node, long commitIndex) {
     return configurations.tailMap(configurations.floorKey(commitIndex), true).values().stream()
         .anyMatch(configuration -> configuration.votes(node));
   }

@@ -25,7 +25,7 @@ public sealed interface Message {
    * @param round the leader's latest round of asking whether it still leads
    */
   record Append(
-      long term, long prevIndex, long prevTerm, long commitIndex, long round, List<Entry> entries)
+      long term, long prevIndex, long prevTerm, long commitIndex, long round, List<RaftEntry> entries)
       implements Message {}
 
   /**

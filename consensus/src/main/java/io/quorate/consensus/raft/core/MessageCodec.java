@@ -42,7 +42,7 @@ public final class MessageCodec implements Codec<Message> {
   public void write(ByteWriter out, Message message) {
     if (message instanceof Append m) {
       writeHead(out, m);
-      Entry.writeAll(out, m.entries());
+      RaftEntry.writeAll(out, m.entries());
     } else if (message instanceof AppendReply m) {
       out.int8(APPEND_REPLY).varint(m.term()).varint(m.round()).bool(m.success());
       out.varint(m.index()).varint(m.hint());
@@ -105,7 +105,7 @@ public final class MessageCodec implements Codec<Message> {
       case VOTE_REPLY -> new VoteReply(term, in.bool());
       case APPEND ->
           new Append(
-              term, in.varint(), in.varint(), in.varint(), in.varint(), Entry.readAll(in));
+              term, in.varint(), in.varint(), in.varint(), in.varint(), RaftEntry.readAll(in));
       case APPEND_REPLY -> new AppendReply(term, in.varint(), in.bool(), in.varint(), in.varint());
       case CHUNK -> new Chunk(term, readId(in), in.varint(), in.block());
       case CHUNK_REPLY -> new ChunkReply(term, readId(in), in.varint(), in.bool());

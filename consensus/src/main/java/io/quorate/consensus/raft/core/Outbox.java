@@ -1,6 +1,6 @@
 package io.quorate.consensus.raft.core;
 
-import io.quorate.consensus.memory.LongRows;
+import io.quorate.consensus.memory.LongRowQueue;
 import io.quorate.consensus.raft.core.Effect.Persist;
 import io.quorate.consensus.raft.core.Effect.Send;
 import io.quorate.core.NodeId;
@@ -31,7 +31,7 @@ public final class Outbox {
   private int early;
 
   /** The persists that are not durable yet; the last one has the number {@link #lastPersist}. */
-  private final LongRows inFlight = new LongRows(2);
+  private final LongRowQueue inFlight = new LongRowQueue(2);
 
   private long lastPersist;
   private long statePersist;
@@ -41,7 +41,7 @@ public final class Outbox {
   private boolean stateChanged;
   private SnapshotMark reset;
   private long fromIndex;
-  private List<Entry> entries = List.of();
+  private List<RaftEntry> entries = List.of();
 
   Outbox(long storedIndex) {
     this.storedIndex = storedIndex;
@@ -110,7 +110,7 @@ public final class Outbox {
   }
 
   /** Entries now in the log from {@code index} on. */
-  void appended(long index, List<Entry> added) {
+  void appended(long index, List<RaftEntry> added) {
     if (fromIndex == 0) {
       fromIndex = index;
       entries = added;
@@ -152,7 +152,7 @@ public final class Outbox {
   }
 
   /** The effects since the last call: what may leave at once, the persist, what rests on it. */
-  List<Effect> drain(NodeState state) {
+  List<Effect> drain(RaftCoreState state) {
     if (effects == null && !changed()) {
       return List.of();
     }

@@ -1,6 +1,6 @@
 package io.quorate.consensus.raft.core;
 
-import io.quorate.consensus.memory.LongRows;
+import io.quorate.consensus.memory.LongRowQueue;
 import io.quorate.core.NodeId;
 
 /** The state of one peer, as its leader knows it. */
@@ -61,7 +61,7 @@ public final class Progress {
   int chunkRepeats;
 
   /** The messages with entries that have no answer yet. */
-  private final LongRows sent = new LongRows(2);
+  private final LongRowQueue sent = new LongRowQueue(2);
 
   private long inFlightBytes;
 

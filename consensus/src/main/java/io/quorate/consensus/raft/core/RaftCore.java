@@ -41,11 +41,11 @@ import java.util.random.RandomGenerator;
  *     Practice: pre-vote (9.6), leadership transfer (3.10), reads (6.4)</a>
  */
 public final class RaftCore {
-  private final NodeState state;
+  private final RaftCoreState state;
   private final ElectionTimer timer;
   private final Following following;
   private final Election election;
-  private final RemoteReads remoteReads;
+  private final ReadIndexClient remoteReads;
   /** Not null exactly while this node leads. */
   private Leadership leadership;
   private SnapshotId latestSnapshot;
@@ -61,21 +61,21 @@ public final class RaftCore {
    * @param firstTerm the first term of a log that this node founds, see {@link LogIds}
    */
   public RaftCore(
-      Member self,
+      MemberIncarnation self,
       CoreOptions options,
       RandomGenerator random,
       Recovered recovered,
       long firstTerm,
       long nowNanos) {
     LogView log = recovered.log();
-    this.state = new NodeState(self, options, log, recovered.term(), recovered.vote(), firstTerm);
+    this.state = new RaftCoreState(self, options, log, recovered.term(), recovered.vote(), firstTerm);
     this.state.nowNanos = nowNanos;
     this.latestSnapshot = recovered.snapshot();
     this.timer = new ElectionTimer(options, random, recovered.term() > 0, nowNanos);
     this.election = new Election(state, timer);
     timer.start(nowNanos, log.configuration().isOnly(self.id()));
     this.following = new Following(state);
-    this.remoteReads = new RemoteReads(state, random.nextLong() >>> 2);
+    this.remoteReads = new ReadIndexClient(state, random.nextLong() >>> 2);
   }
 
   /**
@@ -100,7 +100,7 @@ public final class RaftCore {
   }
 
   /** This node with the id of its directory. */
-  public Member member() {
+  public MemberIncarnation member() {
     return state.member;
   }
 
@@ -127,7 +127,7 @@ public final class RaftCore {
   /** An upper bound for the round trip from this leader to {@code peer}. */
   public long answerAgeNanos(NodeId peer) {
     Progress progress = leadership == null ? null : leadership.replication().peer(peer);
-    return progress == null ? Replication.FOREVER : Replication.leaseAge(progress, state.nowNanos);
+    return progress == null ? LogReplicator.FOREVER : LogReplicator.leaseAge(progress, state.nowNanos);
   }
 
   /** Returns whether this node does not count because its directory is a copy. */
@@ -356,7 +356,7 @@ public final class RaftCore {
     return state.log.configuration().members().contains(node);
   }
 
-  private void receive(Member member, Message message) {
+  private void receive(MemberIncarnation member, Message message) {
     NodeId from = member.id();
     if (message instanceof PreVote m) {
       election.preVote(from, m, leaderIsFresh());
@@ -389,7 +389,7 @@ public final class RaftCore {
   }
 
   /** A message of exactly the current term. */
-  private void receiveInTerm(Member member, Message message) {
+  private void receiveInTerm(MemberIncarnation member, Message message) {
     NodeId from = member.id();
     if (message instanceof Append m) {
       hearLeader(from);
@@ -508,7 +508,7 @@ public final class RaftCore {
     }
   }
 
-  private void loaded(Effect.Load load, List<Entry> entries) {
+  private void loaded(Effect.Load load, List<RaftEntry> entries) {
     if (load.peer().isEmpty()) {
       state.applying.loaded(load.from(), entries);
     } else if (leadership != null && load.term() == state.term) {
@@ -590,7 +590,7 @@ public final class RaftCore {
     Electorate alone = target.settled().withBirths(births);
     state.append(
         List.of(
-            Entry.of(Proposal.configuration(alone), state.term, state.log.lastTimeMillis())));
+            RaftEntry.of(Proposal.configuration(alone), state.term, state.log.lastTimeMillis())));
   }
 
   private void found(Electorate members) {

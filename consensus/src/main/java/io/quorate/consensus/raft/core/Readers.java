@@ -22,11 +22,11 @@ public final class Readers {
 
   private record Waiting(Reader reader, long round, long index) {}
 
-  private final NodeState state;
+  private final RaftCoreState state;
   private final List<Reader> fresh = new ArrayList<>();
   private final Deque<Waiting> waiting = new ArrayDeque<>();
 
-  Readers(NodeState state) {
+  Readers(RaftCoreState state) {
     this.state = state;
   }
 

@@ -17,12 +17,12 @@ import java.util.TreeMap;
  * bug</a>
  */
 public final class Reconfiguration {
-  private final NodeState state;
+  private final RaftCoreState state;
   private final Leadership leadership;
-  private final Replication replication;
+  private final LogReplicator replication;
   private boolean requested;
 
-  Reconfiguration(NodeState state, Leadership leadership, Replication replication) {
+  Reconfiguration(RaftCoreState state, Leadership leadership, LogReplicator replication) {
     this.state = state;
     this.leadership = leadership;
     this.replication = replication;

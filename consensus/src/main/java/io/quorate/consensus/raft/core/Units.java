@@ -27,12 +27,12 @@ public final class Units {
   private Units() {}
 
   public static byte[] encode(Effect.Persist unit) {
-    return Entry.behind(head(unit), unit.entries());
+    return RaftEntry.behind(head(unit), unit.entries());
   }
 
   /** The same where it lies, so that it is copied but once, into the log. */
   public static ByteBuffer[] pieces(Effect.Persist unit) {
-    return Entry.piecesBehind(head(unit), unit.entries()).toArray(ByteBuffer[]::new);
+    return RaftEntry.piecesBehind(head(unit), unit.entries()).toArray(ByteBuffer[]::new);
   }
 
   private static ByteWriter head(Effect.Persist unit) {
@@ -53,7 +53,7 @@ public final class Units {
     String vote = in.text(64, "vote");
     SnapshotMark reset = in.bool() ? SnapshotMark.CODEC.read(in) : null;
     long fromIndex = in.varint();
-    List<Entry> entries = Entry.readAll(in);
+    List<RaftEntry> entries = RaftEntry.readAll(in);
     in.expectEnd();
     Optional<NodeId> voted = vote.isEmpty() ? Optional.empty() : Optional.of(NodeId.of(vote));
     return new Effect.Persist(0, term, voted, Optional.ofNullable(reset), fromIndex, entries);

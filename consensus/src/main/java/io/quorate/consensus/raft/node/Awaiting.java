@@ -1,7 +1,7 @@
 package io.quorate.consensus.raft.node;
 
-import io.quorate.consensus.raft.apply.Completion;
-import io.quorate.consensus.raft.core.Entry;
+import io.quorate.consensus.raft.apply.ProposalCallback;
+import io.quorate.consensus.raft.core.RaftEntry;
 import io.quorate.core.OperationException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -16,11 +16,11 @@ public final class Awaiting<R> {
   private static final class Batch<R> {
     final long firstIndex;
     final long term;
-    final List<? extends Completion<R>> completions;
+    final List<? extends ProposalCallback<R>> completions;
     /** The number of entries that have been taken. */
     int taken;
 
-    Batch(long firstIndex, long term, List<? extends Completion<R>> completions) {
+    Batch(long firstIndex, long term, List<? extends ProposalCallback<R>> completions) {
       this.firstIndex = firstIndex;
       this.term = term;
       this.completions = completions;
@@ -34,7 +34,7 @@ public final class Awaiting<R> {
   }
 
   /** Those whose entries have been given the indexes from {@code firstIndex} on in {@code term}. */
-  void add(long firstIndex, long term, List<? extends Completion<R>> completions) {
+  void add(long firstIndex, long term, List<? extends ProposalCallback<R>> completions) {
     batches.addLast(new Batch<>(firstIndex, term, completions));
   }
 
@@ -43,8 +43,8 @@ public final class Awaiting<R> {
    * on; null where there is none, or where another leader's entry has taken the place of the
    * accepted one.
    */
-  List<Completion<R>> take(long firstIndex, List<Entry> entries) {
-    List<Completion<R>> waiting = new ArrayList<>(entries.size());
+  List<ProposalCallback<R>> take(long firstIndex, List<RaftEntry> entries) {
+    List<ProposalCallback<R>> waiting = new ArrayList<>(entries.size());
     for (int i = 0; i < entries.size(); i++) {
       Batch<R> batch = batches.peekFirst();
       if (batch == null

@@ -1,13 +1,13 @@
 package io.quorate.consensus.raft.node;
 
-import io.quorate.consensus.raft.apply.Applier;
+import io.quorate.consensus.raft.apply.EntryApplier;
 import io.quorate.consensus.raft.core.SnapshotId;
 import io.quorate.consensus.raft.storage.SnapshotFiles;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Repetition;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.transport.Request;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -33,15 +33,15 @@ final class DivergenceRepair {
   private static final Duration SNAPSHOT_TIMEOUT = Duration.ofMinutes(1);
 
   private final GroupState<?, ?> state;
-  private final Applier<?, ?> applier;
+  private final EntryApplier<?, ?> applier;
   private final Scope scope;
-  private final Snapshots<?, ?> snapshots;
+  private final SnapshotCoordinator<?, ?> snapshots;
   private final SnapshotFiles files;
   private List<NodeId> majority = List.of();
   private int attempts;
   private boolean repairing;
 
-  DivergenceRepair(GroupState<?, ?> state, Snapshots<?, ?> snapshots) {
+  DivergenceRepair(GroupState<?, ?> state, SnapshotCoordinator<?, ?> snapshots) {
     this.state = state;
     this.applier = state.applier();
     this.scope = state.scope();
@@ -93,10 +93,10 @@ final class DivergenceRepair {
   }
 
   private void fetch(NodeId source, long appliedIndex) {
-    byte[] request = OutcomeService.snapshot(state.group().id(), appliedIndex);
+    byte[] request = OutcomeRequestClient.snapshot(state.group().id(), appliedIndex);
     scope.then(
-        OutcomeService.request(state.node().environment(), source, request, SNAPSHOT_TIMEOUT)
-            .thenApply(OutcomeService::decodeSnapshot)
+        OutcomeRequestClient.request(state.node().environment(), source, request, SNAPSHOT_TIMEOUT)
+            .thenApply(OutcomeRequestClient::decodeSnapshot)
             .thenComposeAsync(id -> download(source, id), scope)
             .thenComposeAsync(this::whenCommitted, scope)
             .thenComposeAsync(id -> publish(id, appliedIndex), scope),
@@ -109,7 +109,7 @@ final class DivergenceRepair {
               "diverged replica not repaired, will retry group={} source={} reason={}",
               state.name(),
               source,
-              Failures.reason(failure));
+              FailureInspector.reason(failure));
           applier.resume();
           scope.later(PAUSE_NANOS, this::attempt);
         });
@@ -133,7 +133,7 @@ final class DivergenceRepair {
                 ? CompletableFuture.completedFuture(id)
                 : CompletableFuture.failedFuture(
                     new RefusedException("index " + id.index() + " is not committed here")),
-        Repetition.pausing(COMMIT_CHECK_NANOS, COMMIT_CHECK_NANOS)
+        StepRetryRule.pausing(COMMIT_CHECK_NANOS, COMMIT_CHECK_NANOS)
             .after(behind -> scope.nowNanos() - endNanos < 0));
   }
 
@@ -166,7 +166,7 @@ final class DivergenceRepair {
   /** Answers with a snapshot of at least {@code minIndex}, which this replica has applied. */
   void offerSnapshot(Request request, long minIndex) {
     if (snapshots.latestId().filter(id -> id.index() >= minIndex).isPresent()) {
-      request.respond(OutcomeService.encode(snapshots.latestId().orElseThrow()));
+      request.respond(OutcomeRequestClient.encode(snapshots.latestId().orElseThrow()));
       return;
     }
     snapshots.take(
@@ -175,7 +175,7 @@ final class DivergenceRepair {
                 .latestId()
                 .filter(id -> id.index() >= minIndex)
                 .ifPresentOrElse(
-                    id -> request.respond(OutcomeService.encode(id)),
+                    id -> request.respond(OutcomeRequestClient.encode(id)),
                     () -> request.refuse("no snapshot was taken; see the log of " + state.self())));
   }
 }

@@ -3,18 +3,18 @@ package io.quorate.consensus.raft.node;
 import io.quorate.consensus.raft.Applied;
 import io.quorate.consensus.raft.Frozen;
 import io.quorate.consensus.raft.RaftStoppedException;
-import io.quorate.consensus.raft.apply.Applier;
+import io.quorate.consensus.raft.apply.EntryApplier;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.consensus.raft.core.Input;
 import io.quorate.consensus.raft.core.Proposal;
-import io.quorate.consensus.raft.storage.RecoveryOrders;
-import io.quorate.consensus.replica.OwnMachine;
+import io.quorate.consensus.raft.storage.ForcedRecoveryMarkers;
+import io.quorate.consensus.replica.InternalStateMachine;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
+import io.quorate.core.callback.AsyncStepLoops;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.callback.Steps;
-import io.quorate.core.status.Detail;
+import io.quorate.core.status.ComponentDetail;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.Collection;
@@ -34,18 +34,18 @@ public final class GroupInspection {
   private static final long SKIP_NANOS = 3_000_000_000L;
 
   private final GroupState<?, ?> state;
-  private final NodeResources node;
-  private final Eligibility eligibility;
-  private final BrokenLinks brokenLinks;
-  private final Proposals<?, ?> proposals;
+  private final RaftNodeResources node;
+  private final LeaderEligibility eligibility;
+  private final PartialPartitionMonitor brokenLinks;
+  private final ProposalPipeline<?, ?> proposals;
   private final CompletableFuture<Void> started;
   private final Scope scope;
 
   GroupInspection(
       GroupState<?, ?> state,
-      Eligibility eligibility,
-      BrokenLinks brokenLinks,
-      Proposals<?, ?> proposals,
+      LeaderEligibility eligibility,
+      PartialPartitionMonitor brokenLinks,
+      ProposalPipeline<?, ?> proposals,
       CompletableFuture<Void> started) {
     this.proposals = proposals;
     this.state = state;
@@ -66,9 +66,9 @@ public final class GroupInspection {
    * The facts that the public status lacks.
    *
    * @param driver empty unless the group runs
-   * @param unreached see {@link BrokenLinks#unreached}
+   * @param unreached see {@link PartialPartitionMonitor#unreached}
    */
-  public record Details(Optional<Detail.Driver> driver, List<NodeId> unreached) {}
+  public record Details(Optional<ComponentDetail.Driver> driver, List<NodeId> unreached) {}
 
   public CompletableFuture<Details> details() {
     return scope.call(
@@ -79,8 +79,8 @@ public final class GroupInspection {
                     brokenLinks.unreached())));
   }
 
-  private Detail.Driver driver() {
-    return new Detail.Driver(
+  private ComponentDetail.Driver driver() {
+    return new ComponentDetail.Driver(
         state.core().votes(),
         state.core().largestLag(),
         state.core().diskWaitNanos(state.nowNanos()) / 1_000_000,
@@ -144,7 +144,7 @@ public final class GroupInspection {
   /** Commits empty entries for a few seconds, up to {@code index}; returns the last index. */
   public CompletableFuture<Long> skip(long index) {
     long endNanos = scope.nowNanos() + SKIP_NANOS;
-    return Steps.repeat(
+    return AsyncStepLoops.repeat(
             scope,
             1,
             count ->
@@ -200,7 +200,7 @@ public final class GroupInspection {
     }
   }
 
-  private final class Capture implements Applier.Query {
+  private final class Capture implements EntryApplier.Query {
     private final long index;
     private final CompletableFuture<Frozen> result;
 
@@ -216,7 +216,7 @@ public final class GroupInspection {
           throw new RefusedException("this node has passed index " + index);
         }
         result.complete(
-            state.group().machine() instanceof OwnMachine<?, ?> own
+            state.group().machine() instanceof InternalStateMachine<?, ?> own
                 ? own.comparable()
                 : state.group().machine().freeze());
       } catch (RuntimeException e) {
@@ -239,7 +239,7 @@ public final class GroupInspection {
                 ? recovery
                     .get()
                     .thenRunAsync(
-                        () -> new RecoveryOrders(node.storage()).remove(state.name()),
+                        () -> new ForcedRecoveryMarkers(node.storage()).remove(state.name()),
                         node.blocking())
                 : CompletableFuture.<Void>completedFuture(null));
   }

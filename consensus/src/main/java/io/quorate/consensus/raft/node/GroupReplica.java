@@ -2,14 +2,14 @@ package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.raft.apply.Reader;
+import io.quorate.consensus.raft.apply.PendingQuery;
 import io.quorate.consensus.raft.storage.SnapshotFiles;
-import io.quorate.consensus.replica.Replica;
+import io.quorate.consensus.replica.InternalReplica;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Futures;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
 import java.util.Objects;
@@ -23,18 +23,19 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /** Gives state machines of this library access to their group. */
-public final class GroupReplica<C, R> implements Replica<C, R> {
+public final class GroupReplica<C, R> implements InternalReplica<C, R> {
   private final Environment environment;
   private final String group;
   private final Optional<Storage> files;
   private final Executor writer;
   private final int maxCommandBytes;
   private final GroupState<C, R> state;
-  private final Callers<C, R> callers;
-  private final StatusBoard<C, R> board;
+  private final LocalRequestRouter<C, R> callers;
+  private final PublishedGroupStatus<C, R> board;
 
-  GroupReplica(GroupState<C, R> state, Callers<C, R> callers, StatusBoard<C, R> board) {
-    NodeResources node = state.node();
+  GroupReplica(
+      GroupState<C, R> state, LocalRequestRouter<C, R> callers, PublishedGroupStatus<C, R> board) {
+    RaftNodeResources node = state.node();
     this.environment = node.environment();
     this.group = state.name();
     this.files = node.options().durable() ? Optional.of(node.storage()) : Optional.empty();
@@ -84,13 +85,15 @@ public final class GroupReplica<C, R> implements Replica<C, R> {
   public CompletableFuture<R> submit(C command, long withinNanos) {
     CompletableFuture<R> future = new CompletableFuture<>();
     callers.submit(
-        command, withinNanos, (result, failure) -> Futures.settle(future, result, failure));
+        command,
+        withinNanos,
+        (result, failure) -> FutureCombinators.settle(future, result, failure));
     return future;
   }
 
   @Override
   public <T> CompletableFuture<T> submit(C command, Function<? super R, ? extends T> answer) {
-    Reply<T> reply = new Reply<>(environment);
+    ReplyFuture<T> reply = new ReplyFuture<>(environment);
     callers.submit(
         command,
         (result, failure) -> reply.settle(failure == null ? answer.apply(result) : null, failure));
@@ -99,8 +102,9 @@ public final class GroupReplica<C, R> implements Replica<C, R> {
 
   @Override
   public <T> CompletableFuture<T> readAsync(Supplier<CompletionStage<T>> query, Read mode) {
-    Reply<T> reply = new Reply<>(environment);
-    callers.read(Reader.async(reply, query, Supplier::get, Objects.requireNonNull(mode, "mode")));
+    ReplyFuture<T> reply = new ReplyFuture<>(environment);
+    callers.read(
+        PendingQuery.async(reply, query, Supplier::get, Objects.requireNonNull(mode, "mode")));
     return reply;
   }
 

@@ -1,19 +1,19 @@
 package io.quorate.consensus.raft.node;
 
-import io.quorate.consensus.raft.apply.Completion;
-import io.quorate.consensus.raft.apply.Group;
+import io.quorate.consensus.raft.apply.LocalGroupConfig;
+import io.quorate.consensus.raft.apply.ProposalCallback;
 import io.quorate.consensus.raft.client.ClientService;
-import io.quorate.consensus.raft.client.Forwarding;
+import io.quorate.consensus.raft.client.ForwardedBatchCodec;
 import io.quorate.consensus.raft.client.MemberRequest;
-import io.quorate.consensus.raft.client.Questions;
-import io.quorate.consensus.raft.core.Entry;
+import io.quorate.consensus.raft.client.RemoteQueryCodec;
 import io.quorate.consensus.raft.core.Proposal;
-import io.quorate.consensus.replica.OwnMachine;
+import io.quorate.consensus.raft.core.RaftEntry;
+import io.quorate.consensus.replica.InternalStateMachine;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.ByteReader;
-import io.quorate.core.rights.Need;
-import io.quorate.core.rights.Rights;
+import io.quorate.core.rights.PeerAuthorizer;
+import io.quorate.core.rights.RequiredRight;
 import io.quorate.core.transport.Request;
 import java.util.ArrayList;
 import java.util.List;
@@ -33,24 +33,24 @@ final class GroupRights {
    * @param in the rest of the request, which is not consumed
    */
   static boolean refuse(RaftDriver<?, ?> driver, Request request, int kind, ByteReader in) {
-    Rights rights = driver.state().node().rights();
-    Group<?, ?> group = driver.state().group();
+    PeerAuthorizer rights = driver.state().node().rights();
+    LocalGroupConfig<?, ?> group = driver.state().group();
     NodeId peer = request.from();
     if (!rights.restricts(peer) || !rights.needGrants() && isHarmless(driver, peer, kind)) {
       return false;
     }
-    if (group.machine() instanceof OwnMachine<?, ?> own && !own.servesClients()) {
+    if (group.machine() instanceof InternalStateMachine<?, ?> own && !own.servesClients()) {
       request.refuse("group " + group.name() + " is being opened");
       return true;
     }
     ByteReader copy = new ByteReader(in.array(), in.position(), in.remaining());
     if (kind == ClientService.COMMANDS) {
-      return refuseCommands(driver, request, Forwarding.readBatch(copy));
+      return refuseCommands(driver, request, ForwardedBatchCodec.readBatch(copy));
     }
     Optional<String> refusal = rights.refusal(peer, needsOf(group, kind, copy));
     if (refusal.isPresent() && kind == ClientService.QUESTION) {
       // Other members would refuse too, so the refusal is final.
-      request.respond(Questions.noRight(refusal.get()));
+      request.respond(RemoteQueryCodec.noRight(refusal.get()));
     } else {
       refusal.ifPresent(request::refuse);
     }
@@ -60,12 +60,12 @@ final class GroupRights {
   /** A batch has the commands of unrelated callers, so its granted commands are carried out. */
   private static <R> boolean refuseCommands(
       RaftDriver<?, R> driver, Request request, List<Proposal> batch) {
-    Rights rights = driver.state().node().rights();
+    PeerAuthorizer rights = driver.state().node().rights();
     if (rights.needGrants()
         && SessionRights.intercept(driver.state(), driver.relay(), request, batch)) {
       return true;
     }
-    Group<?, R> group = driver.state().group();
+    LocalGroupConfig<?, R> group = driver.state().group();
     NodeId peer = request.from();
     List<Optional<String>> refusals =
         batch.stream().map(each -> rights.refusal(peer, needsOf(group, peer, each))).toList();
@@ -73,10 +73,10 @@ final class GroupRights {
     if (refusals.stream().allMatch(Optional::isEmpty) && restricted.equals(batch)) {
       return false;
     }
-    List<Completion<R>> completions =
-        new Forwarding.Answer<>(request, group.results(), batch.size()).completions();
+    List<ProposalCallback<R>> completions =
+        new ForwardedBatchCodec.Answer<>(request, group.results(), batch.size()).completions();
     List<Proposal> granted = new ArrayList<>();
-    List<Completion<R>> waiting = new ArrayList<>();
+    List<ProposalCallback<R>> waiting = new ArrayList<>();
     for (int i = 0; i < batch.size(); i++) {
       if (refusals.get(i).isPresent()) {
         completions.get(i).ended(new RefusedException(refusals.get(i).get()));
@@ -91,8 +91,9 @@ final class GroupRights {
     return true;
   }
 
-  private static Proposal restricted(Group<?, ?> group, NodeId peer, Proposal proposal) {
-    return proposal.kind() == Entry.COMMAND && group.machine() instanceof OwnMachine<?, ?> own
+  private static Proposal restricted(LocalGroupConfig<?, ?> group, NodeId peer, Proposal proposal) {
+    return proposal.kind() == RaftEntry.COMMAND
+            && group.machine() instanceof InternalStateMachine<?, ?> own
         ? Proposal.command(
             proposal.session(),
             proposal.sequence(),
@@ -106,32 +107,36 @@ final class GroupRights {
     boolean changesNodes =
         kind == ClientService.MEMBERS
             || kind == ClientService.COMMANDS
-                && driver.state().group().machine() instanceof OwnMachine<?, ?> own
+                && driver.state().group().machine() instanceof InternalStateMachine<?, ?> own
                 && own.holdsNodes();
     return !changesNodes || driver.board().status().configuration().members().contains(peer);
   }
 
-  private static List<Need> needsOf(Group<?, ?> group, NodeId peer, Proposal proposal) {
-    if (proposal.kind() != Entry.COMMAND) {
+  private static List<RequiredRight> needsOf(
+      LocalGroupConfig<?, ?> group, NodeId peer, Proposal proposal) {
+    if (proposal.kind() != RaftEntry.COMMAND) {
       return List.of();
     }
-    return group.machine() instanceof OwnMachine<?, ?> own
+    return group.machine() instanceof InternalStateMachine<?, ?> own
         ? own.toApply(peer, proposal.payload())
-        : List.of(Need.toWrite("group/" + group.name()));
+        : List.of(RequiredRight.toWrite("group/" + group.name()));
   }
 
-  private static List<Need> needsOf(Group<?, ?> group, int kind, ByteReader in) {
+  private static List<RequiredRight> needsOf(
+      LocalGroupConfig<?, ?> group, int kind, ByteReader in) {
     return switch (kind) {
       case ClientService.QUESTION -> {
-        Questions.readMode(in);
-        yield group.machine() instanceof OwnMachine<?, ?> own
+        RemoteQueryCodec.readMode(in);
+        yield group.machine() instanceof InternalStateMachine<?, ?> own
             ? own.toAnswer(in.bytes(in.remaining()))
-            : List.of(Need.toRead("group/" + group.name()));
+            : List.of(RequiredRight.toRead("group/" + group.name()));
       }
       case ClientService.MEMBERS ->
-          MemberRequest.read(in).change().stream().map(any -> Need.toWrite(Need.NODES)).toList();
+          MemberRequest.read(in).change().stream()
+              .map(any -> RequiredRight.toWrite(RequiredRight.NODES))
+              .toList();
       case ClientService.HOSTS, ClientService.SUCCESSOR -> List.of();
-      default -> List.of(Need.toWrite(Need.ALL));
+      default -> List.of(RequiredRight.toWrite(RequiredRight.ALL));
     };
   }
 }

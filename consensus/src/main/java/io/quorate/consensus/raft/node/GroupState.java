@@ -3,14 +3,14 @@ package io.quorate.consensus.raft.node;
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.raft.apply.AnswerGate;
-import io.quorate.consensus.raft.apply.Applier;
-import io.quorate.consensus.raft.apply.Commands;
-import io.quorate.consensus.raft.apply.Group;
+import io.quorate.consensus.raft.apply.EntryApplier;
+import io.quorate.consensus.raft.apply.LocalGroupConfig;
 import io.quorate.consensus.raft.apply.StateImport;
+import io.quorate.consensus.raft.apply.StateMachineInvoker;
 import io.quorate.consensus.raft.core.Input;
 import io.quorate.consensus.raft.core.LogView;
 import io.quorate.consensus.raft.core.RaftCore;
-import io.quorate.consensus.raft.storage.JournalKeeper;
+import io.quorate.consensus.raft.storage.JournalDriver;
 import io.quorate.consensus.raft.storage.SnapshotFiles;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
@@ -48,12 +48,12 @@ final class GroupState<C, R> {
   /** Completes when the group is closed on this node; a failure does not close it. */
   final CompletableFuture<Void> closed = new CompletableFuture<>();
 
-  private final NodeResources node;
-  private final Group<C, R> group;
+  private final RaftNodeResources node;
+  private final LocalGroupConfig<C, R> group;
   private final Driver driver;
   private final Scope scope;
-  private final Applier<C, R> applier;
-  private final JournalKeeper journal;
+  private final EntryApplier<C, R> applier;
+  private final JournalDriver journal;
   private final GroupMemory.Part memory;
 
   /** Null until this node has recovered its state. */
@@ -62,19 +62,19 @@ final class GroupState<C, R> {
   /** Null until the group has stopped on this node. */
   private volatile RaftStoppedException stop;
 
-  GroupState(NodeResources node, Group<C, R> group, Driver driver) {
+  GroupState(RaftNodeResources node, LocalGroupConfig<C, R> group, Driver driver) {
     Environment environment = node.environment();
     this.node = node;
     this.group = group;
     this.driver = driver;
     this.scope = new Scope(node.loop(), environment.clock(), "group " + group.name());
     this.applier =
-        new Applier<>(
+        new EntryApplier<>(
             group.executor(
                 node.applyLoop(group.name()), CallbackRoutes.of(environment).extensions()),
             group.readAnywhere(),
             environment.clock()::monotonicNanos,
-            new Commands<>(
+            new StateMachineInvoker<>(
                 group,
                 node.options().sessionTimeout().toMillis(),
                 environment.metrics(),
@@ -85,15 +85,15 @@ final class GroupState<C, R> {
                     node.options().operationTimeout().toNanos(),
                     driver::compareOutcomes)),
             driver::applierStopped);
-    this.journal = new JournalKeeper(() -> group.isShrinkable() && node.compaction().isDiskLow());
+    this.journal = new JournalDriver(() -> group.isShrinkable() && node.compaction().isDiskLow());
     this.memory = node.memory().open();
   }
 
-  NodeResources node() {
+  RaftNodeResources node() {
     return node;
   }
 
-  Group<C, R> group() {
+  LocalGroupConfig<C, R> group() {
     return group;
   }
 
@@ -114,11 +114,11 @@ final class GroupState<C, R> {
     return scope.nowNanos();
   }
 
-  Applier<C, R> applier() {
+  EntryApplier<C, R> applier() {
     return applier;
   }
 
-  JournalKeeper journal() {
+  JournalDriver journal() {
     return journal;
   }
 
@@ -163,7 +163,7 @@ final class GroupState<C, R> {
     return end != null ? end : applier.failure();
   }
 
-  /** As {@link io.quorate.consensus.replica.Replica#confirmedNanos}. */
+  /** As {@link io.quorate.consensus.replica.InternalReplica#confirmedNanos}. */
   OptionalLong confirmedNanos() {
     return isRunning() ? core.confirmedNanos(nowNanos()) : OptionalLong.empty();
   }

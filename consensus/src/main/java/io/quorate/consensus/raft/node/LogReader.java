@@ -1,11 +1,11 @@
 package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.core.Effect;
-import io.quorate.consensus.raft.core.Entry;
 import io.quorate.consensus.raft.core.Input;
 import io.quorate.consensus.raft.core.Message;
+import io.quorate.consensus.raft.core.RaftEntry;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -23,15 +23,15 @@ final class LogReader {
   private static final long RETRY_NANOS = 5_000_000_000L;
 
   private final GroupState<?, ?> state;
-  private final Snapshots<?, ?> snapshots;
+  private final SnapshotCoordinator<?, ?> snapshots;
 
   /** The peers that have needed entries from the files in this term. */
-  private final Map<NodeId, CatchUp> catchUps = new TreeMap<>();
+  private final Map<NodeId, CatchUpThrottle> catchUps = new TreeMap<>();
 
   /** The start of the last failed read for which a snapshot was taken. */
   private long replacedFrom;
 
-  LogReader(GroupState<?, ?> state, Snapshots<?, ?> snapshots) {
+  LogReader(GroupState<?, ?> state, SnapshotCoordinator<?, ?> snapshots) {
     this.state = state;
     this.snapshots = snapshots;
   }
@@ -42,20 +42,20 @@ final class LogReader {
     } else {
       read(
           catchUps
-              .computeIfAbsent(load.peer().get(), peer -> new CatchUp(state, peer))
+              .computeIfAbsent(load.peer().get(), peer -> new CatchUpThrottle(state, peer))
               .shorten(load));
     }
   }
 
   void answered(NodeId peer, Message.AppendReply reply) {
-    CatchUp catchUp = catchUps.get(peer);
+    CatchUpThrottle catchUp = catchUps.get(peer);
     if (catchUp != null) {
       catchUp.answered(reply);
     }
   }
 
   void leadershipLost() {
-    catchUps.values().forEach(CatchUp::clear);
+    catchUps.values().forEach(CatchUpThrottle::clear);
     catchUps.clear();
   }
 
@@ -76,8 +76,8 @@ final class LogReader {
     state.applier().measure(() -> state.scope().execute(report));
   }
 
-  private void loaded(Effect.Load load, List<Entry> entries, Throwable failure) {
-    CatchUp catchUp = load.peer().map(catchUps::get).orElse(null);
+  private void loaded(Effect.Load load, List<RaftEntry> entries, Throwable failure) {
+    CatchUpThrottle catchUp = load.peer().map(catchUps::get).orElse(null);
     if (failure == null && catchUp != null && load.term() == state.core().term()) {
       catchUp.offer(load, entries);
     } else if (failure == null) {
@@ -85,9 +85,9 @@ final class LogReader {
     } else if (state.isStopped() || load.from() <= state.log().baseIndex()) {
       answer(load, List.of());
     } else if (load.peer().isEmpty()) {
-      state.fail("cannot read the log", Failures.cause(failure));
+      state.fail("cannot read the log", FailureInspector.cause(failure));
     } else {
-      replaceBySnapshot(load, Failures.cause(failure));
+      replaceBySnapshot(load, FailureInspector.cause(failure));
     }
   }
 
@@ -116,7 +116,7 @@ final class LogReader {
     }
   }
 
-  private void answer(Effect.Load load, List<Entry> entries) {
+  private void answer(Effect.Load load, List<RaftEntry> entries) {
     state.step(new Input.Loaded(load, entries, state.nowNanos()));
   }
 }

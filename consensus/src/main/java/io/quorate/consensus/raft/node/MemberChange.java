@@ -6,8 +6,8 @@ import io.quorate.consensus.raft.core.MemberView;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import java.time.Duration;
@@ -27,14 +27,14 @@ final class MemberChange {
   private static final long RETRY_NANOS = 50_000_000;
 
   private final Scope scope;
-  private final Relay<?, ?> relay;
+  private final RequestForwarder<?, ?> relay;
 
   /** Returns the wanted members, given the present ones. */
   private final UnaryOperator<Electorate> target;
 
   private final Duration patience;
   private final long deadlineNanos;
-  private final Reply<Void> reply;
+  private final ReplyFuture<Void> reply;
 
   /** The last obstacle. */
   private String hindrance = "no leader";
@@ -43,7 +43,10 @@ final class MemberChange {
   private boolean begun;
 
   MemberChange(
-      Relay<?, ?> relay, UnaryOperator<Electorate> target, Duration patience, Reply<Void> reply) {
+      RequestForwarder<?, ?> relay,
+      UnaryOperator<Electorate> target,
+      Duration patience,
+      ReplyFuture<Void> reply) {
     this.scope = relay.scope();
     this.relay = relay;
     this.target = target;
@@ -63,7 +66,7 @@ final class MemberChange {
   private void answered(MemberRequest request, MemberRequest.Answer answer, Throwable error) {
     begun |= request.change().isPresent();
     if (error != null) {
-      Throwable cause = Failures.cause(error);
+      Throwable cause = FailureInspector.cause(error);
       hindrance = cause.getMessage();
       if (cause instanceof MalformedException) {
         end(new IndeterminateException("the leader's answer is not readable", cause));

@@ -1,8 +1,8 @@
 package io.quorate.consensus.raft.node;
 
-import io.quorate.consensus.raft.core.Entry;
 import io.quorate.consensus.raft.core.Message;
 import io.quorate.consensus.raft.core.MessageCodec;
+import io.quorate.consensus.raft.core.RaftEntry;
 import io.quorate.core.codec.ByteWriter;
 
 /**
@@ -25,7 +25,7 @@ final class MessageEncoder {
     out.int64(groupId).int64(birth);
     if (message instanceof Message.Append append) {
       MessageCodec.writeHead(out, append);
-      latestBytes = Entry.behind(out, append.entries());
+      latestBytes = RaftEntry.behind(out, append.entries());
       latest = append;
       return latestBytes;
     }

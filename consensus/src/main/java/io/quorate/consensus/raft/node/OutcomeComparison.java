@@ -2,7 +2,7 @@ package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.apply.AnswerGate;
-import io.quorate.consensus.raft.apply.Applier;
+import io.quorate.consensus.raft.apply.EntryApplier;
 import io.quorate.consensus.raft.apply.FailureHistory.Checksum;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
@@ -38,7 +38,7 @@ final class OutcomeComparison {
   private static final int MAX_WAITING = 1_024;
 
   private final GroupState<?, ?> state;
-  private final Applier<?, ?> applier;
+  private final EntryApplier<?, ?> applier;
   private final AnswerGate gate;
   private final DivergenceRepair repair;
   private final AtomicBoolean hurried = new AtomicBoolean();
@@ -180,7 +180,7 @@ final class OutcomeComparison {
       waiting++;
       applier.read(
           index,
-          new Applier.Query() {
+          new EntryApplier.Query() {
             @Override
             public void serve() {
               state
@@ -219,7 +219,7 @@ final class OutcomeComparison {
       schedule();
     }
     boolean confirmed = active && decidedIndex >= from;
-    request.respond(new OutcomeService.Answer(own, recent.getAsLong(), confirmed).encode());
+    request.respond(new OutcomeRequestClient.Answer(own, recent.getAsLong(), confirmed).encode());
   }
 
   /** One comparison. Late votes still count, even after the next round has begun. */
@@ -241,12 +241,12 @@ final class OutcomeComparison {
     }
 
     void ask() {
-      NodeResources node = state.node();
+      RaftNodeResources node = state.node();
       timer = state.scope().later(node.options().electionTimeout().toNanos(), this::overdue);
       if (missing.remove(state.self())) {
         tally.vote(state.self(), 0);
       }
-      byte[] request = OutcomeService.compare(state.group().id(), own);
+      byte[] request = OutcomeRequestClient.compare(state.group().id(), own);
       long newsIndex =
           Math.max(gate.history().lastFailureIndex(), Math.min(checkIndex, gate.commandIndex()));
       for (NodeId member : state.log().configuration().membersBesides(state.self())) {
@@ -254,7 +254,7 @@ final class OutcomeComparison {
           state
               .scope()
               .then(
-                  OutcomeService.request(
+                  OutcomeRequestClient.request(
                       node.environment(), member, request, node.options().operationTimeout()),
                   (answer, failure) -> answered(member, answer, failure));
         }
@@ -281,7 +281,7 @@ final class OutcomeComparison {
         tally.abstain();
       } else if (failure == null) {
         try {
-          count(voter, OutcomeService.Answer.decode(answer));
+          count(voter, OutcomeRequestClient.Answer.decode(answer));
         } catch (MalformedException e) {
           log.warn("checksum dropped group={} from={}", state.name(), voter, e);
         }
@@ -289,7 +289,7 @@ final class OutcomeComparison {
       judge();
     }
 
-    private void count(NodeId voter, OutcomeService.Answer answer) {
+    private void count(NodeId voter, OutcomeRequestClient.Answer answer) {
       Checksum theirs = answer.checksum();
       if (theirs.origin() == own.origin()) {
         tally.vote(voter, theirs.sum() - own.sum());

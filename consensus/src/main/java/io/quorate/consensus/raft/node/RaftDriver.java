@@ -2,24 +2,24 @@ package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.Role;
-import io.quorate.consensus.raft.apply.Applier;
-import io.quorate.consensus.raft.apply.Group;
+import io.quorate.consensus.raft.apply.EntryApplier;
+import io.quorate.consensus.raft.apply.LocalGroupConfig;
 import io.quorate.consensus.raft.core.Effect;
 import io.quorate.consensus.raft.core.Electorate;
-import io.quorate.consensus.raft.core.Entry;
 import io.quorate.consensus.raft.core.Input;
-import io.quorate.consensus.raft.core.Member;
+import io.quorate.consensus.raft.core.MemberIncarnation;
 import io.quorate.consensus.raft.core.Message;
 import io.quorate.consensus.raft.core.MessageCodec;
 import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.consensus.raft.core.RaftCore;
+import io.quorate.consensus.raft.core.RaftEntry;
 import io.quorate.consensus.raft.storage.Journal;
-import io.quorate.consensus.raft.storage.JournalKeeper;
+import io.quorate.consensus.raft.storage.JournalDriver;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.storage.CorruptionException;
@@ -56,42 +56,42 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   /** Completes when the group is closed; fails when an error stops it or its state machine. */
   public final CompletableFuture<Void> ended = new CompletableFuture<>();
 
-  private final NodeResources node;
-  private final Group<C, R> group;
+  private final RaftNodeResources node;
+  private final LocalGroupConfig<C, R> group;
   private final GroupState<C, R> state;
-  private final Applier<C, R> applier;
-  private final JournalKeeper journal;
-  private final Contacts contacts;
+  private final EntryApplier<C, R> applier;
+  private final JournalDriver journal;
+  private final PeerContactTracker contacts;
   private final Sender sender;
-  private final Chains chains;
-  private final Snapshots<C, R> snapshots;
+  private final ChainRouter chains;
+  private final SnapshotCoordinator<C, R> snapshots;
   private final LogReader reader;
-  private final StatusBoard<C, R> board;
-  private final Removal removal;
-  private final FullDisks fullDisks;
-  private final LeaderCalls calls;
-  private final Eligibility eligibility;
-  private final BrokenLinks brokenLinks;
-  private final Diagnosis diagnosis;
+  private final PublishedGroupStatus<C, R> board;
+  private final RemovalDetector removal;
+  private final FullDiskTracker fullDisks;
+  private final PendingAdminCalls calls;
+  private final LeaderEligibility eligibility;
+  private final PartialPartitionMonitor brokenLinks;
+  private final UnavailabilityDiagnosis diagnosis;
   private final OutcomeComparison comparison;
-  private final Proposals<C, R> proposals;
-  private final Relay<C, R> relay;
-  private final Callers<C, R> callers;
-  private final Quiescence rest;
+  private final ProposalPipeline<C, R> proposals;
+  private final RequestForwarder<C, R> relay;
+  private final LocalRequestRouter<C, R> callers;
+  private final GroupQuiescence rest;
   private final WorkSchedule schedule;
-  private final TimeEntries timeEntries = new TimeEntries();
+  private final TimeEntryScheduler timeEntries = new TimeEntryScheduler();
   private final LongPredicate tick = this::tick;
 
   /** The core of {@link #state}; null until this node has recovered. */
   private RaftCore core;
 
-  /** True while the {@link Ticker} calls this group. */
+  /** True while the {@link GroupTicker} calls this group. */
   private boolean ticking;
 
   /** True while {@link #announce} is scheduled. */
   private boolean announcing;
 
-  RaftDriver(NodeResources node, Group<C, R> group) {
+  RaftDriver(RaftNodeResources node, LocalGroupConfig<C, R> group) {
     Environment environment = node.environment();
     this.node = node;
     this.group = group;
@@ -99,25 +99,27 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     this.applier = state.applier();
     this.journal = state.journal();
     this.contacts =
-        new Contacts(state.self(), group.name(), 4 * node.options().electionTimeout().toNanos());
+        new PeerContactTracker(
+            state.self(), group.name(), 4 * node.options().electionTimeout().toNanos());
     this.sender = new Sender(node, group.id(), contacts);
-    this.chains = new Chains(state);
-    this.snapshots = new Snapshots<>(state, sender);
+    this.chains = new ChainRouter(state);
+    this.snapshots = new SnapshotCoordinator<>(state, sender);
     this.reader = new LogReader(state, snapshots);
-    this.board = new StatusBoard<>(environment, group, applier);
-    this.removal = new Removal(state.scope(), environment, group.name());
-    this.fullDisks = new FullDisks(environment, group.id());
-    this.calls = new LeaderCalls(state, contacts);
-    this.eligibility = new Eligibility(state, snapshots, calls);
-    this.brokenLinks = new BrokenLinks(state, eligibility, calls);
-    this.diagnosis = new Diagnosis(state, contacts, removal, eligibility);
+    this.board = new PublishedGroupStatus<>(environment, group, applier);
+    this.removal = new RemovalDetector(state.scope(), environment, group.name());
+    this.fullDisks = new FullDiskTracker(environment, group.id());
+    this.calls = new PendingAdminCalls(state, contacts);
+    this.eligibility = new LeaderEligibility(state, snapshots, calls);
+    this.brokenLinks = new PartialPartitionMonitor(state, eligibility, calls);
+    this.diagnosis = new UnavailabilityDiagnosis(state, contacts, removal, eligibility);
     this.comparison = new OutcomeComparison(state, new DivergenceRepair(state, snapshots));
     this.proposals =
-        new Proposals<>(
-            state, new Admission<>(state, () -> fullDisks.shortage(core.log().configuration())));
-    this.relay = new Relay<>(state, proposals, calls, diagnosis);
-    this.callers = new Callers<>(state, board, relay, diagnosis);
-    this.rest = new Quiescence(state, callers.freshness());
+        new ProposalPipeline<>(
+            state,
+            new CommandAdmission<>(state, () -> fullDisks.shortage(core.log().configuration())));
+    this.relay = new RequestForwarder<>(state, proposals, calls, diagnosis);
+    this.callers = new LocalRequestRouter<>(state, board, relay, diagnosis);
+    this.rest = new GroupQuiescence(state, callers.freshness());
     this.schedule = new WorkSchedule(node.options());
   }
 
@@ -125,12 +127,12 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   void start() {
     board.meters().open();
     journal.open(node.journal(group.name(), this));
-    new Startup<>(state, snapshots)
+    new GroupStateLoader<>(state, snapshots)
         .run()
         .whenComplete(
             (recovered, error) -> {
               if (error != null) {
-                fail("cannot recover the stored state", Failures.cause(error));
+                fail("cannot recover the stored state", FailureInspector.cause(error));
               } else if (!state.isStopped()) {
                 begin(recovered);
               }
@@ -148,11 +150,11 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   }
 
   /** The commands and reads of this node. */
-  public Callers<C, R> callers() {
+  public LocalRequestRouter<C, R> callers() {
     return callers;
   }
 
-  public LeaderCalls calls() {
+  public PendingAdminCalls calls() {
     return calls;
   }
 
@@ -161,7 +163,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     return new GroupInspection(state, eligibility, brokenLinks, proposals, started);
   }
 
-  public StatusBoard<C, R> board() {
+  public PublishedGroupStatus<C, R> board() {
     return board;
   }
 
@@ -175,23 +177,23 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   }
 
   /** Receives the commands of other nodes. */
-  Relay<C, R> relay() {
+  RequestForwarder<C, R> relay() {
     return relay;
   }
 
-  FullDisks fullDisks() {
+  FullDiskTracker fullDisks() {
     return fullDisks;
   }
 
-  Snapshots<C, R> snapshots() {
+  SnapshotCoordinator<C, R> snapshots() {
     return snapshots;
   }
 
-  BrokenLinks brokenLinks() {
+  PartialPartitionMonitor brokenLinks() {
     return brokenLinks;
   }
 
-  Diagnosis diagnosis() {
+  UnavailabilityDiagnosis diagnosis() {
     return diagnosis;
   }
 
@@ -204,7 +206,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     comparison.hurry();
   }
 
-  Quiescence quiescence() {
+  GroupQuiescence quiescence() {
     return rest;
   }
 
@@ -229,7 +231,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
       // A resting group has no ticks, so a snapshot that is due must be taken now.
       limitMemory();
     }
-    step(new Input.Receive(new Member(from, birth), message, nowNanos));
+    step(new Input.Receive(new MemberIncarnation(from, birth), message, nowNanos));
     if (message instanceof Message.Append append && from.equals(core.leader().orElse(null))) {
       callers.freshness().heard(append.commitIndex(), nowNanos);
     } else if (message instanceof Message.AppendReply reply) {
@@ -258,7 +260,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
 
   /** Begins a {@link MemberChange}. */
   public void changeMembers(
-      UnaryOperator<Electorate> target, Duration patience, Reply<Void> reply) {
+      UnaryOperator<Electorate> target, Duration patience, ReplyFuture<Void> reply) {
     new MemberChange(relay, target, patience, reply).begin();
   }
 
@@ -342,7 +344,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     }
     log.error("raft stopped group={} reason={}", group.name(), what, cause);
     String remedy =
-        Failures.cause(cause) instanceof CorruptionException
+        FailureInspector.cause(cause) instanceof CorruptionException
             ? "; restart the node with RaftOptions.withRepair to fetch the state again"
             : "";
     stop(new RaftStoppedException(group.name() + ": " + what + ": " + cause + remedy, cause));
@@ -456,7 +458,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   }
 
   private void excuseDelay(NodeId peer) {
-    SlowLinks links = node.slowLinks();
+    SlowLinkMonitor links = node.slowLinks();
     if (!contacts.heardAfter(peer, state.nowNanos() - links.silenceNanos())
         && (links.delaysFrom(peer) || (state.leads() && links.delaysTo(peer)))) {
       step(new Input.Delayed(peer, state.nowNanos()));
@@ -579,7 +581,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   private void persist(Effect.Persist unit) {
     try {
       journal.append(unit);
-      node.compaction().appended(Entry.bytes(unit.entries()));
+      node.compaction().appended(RaftEntry.bytes(unit.entries()));
     } catch (RuntimeException e) {
       fail("cannot append to the log", e);
     }

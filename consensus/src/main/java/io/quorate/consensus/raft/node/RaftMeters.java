@@ -2,7 +2,7 @@ package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.Role;
-import io.quorate.consensus.raft.apply.Commands;
+import io.quorate.consensus.raft.apply.StateMachineInvoker;
 import io.quorate.core.Metrics;
 import java.util.ArrayList;
 import java.util.List;
@@ -35,7 +35,9 @@ public final class RaftMeters {
     committed =
         counter("raft_committed_entries", "Log entries that this node knows to be committed.");
     elections = counter("raft_elections_won", "Times this node became leader.");
-    counter(Commands.FAILED_COMMANDS, "Commands for which the state machine threw an exception.");
+    counter(
+        StateMachineInvoker.FAILED_COMMANDS,
+        "Commands for which the state machine threw an exception.");
     gauge("raft_leader_known", "1 while this node knows the leader.", () -> leaderKnown ? 1 : 0);
     gauge("raft_leads", "1 while this node is the leader.", () -> leads ? 1 : 0);
     gauge("raft_term", "Current term of this node.", () -> term);

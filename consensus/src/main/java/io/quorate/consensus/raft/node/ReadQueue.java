@@ -2,12 +2,12 @@ package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.raft.apply.Applier;
-import io.quorate.consensus.raft.apply.Reader;
+import io.quorate.consensus.raft.apply.EntryApplier;
+import io.quorate.consensus.raft.apply.PendingQuery;
 import io.quorate.consensus.replica.NotMemberException;
 import io.quorate.consensus.replica.VersionRange;
 import io.quorate.core.EventLoop;
-import io.quorate.core.callback.InFlight;
+import io.quorate.core.callback.InFlightTable;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -23,10 +23,11 @@ import java.util.function.Supplier;
  */
 public final class ReadQueue {
   /** Readers that the leader confirms together. */
-  private record Batch(List<Reader<?, ?>> readers, boolean lease) implements Applier.Query {
+  private record Batch(List<PendingQuery<?, ?>> readers, boolean lease)
+      implements EntryApplier.Query {
     @Override
     public void serve() {
-      readers.forEach(Reader::serve);
+      readers.forEach(PendingQuery::serve);
     }
 
     @Override
@@ -35,7 +36,7 @@ public final class ReadQueue {
     }
 
     boolean isDone() {
-      return readers.stream().allMatch(Reader::isDone);
+      return readers.stream().allMatch(PendingQuery::isDone);
     }
   }
 
@@ -60,19 +61,19 @@ public final class ReadQueue {
     /** The latest commit index of the leader that is known here. */
     long heardIndex();
 
-    void serve(long index, Applier.Query readers);
+    void serve(long index, EntryApplier.Query readers);
   }
 
   private final Asker asker;
   private final Duration timeout;
-  private final InFlight<Reader<?, ?>> readers;
+  private final InFlightTable<PendingQuery<?, ?>> readers;
   private final Map<Long, Batch> asking = new TreeMap<>();
   private List<Batch> again = new ArrayList<>();
   private long nextId;
 
   ReadQueue(EventLoop loop, Asker asker, Duration timeout) {
     this.readers =
-        new InFlight<>(
+        new InFlightTable<>(
             loop,
             this::begin,
             () -> close(new RaftStoppedException("the environment is closed", null)));
@@ -81,7 +82,7 @@ public final class ReadQueue {
   }
 
   /** Adds a read. Thread-safe. */
-  void add(Reader<?, ?> reader) {
+  void add(PendingQuery<?, ?> reader) {
     readers.submit(reader);
   }
 
@@ -122,7 +123,7 @@ public final class ReadQueue {
    * @param stranger returns whether the reason is that this node is not a member
    */
   void expire(Supplier<String> whyNoLeader, BooleanSupplier stranger) {
-    List<Reader<?, ?>> late = readers.takeLate(asker.nowNanos());
+    List<PendingQuery<?, ?>> late = readers.takeLate(asker.nowNanos());
     if (late.isEmpty()) {
       return;
     }
@@ -142,12 +143,12 @@ public final class ReadQueue {
     again.clear();
   }
 
-  private void begin(List<Reader<?, ?>> arrived) {
+  private void begin(List<PendingQuery<?, ?>> arrived) {
     asker.awake();
     long deadlineNanos = asker.nowNanos() + timeout.toNanos();
     Batch confirmed = new Batch(new ArrayList<>(), false);
     Batch leased = new Batch(new ArrayList<>(), true);
-    for (Reader<?, ?> reader : arrived) {
+    for (PendingQuery<?, ?> reader : arrived) {
       reader.expireAt(deadlineNanos);
       if (reader.mode instanceof Read.Linearizable
           || reader.mode instanceof Read.Stale && asker.leadsInDoubt()) {
@@ -161,7 +162,7 @@ public final class ReadQueue {
   }
 
   /** Serves a read that needs no confirmation by the leader. */
-  private void serveHere(Reader<?, ?> reader) {
+  private void serveHere(PendingQuery<?, ?> reader) {
     if (reader.mode instanceof Read.Stale stale && !asker.heardWithin(stale.bound())) {
       reader.abort("no leader heard within " + stale.bound(), null);
       return;

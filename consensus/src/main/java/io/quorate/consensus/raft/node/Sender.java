@@ -14,13 +14,13 @@ import java.util.Deque;
 public final class Sender {
   private record Held(long barrier, NodeId to, Message message) {}
 
-  private final NodeResources node;
+  private final RaftNodeResources node;
   private final long groupId;
-  private final Contacts contacts;
+  private final PeerContactTracker contacts;
   private final Deque<Held> held = new ArrayDeque<>();
   private long birth;
 
-  Sender(NodeResources node, long groupId, Contacts contacts) {
+  Sender(RaftNodeResources node, long groupId, PeerContactTracker contacts) {
     this.node = node;
     this.groupId = groupId;
     this.contacts = contacts;

@@ -1,13 +1,13 @@
 package io.quorate.consensus.raft.node;
 
-import io.quorate.consensus.raft.apply.Completion;
+import io.quorate.consensus.raft.apply.ProposalCallback;
 import io.quorate.consensus.raft.apply.SessionExpiredException;
 import io.quorate.consensus.raft.apply.SessionOwners;
-import io.quorate.consensus.raft.client.Forwarding;
-import io.quorate.consensus.raft.core.Entry;
+import io.quorate.consensus.raft.client.ForwardedBatchCodec;
 import io.quorate.consensus.raft.core.Proposal;
+import io.quorate.consensus.raft.core.RaftEntry;
 import io.quorate.core.OperationException;
-import io.quorate.core.rights.Rights;
+import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.transport.Request;
 import java.util.List;
 
@@ -20,14 +20,15 @@ final class SessionRights {
 
   /** Answers {@code request} and returns true if it opens a session or uses a foreign one. */
   static <R> boolean intercept(
-      GroupState<?, R> state, Relay<?, R> relay, Request request, List<Proposal> batch) {
+      GroupState<?, R> state, RequestForwarder<?, R> relay, Request request, List<Proposal> batch) {
     SessionOwners owners = state.applier().sessionOwners();
-    long owner = SessionOwners.of(Rights.nameOf(request.from()));
-    if (batch.stream().anyMatch(each -> each.kind() == Entry.SESSION)) {
+    long owner = SessionOwners.of(PeerAuthorizer.nameOf(request.from()));
+    if (batch.stream().anyMatch(each -> each.kind() == RaftEntry.SESSION)) {
       if (batch.size() > 1 || !owners.hasRoom(owner)) {
         request.refuse(request.from() + " opens too many sessions in group " + state.name());
       } else {
-        Completion<R> answer = new Opening<>(answers(state, request, 1).get(0), owners, owner);
+        ProposalCallback<R> answer =
+            new Opening<>(answers(state, request, 1).get(0), owners, owner);
         relay.passOn(request, List.of(Proposal.openSessionFor(owner)), List.of(answer));
       }
       return true;
@@ -52,14 +53,14 @@ final class SessionRights {
     return false;
   }
 
-  private static <R> List<Completion<R>> answers(
+  private static <R> List<ProposalCallback<R>> answers(
       GroupState<?, R> state, Request request, int count) {
-    return new Forwarding.Answer<>(request, state.group().results(), count).completions();
+    return new ForwardedBatchCodec.Answer<>(request, state.group().results(), count).completions();
   }
 
   /** The client's first command may reach a follower before it has applied the session. */
-  private record Opening<R>(Completion<R> answer, SessionOwners owners, long owner)
-      implements Completion<R> {
+  private record Opening<R>(ProposalCallback<R> answer, SessionOwners owners, long owner)
+      implements ProposalCallback<R> {
     @Override
     public void applied(long index, R none) {
       owners.add(index, owner);

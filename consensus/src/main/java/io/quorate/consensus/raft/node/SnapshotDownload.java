@@ -3,7 +3,7 @@ package io.quorate.consensus.raft.node;
 import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.flow.RoundTrip;
+import io.quorate.core.flow.RoundTripEstimator;
 import io.quorate.core.remote.RangeCopy;
 import java.io.IOException;
 import java.time.Duration;
@@ -47,12 +47,12 @@ final class SnapshotDownload implements RangeCopy.Mover {
     }
   }
 
-  private final NodeResources node;
+  private final RaftNodeResources node;
   private final Scope scope;
   private final long groupId;
   private final Supplier<Optional<NodeId>> leader;
   private final List<Part> parts;
-  private final RoundTrip roundTrip = new RoundTrip(MIN_TIMEOUT_NANOS);
+  private final RoundTripEstimator roundTrip = new RoundTripEstimator(MIN_TIMEOUT_NANOS);
 
   /** The first failure of a sink, after which nothing is written. Written where sinks run. */
   private volatile Exception notWritten;

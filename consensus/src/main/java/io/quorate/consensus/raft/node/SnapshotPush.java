@@ -5,7 +5,7 @@ import io.quorate.consensus.raft.core.Message;
 import io.quorate.consensus.raft.core.SnapshotId;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.flow.RoundTrip;
+import io.quorate.core.flow.RoundTripEstimator;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -21,7 +21,7 @@ final class SnapshotPush {
   static final long SILENCE_NANOS = 10_000_000_000L;
 
   /** The last request of a node, and the silence that is expected of that node. */
-  private record Transfer(SnapshotId id, long lastNanos, RoundTrip gaps) {
+  private record Transfer(SnapshotId id, long lastNanos, RoundTripEstimator gaps) {
     boolean isActive(long nowNanos) {
       return nowNanos - lastNanos <= gaps.timeoutNanos();
     }
@@ -60,7 +60,7 @@ final class SnapshotPush {
   private final Consumer<NodeId> continuing;
 
   /** The size of chunks for each node. */
-  private final Map<NodeId, Pace> paces = new TreeMap<>();
+  private final Map<NodeId, SnapshotChunkSizer> paces = new TreeMap<>();
 
   private final Map<NodeId, Ahead> ahead = new TreeMap<>();
 
@@ -98,7 +98,7 @@ final class SnapshotPush {
 
   private void requested(NodeId node, SnapshotId id) {
     Transfer last = transfers.get(node);
-    RoundTrip gaps = last == null ? new RoundTrip(SILENCE_NANOS) : last.gaps;
+    RoundTripEstimator gaps = last == null ? new RoundTripEstimator(SILENCE_NANOS) : last.gaps;
     if (last != null && !last.isActive(scope.nowNanos())) {
       // The node may only have been slow, so its next transfer gets more time.
       gaps.timedOut();
@@ -129,7 +129,7 @@ final class SnapshotPush {
     }
     int length =
         paces
-            .computeIfAbsent(effect.to(), peer -> new Pace())
+            .computeIfAbsent(effect.to(), peer -> new SnapshotChunkSizer())
             .next(effect.offset(), scope.nowNanos());
     Ahead known = ahead.get(effect.to());
     if (known == null || !known.id.equals(effect.id()) || known.offset != effect.offset()) {
@@ -149,7 +149,7 @@ final class SnapshotPush {
   }
 
   private void transmit(Effect.SendChunk effect, byte[] bytes) {
-    Pace pace = paces.get(effect.to());
+    SnapshotChunkSizer pace = paces.get(effect.to());
     pace.sent(bytes.length);
     sender.transmit(
         effect.to(), new Message.Chunk(effect.term(), effect.id(), effect.offset(), bytes));

@@ -5,7 +5,7 @@ import io.quorate.consensus.raft.core.Input;
 import io.quorate.consensus.raft.core.SnapshotId;
 import io.quorate.consensus.raft.storage.SnapshotFiles;
 import io.quorate.consensus.raft.storage.SnapshotParts;
-import io.quorate.consensus.replica.OwnMachine;
+import io.quorate.consensus.replica.InternalStateMachine;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.storage.StorageException;
 import java.util.List;
@@ -28,7 +28,7 @@ final class SnapshotReceiver {
   private static final long RETRY_NANOS = 1_000_000_000;
 
   private final GroupState<?, ?> state;
-  private final NodeResources node;
+  private final RaftNodeResources node;
   private final Scope scope;
   private final String group;
   private final SnapshotFiles files;
@@ -158,7 +158,8 @@ final class SnapshotReceiver {
 
   /** Blocks. */
   private List<SnapshotDownload.Part> missingParts(SnapshotFiles.Stored snapshot) {
-    if (!snapshot.parts().isEmpty() && state.group().machine() instanceof OwnMachine<?, ?> own) {
+    if (!snapshot.parts().isEmpty()
+        && state.group().machine() instanceof InternalStateMachine<?, ?> own) {
       // This node's own snapshots may delete files meanwhile.
       own.received(snapshot.parts());
     }

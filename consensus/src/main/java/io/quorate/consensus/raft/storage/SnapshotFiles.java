@@ -3,7 +3,7 @@ package io.quorate.consensus.raft.storage;
 import io.quorate.consensus.raft.Frozen;
 import io.quorate.consensus.raft.core.SnapshotId;
 import io.quorate.consensus.raft.core.SnapshotMark;
-import io.quorate.consensus.replica.OwnFrozen;
+import io.quorate.consensus.replica.FileBackedFrozenState;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
@@ -166,8 +166,8 @@ public final class SnapshotFiles {
   public Stored write(SnapshotMark mark, byte[] sessions, Frozen frozen) {
     String path = directory + "/" + WRITING;
     storage.delete(path);
-    Optional<OwnFrozen> referring =
-        frozen instanceof OwnFrozen own && own.refersToFiles()
+    Optional<FileBackedFrozenState> referring =
+        frozen instanceof FileBackedFrozenState own && own.refersToFiles()
             ? Optional.of(own)
             : Optional.empty();
     byte[] header = header(mark, referring.isPresent() ? VERSION_WITH_PARTS : VERSION);
@@ -178,7 +178,7 @@ public final class SnapshotFiles {
       out.write(sessions);
       frozen.writeTo(out);
       long stateEnd = out.bytes();
-      List<RunFile> parts = referring.map(OwnFrozen::files).orElse(List.of());
+      List<RunFile> parts = referring.map(FileBackedFrozenState::files).orElse(List.of());
       if (referring.isPresent()) {
         byte[] list = RunFile.LIST.encode(parts);
         out.write(list);

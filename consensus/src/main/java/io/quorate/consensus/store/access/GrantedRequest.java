@@ -2,8 +2,8 @@ package io.quorate.consensus.store.access;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.rights.Need;
-import io.quorate.core.rights.Rights;
+import io.quorate.core.rights.PeerAuthorizer;
+import io.quorate.core.rights.RequiredRight;
 import io.quorate.core.transport.Request;
 import java.util.List;
 import java.util.Optional;
@@ -17,12 +17,13 @@ final class GrantedRequest implements Request {
   private static final long CHECK_NANOS = 1_000_000_000L;
 
   private final Request request;
-  private final Rights rights;
-  private final Supplier<List<Need>> needs;
+  private final PeerAuthorizer rights;
+  private final Supplier<List<RequiredRight>> needs;
   private volatile boolean answered;
   private volatile boolean revoked;
 
-  private GrantedRequest(Request request, Rights rights, Supplier<List<Need>> needs) {
+  private GrantedRequest(
+      Request request, PeerAuthorizer rights, Supplier<List<RequiredRight>> needs) {
     this.request = request;
     this.rights = rights;
     this.needs = needs;
@@ -30,7 +31,7 @@ final class GrantedRequest implements Request {
 
   /** Refuses {@code request} and returns nothing if its sender lacks a right. Call on the scope. */
   static Optional<Request> admit(
-      Request request, Rights rights, Scope scope, Supplier<List<Need>> needs) {
+      Request request, PeerAuthorizer rights, Scope scope, Supplier<List<RequiredRight>> needs) {
     GrantedRequest granted = new GrantedRequest(request, rights, needs);
     granted.checkUntilAnswered(scope);
     return granted.revoked ? Optional.empty() : Optional.of(granted);

@@ -2,20 +2,20 @@ package io.quorate.consensus.store.access;
 
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.store.state.Found;
 import io.quorate.consensus.store.state.KeyFilter;
-import io.quorate.consensus.store.state.Question;
-import io.quorate.consensus.store.state.Range;
-import io.quorate.consensus.store.state.Record;
-import io.quorate.consensus.store.state.Records;
+import io.quorate.consensus.store.state.KeyedRecord;
+import io.quorate.consensus.store.state.RecordTable;
+import io.quorate.consensus.store.state.ScanRange;
 import io.quorate.consensus.store.state.StoreCommand;
 import io.quorate.consensus.store.state.StoreMachine;
+import io.quorate.consensus.store.state.StoreQueryCodec;
+import io.quorate.consensus.store.state.StoreRecord;
 import io.quorate.consensus.store.state.StoreResult;
-import io.quorate.consensus.store.state.Turn;
+import io.quorate.consensus.store.state.TurnRequest;
 import io.quorate.core.Environment;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.CallbackRoutes;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.lsm.ByteTree;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -26,7 +26,7 @@ import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.function.Function;
 
 /** Access through the replica on this node. */
-public final class LocalAccess implements Access {
+public final class LocalAccess implements StoreAccess {
   /** Larger scans use a frozen state, so that later commands need not wait. */
   private static final int QUICK_ITEMS = 256;
 
@@ -35,7 +35,7 @@ public final class LocalAccess implements Access {
 
   private final RaftNode<StoreCommand, StoreResult, StoreMachine> node;
   private final StoreMachine machine;
-  private final StoreMember member;
+  private final StoreRequestHandler member;
   private final Set<byte[]> agreed = new ConcurrentSkipListSet<>(Arrays::compareUnsigned);
   private final boolean quick;
 
@@ -46,7 +46,7 @@ public final class LocalAccess implements Access {
   public LocalAccess(
       RaftNode<StoreCommand, StoreResult, StoreMachine> node,
       StoreMachine machine,
-      StoreMember member,
+      StoreRequestHandler member,
       boolean quick) {
     this.node = node;
     this.machine = machine;
@@ -75,7 +75,7 @@ public final class LocalAccess implements Access {
   }
 
   @Override
-  public <T> CompletableFuture<T> get(byte[] key, Read mode, Function<Record, T> answer) {
+  public <T> CompletableFuture<T> get(byte[] key, Read mode, Function<StoreRecord, T> answer) {
     if (machine.readsBlock()) {
       return quick
           ? machine
@@ -90,11 +90,11 @@ public final class LocalAccess implements Access {
   }
 
   private <S, T> CompletableFuture<T> decoded(CompletableFuture<S> read, Function<S, T> answer) {
-    return Reply.decoded(environment(), read, answer);
+    return ReplyFuture.decoded(environment(), read, answer);
   }
 
   @Override
-  public <T> CompletableFuture<T> scan(Range range, Read mode, Function<Stretch, T> answer) {
+  public <T> CompletableFuture<T> scan(ScanRange range, Read mode, Function<Stretch, T> answer) {
     if (range.limit() <= QUICK_ITEMS) {
       return decoded(
           node.read(replica -> read(replica.index(), replica.records()::visit, range), mode),
@@ -167,12 +167,12 @@ public final class LocalAccess implements Access {
   }
 
   @Override
-  public CompletableFuture<Turn.Answer> turn(Turn turn) {
+  public CompletableFuture<TurnRequest.Answer> turn(TurnRequest turn) {
     return member.turn(turn);
   }
 
   @Override
-  public void decline(Turn turn) {
+  public void decline(TurnRequest turn) {
     member.decline(turn, true);
   }
 
@@ -198,24 +198,24 @@ public final class LocalAccess implements Access {
     node.close();
   }
 
-  /** Visits a range, as {@link Records#visit} does. */
+  /** Visits a range, as {@link RecordTable#visit} does. */
   private interface Visiting {
-    void visit(byte[] from, byte[] to, ByteTree.Visitor<Record> visitor);
+    void visit(byte[] from, byte[] to, ByteTree.Visitor<StoreRecord> visitor);
   }
 
-  private Stretch read(long index, Visiting records, Range range) {
-    ScanSize size = new ScanSize(environment());
-    List<Found> found = new ArrayList<>();
+  private Stretch read(long index, Visiting records, ScanRange range) {
+    ScanSizeLimit size = new ScanSizeLimit(environment());
+    List<KeyedRecord> found = new ArrayList<>();
     long[] bytes = {0};
     records.visit(
         range.from(),
         range.to(),
         (key, record) -> {
           size.add(key, record);
-          found.add(new Found(key, record));
+          found.add(new KeyedRecord(key, record));
           bytes[0] += key.length + record.value().length;
           return found.size() < range.limit()
-              && !(range.onePage() && bytes[0] >= Question.MAX_PAGE_BYTES);
+              && !(range.onePage() && bytes[0] >= StoreQueryCodec.MAX_PAGE_BYTES);
         });
     return new Stretch(index, found);
   }

@@ -1,6 +1,6 @@
 package io.quorate.consensus.store.access;
 
-import io.quorate.consensus.replica.OwnKeys;
+import io.quorate.consensus.replica.InternalKeyCodec;
 import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Admin;
@@ -22,7 +22,7 @@ public final class LocalStores {
   public <K, V> void add(String name, LocalAccess access, Codec<K> keys, Codec<V> values) {
     stores.put(name, access);
     access.closeWithStore(() -> stores.remove(name, access));
-    if (!(keys instanceof OwnKeys)) {
+    if (!(keys instanceof InternalKeyCodec)) {
       access.closeWithStore(
           Admin.of(access.environment())
               .register("store", name, new StoreOperations<>(access, keys, values)));

@@ -9,7 +9,7 @@ import java.util.concurrent.RejectedExecutionException;
 /** Reads the changes of this node's replica for one watcher, page by page. */
 final class LocalWatch implements Registration {
   private final RecentChanges recent;
-  private final Access.PageReader reader;
+  private final StoreAccess.PageReader reader;
   private final Executor executor;
   private final RecentChanges.Watcher watcher;
   private volatile boolean closed;
@@ -18,7 +18,7 @@ final class LocalWatch implements Registration {
       RecentChanges recent,
       long fromIndex,
       KeyFilter filter,
-      Access.PageReader reader,
+      StoreAccess.PageReader reader,
       Executor executor) {
     this.recent = recent;
     this.reader = reader;

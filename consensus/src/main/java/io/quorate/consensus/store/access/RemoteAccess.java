@@ -4,22 +4,22 @@ import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.client.GroupClient;
 import io.quorate.consensus.raft.client.MemberRouter;
-import io.quorate.consensus.replica.Decoding;
+import io.quorate.consensus.replica.ResultDecodingMode;
 import io.quorate.consensus.store.state.KeyFilter;
-import io.quorate.consensus.store.state.Question;
-import io.quorate.consensus.store.state.Range;
-import io.quorate.consensus.store.state.Record;
+import io.quorate.consensus.store.state.ScanRange;
 import io.quorate.consensus.store.state.StoreCommand;
+import io.quorate.consensus.store.state.StoreQueryCodec;
+import io.quorate.consensus.store.state.StoreRecord;
 import io.quorate.consensus.store.state.StoreResult;
-import io.quorate.consensus.store.state.Turn;
+import io.quorate.consensus.store.state.TurnRequest;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.CallbackRoutes;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Futures;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.remote.Result;
 import java.util.concurrent.CompletableFuture;
@@ -27,14 +27,14 @@ import java.util.concurrent.Executor;
 import java.util.function.Function;
 
 /** Access to replicas on other nodes, for a process that has none. */
-public final class RemoteAccess implements Access {
+public final class RemoteAccess implements StoreAccess {
   private final GroupClient<StoreCommand, StoreResult> client;
-  private final Hosts hosts;
-  private final Decoding decoding;
+  private final LongPollRouter hosts;
+  private final ResultDecodingMode decoding;
 
-  public RemoteAccess(MemberRouter router, Decoding decoding) {
+  public RemoteAccess(MemberRouter router, ResultDecodingMode decoding) {
     this.client = new GroupClient<>(router, StoreCommand.CODEC, StoreResult.CODEC);
-    this.hosts = new Hosts(router);
+    this.hosts = new LongPollRouter(router);
     this.decoding = decoding;
   }
 
@@ -50,10 +50,10 @@ public final class RemoteAccess implements Access {
 
   @Override
   public <T> CompletableFuture<T> submit(StoreCommand command, Function<StoreResult, T> answer) {
-    if (decoding == Decoding.INTERNAL) {
+    if (decoding == ResultDecodingMode.INTERNAL) {
       return submitInternally(command).thenApply(answer);
     }
-    Reply<T> reply = new Reply<>(environment());
+    ReplyFuture<T> reply = new ReplyFuture<>(environment());
     client.submit(
         command,
         (result, failure) -> reply.settle(failure == null ? answer.apply(result) : null, failure));
@@ -63,22 +63,23 @@ public final class RemoteAccess implements Access {
   @Override
   public CompletableFuture<StoreResult> submitInternally(StoreCommand command) {
     CompletableFuture<StoreResult> future = new CompletableFuture<>();
-    client.submit(command, (result, failure) -> Futures.settle(future, result, failure));
+    client.submit(command, (result, failure) -> FutureCombinators.settle(future, result, failure));
     return future;
   }
 
   @Override
-  public <T> CompletableFuture<T> get(byte[] key, Read mode, Function<Record, T> answer) {
+  public <T> CompletableFuture<T> get(byte[] key, Read mode, Function<StoreRecord, T> answer) {
     return decoding.decode(
         environment(),
-        client.ask(Question.record(key), mode),
-        found -> answer.apply(Question.readRecord(found.bytes())));
+        client.ask(StoreQueryCodec.record(key), mode),
+        found -> answer.apply(StoreQueryCodec.readRecord(found.bytes())));
   }
 
   @Override
-  public <T> CompletableFuture<T> scan(Range range, Read mode, Function<Stretch, T> answer) {
+  public <T> CompletableFuture<T> scan(ScanRange range, Read mode, Function<Stretch, T> answer) {
     // Even the library's codecs take too long for the loop if there are many items.
-    Decoding scans = decoding == Decoding.QUICK ? Decoding.CALLBACK : decoding;
+    ResultDecodingMode scans =
+        decoding == ResultDecodingMode.QUICK ? ResultDecodingMode.CALLBACK : decoding;
     return scans.decode(environment(), new RemoteScan(client, range).read(mode), answer);
   }
 
@@ -86,8 +87,8 @@ public final class RemoteAccess implements Access {
   public CompletableFuture<Long> timeMillis(long index) {
     return decoding.decode(
         environment(),
-        client.ask(Question.time(), Read.atLeast(index)),
-        answer -> Question.readTime(answer.bytes()));
+        client.ask(StoreQueryCodec.time(), Read.atLeast(index)),
+        answer -> StoreQueryCodec.readTime(answer.bytes()));
   }
 
   @Override
@@ -99,23 +100,24 @@ public final class RemoteAccess implements Access {
   @Override
   public Registration watch(long fromIndex, KeyFilter filter, PageReader reader) {
     Executor executor =
-        decoding == Decoding.INTERNAL
+        decoding == ResultDecodingMode.INTERNAL
             ? environment().eventLoop(StoreService.LOOP)
             : CallbackRoutes.of(environment()).extensions();
     return new RemoteWatch(client, hosts, filter, reader, executor).begin(fromIndex);
   }
 
   @Override
-  public CompletableFuture<Turn.Answer> turn(Turn turn) {
+  public CompletableFuture<TurnRequest.Answer> turn(TurnRequest turn) {
     NodeId host = hosts.host();
-    CompletableFuture<Turn.Answer> answer = new CompletableFuture<>();
+    CompletableFuture<TurnRequest.Answer> answer = new CompletableFuture<>();
     CompletableFuture<byte[]> request =
         hosts.request(
-            turn.request(StoreService.header(StoreService.TURN, hosts.group())), Turn.TIMEOUT);
+            turn.request(StoreService.header(StoreService.TURN, hosts.group())),
+            TurnRequest.TIMEOUT);
     request.whenComplete(
         (bytes, error) -> {
-          Turn.Answer told = Turn.answer(bytes, error);
-          if (told == Turn.Answer.AGAIN) {
+          TurnRequest.Answer told = TurnRequest.answer(bytes, error);
+          if (told == TurnRequest.Answer.AGAIN) {
             // The member may be disconnected from the others.
             hosts.leave(host);
           }
@@ -131,7 +133,7 @@ public final class RemoteAccess implements Access {
   }
 
   @Override
-  public void decline(Turn turn) {
+  public void decline(TurnRequest turn) {
     hosts.request(
         turn.request(StoreService.header(StoreService.DECLINED, hosts.group())),
         StoreService.AT_ONCE);
@@ -145,13 +147,13 @@ public final class RemoteAccess implements Access {
   /** Waits for a leader, or fails with the reason why there is none; then asks again. */
   private CompletableFuture<Long> logIdOnceLed() {
     return client
-        .ask(Question.time(), Read.LINEARIZABLE)
+        .ask(StoreQueryCodec.time(), Read.LINEARIZABLE)
         .thenCompose(answer -> askLogId().exceptionallyCompose(RemoteAccess::unknownLogId));
   }
 
   /** Members of releases up to 8c4e70f lack the service, and so cannot name their log. */
   private static CompletableFuture<Long> unknownLogId(Throwable error) {
-    Throwable cause = Failures.cause(error);
+    Throwable cause = FailureInspector.cause(error);
     return Result.ofFailure(cause) instanceof Result.NotOpen
         ? CompletableFuture.completedFuture(StoreCommand.ANY_LOG)
         : CompletableFuture.failedFuture(new RefusedException(cause.getMessage(), cause));
@@ -171,7 +173,7 @@ public final class RemoteAccess implements Access {
 
   @Override
   public CompletableFuture<Void> ended() {
-    return Reply.ofEnd(environment(), client.ended());
+    return ReplyFuture.ofEnd(environment(), client.ended());
   }
 
   @Override

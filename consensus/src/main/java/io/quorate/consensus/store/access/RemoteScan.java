@@ -2,13 +2,13 @@ package io.quorate.consensus.store.access;
 
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.client.GroupClient;
-import io.quorate.consensus.store.state.Found;
 import io.quorate.consensus.store.state.KeyChange;
 import io.quorate.consensus.store.state.KeyFilter;
-import io.quorate.consensus.store.state.Question;
-import io.quorate.consensus.store.state.Range;
-import io.quorate.consensus.store.state.Record;
+import io.quorate.consensus.store.state.KeyedRecord;
+import io.quorate.consensus.store.state.ScanRange;
 import io.quorate.consensus.store.state.StoreCommand;
+import io.quorate.consensus.store.state.StoreQueryCodec;
+import io.quorate.consensus.store.state.StoreRecord;
 import io.quorate.consensus.store.state.StoreResult;
 import io.quorate.core.RefusedException;
 import java.util.ArrayList;
@@ -27,12 +27,12 @@ final class RemoteScan {
   private static final int MAX_RESTARTS = 4;
 
   private final GroupClient<StoreCommand, StoreResult> client;
-  private final Range range;
+  private final ScanRange range;
 
   /** The common prefix of both ends, which covers the keys of the range and perhaps others. */
   private final KeyFilter around;
 
-  private final TreeMap<byte[], Record> records = new TreeMap<>(Arrays::compareUnsigned);
+  private final TreeMap<byte[], StoreRecord> records = new TreeMap<>(Arrays::compareUnsigned);
 
   /** The moment of {@link #records}; -1 before the first page. */
   private long index = -1;
@@ -46,18 +46,18 @@ final class RemoteScan {
   private int pageLimit;
 
   private int restarts;
-  private ScanSize size;
+  private ScanSizeLimit size;
 
-  RemoteScan(GroupClient<StoreCommand, StoreResult> client, Range range) {
+  RemoteScan(GroupClient<StoreCommand, StoreResult> client, ScanRange range) {
     this.client = client;
     this.range = range;
     this.around = commonPrefix(range);
     this.next = range.from();
     this.pageLimit = range.limit();
-    this.size = new ScanSize(client.router().environment());
+    this.size = new ScanSizeLimit(client.router().environment());
   }
 
-  private static KeyFilter commonPrefix(Range range) {
+  private static KeyFilter commonPrefix(ScanRange range) {
     if (range.to() == null) {
       return KeyFilter.ALL;
     }
@@ -67,19 +67,20 @@ final class RemoteScan {
   }
 
   /** Reads the records of the range; {@code mode} applies to the first page. */
-  CompletableFuture<Access.Stretch> read(Read mode) {
+  CompletableFuture<StoreAccess.Stretch> read(Read mode) {
     int limit = Math.min(pageLimit, range.limit() - records.size());
     return client
-        .ask(Question.range(new Range(next, range.to(), limit)), mode)
-        .thenCompose(answer -> add(Question.readPage(answer.bytes()), limit, mode));
+        .ask(StoreQueryCodec.range(new ScanRange(next, range.to(), limit)), mode)
+        .thenCompose(answer -> add(StoreQueryCodec.readPage(answer.bytes()), limit, mode));
   }
 
-  private CompletableFuture<Access.Stretch> add(Question.Page page, int limit, Read mode) {
+  private CompletableFuture<StoreAccess.Stretch> add(
+      StoreQueryCodec.Page page, int limit, Read mode) {
     if (page.isRefused()) {
       if (limit == 1) {
         throw new RefusedException(
             "a member of an older release cannot send a value of more than "
-                + Question.MAX_PAGE_BYTES
+                + StoreQueryCodec.MAX_PAGE_BYTES
                 + " bytes in a scan");
       }
       pageLimit = limit / 2;
@@ -93,9 +94,9 @@ final class RemoteScan {
   }
 
   /** Adds a page from the same moment as the previous records. */
-  private CompletableFuture<Access.Stretch> addCurrent(Question.Page page, int limit) {
+  private CompletableFuture<StoreAccess.Stretch> addCurrent(StoreQueryCodec.Page page, int limit) {
     index = page.index();
-    for (Found found : page.found()) {
+    for (KeyedRecord found : page.found()) {
       size.add(found.key(), found.record());
       records.put(found.key(), found.record());
     }
@@ -108,10 +109,10 @@ final class RemoteScan {
     return read(Read.atLeast(index));
   }
 
-  private Access.Stretch result() {
-    List<Found> found = new ArrayList<>(records.size());
-    records.forEach((key, record) -> found.add(new Found(key, record)));
-    return new Access.Stretch(index, found.subList(0, Math.min(found.size(), range.limit())));
+  private StoreAccess.Stretch result() {
+    List<KeyedRecord> found = new ArrayList<>(records.size());
+    records.forEach((key, record) -> found.add(new KeyedRecord(key, record)));
+    return new StoreAccess.Stretch(index, found.subList(0, Math.min(found.size(), range.limit())));
   }
 
   /**
@@ -121,10 +122,10 @@ final class RemoteScan {
    */
   private CompletableFuture<Boolean> catchUp(long fromIndex, long toIndex) {
     return client
-        .ask(Question.changes(fromIndex, around), Read.atLeast(toIndex))
+        .ask(StoreQueryCodec.changes(fromIndex, around), Read.atLeast(toIndex))
         .thenCompose(
             answer -> {
-              Question.Changes changes = Question.readChanges(answer.bytes());
+              StoreQueryCodec.Changes changes = StoreQueryCodec.readChanges(answer.bytes());
               if (changes.gap() > 0) {
                 return CompletableFuture.completedFuture(false);
               }
@@ -145,18 +146,18 @@ final class RemoteScan {
     if (change.value() == null) {
       records.remove(change.key());
     } else {
-      records.put(change.key(), new Record(change.value(), change.index(), 0));
+      records.put(change.key(), new StoreRecord(change.value(), change.index(), 0));
     }
   }
 
-  private CompletableFuture<Access.Stretch> restart() {
+  private CompletableFuture<StoreAccess.Stretch> restart() {
     if (++restarts > MAX_RESTARTS) {
       throw new RefusedException(
           "the range changes faster than it can be read from outside the group: request"
               + " fewer items at a time");
     }
     records.clear();
-    size = new ScanSize(client.router().environment());
+    size = new ScanSizeLimit(client.router().environment());
     next = range.from();
     long reached = index;
     index = -1;

@@ -3,16 +3,16 @@ package io.quorate.consensus.store.access;
 import io.quorate.consensus.raft.RaftClient;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.client.GroupClient;
-import io.quorate.consensus.replica.Ends;
+import io.quorate.consensus.replica.FinalFailureClassifier;
 import io.quorate.consensus.store.state.KeyFilter;
-import io.quorate.consensus.store.state.Question;
 import io.quorate.consensus.store.state.StoreCommand;
+import io.quorate.consensus.store.state.StoreQueryCodec;
 import io.quorate.consensus.store.state.StoreResult;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
@@ -36,9 +36,9 @@ final class RemoteWatch implements Registration {
   private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   private final GroupClient<StoreCommand, StoreResult> client;
-  private final Hosts hosts;
+  private final LongPollRouter hosts;
   private final KeyFilter filter;
-  private final Access.PageReader reader;
+  private final StoreAccess.PageReader reader;
   private final Scope scope;
 
   /** Calls the reader. */
@@ -59,9 +59,9 @@ final class RemoteWatch implements Registration {
 
   RemoteWatch(
       GroupClient<StoreCommand, StoreResult> client,
-      Hosts hosts,
+      LongPollRouter hosts,
       KeyFilter filter,
-      Access.PageReader reader,
+      StoreAccess.PageReader reader,
       Executor executor) {
     this.client = client;
     this.hosts = hosts;
@@ -98,7 +98,8 @@ final class RemoteWatch implements Registration {
     ByteWriter header = StoreService.header(StoreService.CHANGES, hosts.group());
     CompletableFuture<byte[]> asked =
         hosts.watch(
-            Question.watch(header, logId, next, filter), atOnce ? StoreService.AT_ONCE : TIMEOUT);
+            StoreQueryCodec.watch(header, logId, next, filter),
+            atOnce ? StoreService.AT_ONCE : TIMEOUT);
     query = asked;
     if (closed) {
       asked.cancel(false);
@@ -108,8 +109,8 @@ final class RemoteWatch implements Registration {
           if (error == null) {
             ByteReader in = new ByteReader(bytes);
             logId = in.varint();
-            told(Question.readChanges(in), host, crowded, atOnce);
-          } else if (Failures.cause(error) instanceof RefusedException) {
+            told(StoreQueryCodec.readChanges(in), host, crowded, atOnce);
+          } else if (FailureInspector.cause(error) instanceof RefusedException) {
             poll();
           } else {
             later();
@@ -119,7 +120,7 @@ final class RemoteWatch implements Registration {
   }
 
   /** Runs where users' listeners may block. */
-  private void told(Question.Changes page, NodeId host, boolean crowded, boolean atOnce) {
+  private void told(StoreQueryCodec.Changes page, NodeId host, boolean crowded, boolean atOnce) {
     reader.page(page.gap(), page.changes(), () -> closed);
     next = page.next();
     if (!page.changes().isEmpty() || page.more() || atOnce && !crowded) {
@@ -137,12 +138,14 @@ final class RemoteWatch implements Registration {
   /** As {@link #ask}, for members that answer at once, with or without changes. */
   private void poll() {
     client
-        .ask(Question.changes(next, filter), Read.atLeast(atLeast))
+        .ask(StoreQueryCodec.changes(next, filter), Read.atLeast(atLeast))
         .thenAcceptAsync(this::polled, executor)
         .whenComplete(
             (done, error) -> {
-              if (error != null && (Ends.isFinal(error) || Ends.isDenied(error))) {
-                reader.failed(Failures.cause(error));
+              if (error != null
+                  && (FinalFailureClassifier.isFinal(error)
+                      || FinalFailureClassifier.isDenied(error))) {
+                reader.failed(FailureInspector.cause(error));
               } else if (error != null) {
                 later();
               }
@@ -150,7 +153,7 @@ final class RemoteWatch implements Registration {
   }
 
   private void polled(RaftClient.Answer answer) {
-    Question.Changes page = Question.readChanges(answer.bytes());
+    StoreQueryCodec.Changes page = StoreQueryCodec.readChanges(answer.bytes());
     reader.page(page.gap(), page.changes(), () -> closed);
     next = page.next();
     if (!page.more()) {

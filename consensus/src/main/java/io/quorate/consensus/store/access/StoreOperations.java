@@ -1,13 +1,13 @@
 package io.quorate.consensus.store.access;
 
 import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.store.state.Change;
-import io.quorate.consensus.store.state.Found;
-import io.quorate.consensus.store.state.Range;
+import io.quorate.consensus.store.state.KeyedRecord;
+import io.quorate.consensus.store.state.ScanRange;
 import io.quorate.consensus.store.state.StoreCommand;
+import io.quorate.consensus.store.state.StoreMutation;
 import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
-import io.quorate.core.admin.keys.KeyActions;
+import io.quorate.core.admin.keys.KeyActionHandler;
 import io.quorate.core.codec.Codec;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -18,14 +18,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 
 /** The actions of a store, or of a view, which is backed up with the store that contains it. */
-public final class StoreOperations<K, V> extends KeyActions<K, V> {
+public final class StoreOperations<K, V> extends KeyActionHandler<K, V> {
   private static final int PAGE_ITEMS = 256;
 
-  private final Access access;
+  private final StoreAccess access;
   private final Codec<K> keys;
   private final Codec<V> values;
 
-  public StoreOperations(Access access, Codec<K> keys, Codec<V> values) {
+  public StoreOperations(StoreAccess access, Codec<K> keys, Codec<V> values) {
     super(keys, values);
     this.access = access;
     this.keys = keys;
@@ -47,32 +47,35 @@ public final class StoreOperations<K, V> extends KeyActions<K, V> {
 
   @Override
   protected CompletableFuture<?> put(K key, V value) {
-    return write(new Change(keys.encode(key), values.encode(value), 0));
+    return write(new StoreMutation(keys.encode(key), values.encode(value), 0));
   }
 
   @Override
   protected CompletableFuture<?> delete(K key) {
-    return write(new Change(keys.encode(key), null, 0));
+    return write(new StoreMutation(keys.encode(key), null, 0));
   }
 
-  private CompletableFuture<?> write(Change change) {
+  private CompletableFuture<?> write(StoreMutation change) {
     return access.submit(new StoreCommand(List.of(), List.of(change), List.of()), done -> done);
   }
 
   @Override
   protected CompletableFuture<?> visit(byte[] prefix, BiConsumer<K, V> visitor) {
-    return visit(prefix, Range.endOf(prefix), visitor);
+    return visit(prefix, ScanRange.endOf(prefix), visitor);
   }
 
   private CompletableFuture<Void> visit(byte[] from, byte[] to, BiConsumer<K, V> visitor) {
     return access
-        .scan(new Range(from, to, PAGE_ITEMS, true), Read.LINEARIZABLE, Access.Stretch::found)
+        .scan(
+            new ScanRange(from, to, PAGE_ITEMS, true),
+            Read.LINEARIZABLE,
+            StoreAccess.Stretch::found)
         .thenCompose(
             page -> {
               if (page.isEmpty()) {
                 return CompletableFuture.completedFuture(null);
               }
-              for (Found item : page) {
+              for (KeyedRecord item : page) {
                 visitor.accept(keys.decode(item.key()), values.decode(item.record().value()));
               }
               byte[] last = page.get(page.size() - 1).key();
@@ -82,13 +85,13 @@ public final class StoreOperations<K, V> extends KeyActions<K, V> {
 
   @Override
   public CompletableFuture<Long> backup(OutputStream out, Report arguments) {
-    return new Backup(access)
+    return new StoreBackupStream(access)
         .write(key -> access instanceof LocalAccess own && own.isAgreed(key) ? null : key, out);
   }
 
   @Override
   public CompletableFuture<Long> restore(InputStream in) {
-    return new Backup(access).read(in);
+    return new StoreBackupStream(access).read(in);
   }
 
   @Override

@@ -1,8 +1,8 @@
 package io.quorate.consensus.store.access;
 
 import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.replica.Ends;
-import io.quorate.consensus.store.state.Range;
+import io.quorate.consensus.replica.FinalFailureClassifier;
+import io.quorate.consensus.store.state.ScanRange;
 import io.quorate.consensus.store.state.StoreCommand;
 import io.quorate.consensus.store.state.StoreMachine;
 import io.quorate.consensus.store.state.StoreResult;
@@ -21,7 +21,7 @@ public final class StoreQueries {
    *
    * @param givenUp whether no caller waits for the result any more
    */
-  public static CompletableFuture<Long> index(Access access, BooleanSupplier givenUp) {
+  public static CompletableFuture<Long> index(StoreAccess access, BooleanSupplier givenUp) {
     return repeated(() -> present(access), givenUp);
   }
 
@@ -29,21 +29,21 @@ public final class StoreQueries {
   public record Position(long index, long logId) {}
 
   /** As {@link #index}, with the identity of the log. */
-  public static CompletableFuture<Position> position(Access access, BooleanSupplier givenUp) {
+  public static CompletableFuture<Position> position(StoreAccess access, BooleanSupplier givenUp) {
     return repeated(() -> presentPosition(access), givenUp);
   }
 
   /** Queries the position once. The read comes first: a node that has just started knows no log. */
-  public static CompletableFuture<Position> presentPosition(Access access) {
+  public static CompletableFuture<Position> presentPosition(StoreAccess access) {
     return present(access)
         .thenCompose(
             index -> access.logId().thenApply(logId -> new Position(index, Math.max(0, logId))));
   }
 
-  private static CompletableFuture<Long> present(Access access) {
+  private static CompletableFuture<Long> present(StoreAccess access) {
     // An empty range needs no right.
-    Range empty = new Range(StoreMachine.lowest(), StoreMachine.lowest(), 1);
-    return access.scan(empty, Read.LINEARIZABLE, Access.Stretch::index);
+    ScanRange empty = new ScanRange(StoreMachine.lowest(), StoreMachine.lowest(), 1);
+    return access.scan(empty, Read.LINEARIZABLE, StoreAccess.Stretch::index);
   }
 
   private static <T> CompletableFuture<T> repeated(
@@ -56,7 +56,7 @@ public final class StoreQueries {
     return asked
         .handle(
             (answer, error) ->
-                error == null || Ends.isHopeless(error) || givenUp.getAsBoolean()
+                error == null || FinalFailureClassifier.isHopeless(error) || givenUp.getAsBoolean()
                     ? result(answer, error)
                     : repeated(query, givenUp))
         .thenCompose(next -> next);
@@ -66,7 +66,7 @@ public final class StoreQueries {
   public record LogTime(long index, long timeMillis) {}
 
   /** Returns the present log time. Appends an empty entry, since only entries carry the time. */
-  public static CompletableFuture<LogTime> timeMillis(Access access) {
+  public static CompletableFuture<LogTime> timeMillis(StoreAccess access) {
     return access
         .submit(new StoreCommand(List.of(), List.of(), List.of()), StoreResult::version)
         .thenCompose(

@@ -1,16 +1,16 @@
 package io.quorate.consensus.store.access;
 
 import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.store.state.Change;
-import io.quorate.consensus.store.state.Found;
-import io.quorate.consensus.store.state.Range;
-import io.quorate.consensus.store.state.Record;
+import io.quorate.consensus.store.state.KeyedRecord;
+import io.quorate.consensus.store.state.ScanRange;
+import io.quorate.consensus.store.state.StoreMutation;
+import io.quorate.consensus.store.state.StoreRecord;
 import io.quorate.core.Environment;
 import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
+import io.quorate.core.callback.AsyncStepLoops;
 import io.quorate.core.callback.CallbackRoutes;
-import io.quorate.core.callback.Futures;
-import io.quorate.core.callback.Steps;
+import io.quorate.core.callback.FutureCombinators;
 import java.io.InputStream;
 import java.util.Arrays;
 import java.util.List;
@@ -25,21 +25,21 @@ import java.util.function.Predicate;
 public final class StoreRecovery implements Recoverable {
   private static final int PAGE_ITEMS = 256;
 
-  private final Access access;
+  private final StoreAccess access;
   private final Function<Report, Predicate<byte[]>> selection;
   private final Predicate<byte[]> stays;
 
   /** Creates the recovery of the keys that {@code selection} chooses for an action's arguments. */
-  public StoreRecovery(Access access, Function<Report, Predicate<byte[]>> selection) {
+  public StoreRecovery(StoreAccess access, Function<Report, Predicate<byte[]>> selection) {
     this(access, selection, key -> false);
   }
 
   /** As above. Agreed values survive a replacement, unless their keys {@code describeData}. */
   public StoreRecovery(
-      Access access,
+      StoreAccess access,
       Function<Report, Predicate<byte[]>> selection,
       Predicate<byte[]> describeData) {
-    Backup backup = new Backup(access);
+    StoreBackupStream backup = new StoreBackupStream(access);
     this.stays = key -> backup.isAgreed(key) && !describeData.test(key);
     this.access = access;
     this.selection = selection;
@@ -48,7 +48,7 @@ public final class StoreRecovery implements Recoverable {
   @Override
   public CompletableFuture<Snapshot> secure(Report arguments) {
     Predicate<byte[]> chosen = selection.apply(arguments);
-    Backup backup = new Backup(access);
+    StoreBackupStream backup = new StoreBackupStream(access);
     return backup
         .capture()
         .thenApply(now -> backup.snapshot(List.of(now), key -> chosen.test(key) ? key : null));
@@ -63,17 +63,17 @@ public final class StoreRecovery implements Recoverable {
   }
 
   private CompletableFuture<Void> forEachPage(
-      Report arguments, Function<List<Found>, CompletableFuture<?>> visitor) {
+      Report arguments, Function<List<KeyedRecord>, CompletableFuture<?>> visitor) {
     Predicate<byte[]> chosen = selection.apply(arguments);
-    return Steps.repeat(
+    return AsyncStepLoops.repeat(
         CallbackRoutes.of(access.environment()).steps(),
         new byte[0],
         from ->
             access
                 .scan(
-                    new Range(from, null, PAGE_ITEMS, true),
+                    new ScanRange(from, null, PAGE_ITEMS, true),
                     Read.LINEARIZABLE,
-                    Access.Stretch::found)
+                    StoreAccess.Stretch::found)
                 .thenCompose(
                     page ->
                         visitor
@@ -81,7 +81,7 @@ public final class StoreRecovery implements Recoverable {
                             .thenApply(done -> after(page))));
   }
 
-  private static Optional<byte[]> after(List<Found> page) {
+  private static Optional<byte[]> after(List<KeyedRecord> page) {
     return page.stream()
         .reduce((earlier, later) -> later)
         .map(last -> Arrays.copyOf(last.key(), last.key().length + 1));
@@ -95,11 +95,14 @@ public final class StoreRecovery implements Recoverable {
         selection.apply(arguments),
         key ->
             access.get(
-                key, Read.LINEARIZABLE, found -> Optional.ofNullable(found).map(Record::value)));
+                key,
+                Read.LINEARIZABLE,
+                found -> Optional.ofNullable(found).map(StoreRecord::value)));
   }
 
   /**
-   * Compares the {@code chosen} items of a {@link Backup} with the values that {@code get} finds.
+   * Compares the {@code chosen} items of a {@link StoreBackupStream} with the values that {@code
+   * get} finds.
    */
   public static CompletableFuture<Comparison> compare(
       Environment environment,
@@ -107,25 +110,25 @@ public final class StoreRecovery implements Recoverable {
       Predicate<byte[]> chosen,
       Function<byte[], CompletableFuture<Optional<byte[]>>> get) {
     AtomicReference<Comparison> sum = new AtomicReference<>(Comparison.NONE);
-    Function<Change, CompletableFuture<?>> compareItem =
+    Function<StoreMutation, CompletableFuture<?>> compareItem =
         item ->
             get.apply(item.key())
                 .thenAccept(
                     present -> sum.accumulateAndGet(comparisonOf(item, present), Comparison::plus));
-    return Backup.read(
+    return StoreBackupStream.read(
             environment,
             in,
             block ->
-                Steps.each(
+                AsyncStepLoops.each(
                     CallbackRoutes.of(environment).steps(),
-                    Steps.batches(
+                    AsyncStepLoops.batches(
                         block.stream().filter(item -> chosen.test(item.key())).toList(),
                         PAGE_ITEMS),
-                    batch -> Futures.each(batch, compareItem)))
+                    batch -> FutureCombinators.each(batch, compareItem)))
         .thenApply(count -> sum.get());
   }
 
-  private static Comparison comparisonOf(Change saved, Optional<byte[]> present) {
+  private static Comparison comparisonOf(StoreMutation saved, Optional<byte[]> present) {
     return present
         .map(value -> Comparison.ofPresent(Arrays.equals(value, saved.value())))
         .orElse(Comparison.ofAbsent(saved.ttlMillis() != 0));
@@ -140,10 +143,13 @@ public final class StoreRecovery implements Recoverable {
   @Override
   public CompletableFuture<Long> replace(InputStream in, Report arguments) {
     return access
-        .scan(new Range(new byte[0], null, 1, true), Read.LINEARIZABLE, Access.Stretch::index)
+        .scan(
+            new ScanRange(new byte[0], null, 1, true),
+            Read.LINEARIZABLE,
+            StoreAccess.Stretch::index)
         .thenCompose(
             before ->
-                new Backup(access)
+                new StoreBackupStream(access)
                     .read(in, selection.apply(arguments), stays)
                     .thenCompose(count -> deleteUpTo(before, arguments).thenApply(done -> count)));
   }
@@ -152,14 +158,14 @@ public final class StoreRecovery implements Recoverable {
     return forEachPage(
         arguments,
         page -> {
-          List<Change> deletions =
+          List<StoreMutation> deletions =
               page.stream()
                   .filter(item -> item.record().version() <= version && !stays.test(item.key()))
-                  .map(item -> new Change(item.key(), null, 0))
+                  .map(item -> new StoreMutation(item.key(), null, 0))
                   .toList();
           return deletions.isEmpty()
               ? CompletableFuture.allOf()
-              : new Backup(access).put(deletions);
+              : new StoreBackupStream(access).put(deletions);
         });
   }
 }

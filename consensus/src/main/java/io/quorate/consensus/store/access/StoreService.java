@@ -1,16 +1,16 @@
 package io.quorate.consensus.store.access;
 
 import io.quorate.consensus.store.state.KeyFilter;
-import io.quorate.consensus.store.state.Question;
-import io.quorate.consensus.store.state.Turn;
+import io.quorate.consensus.store.state.StoreQueryCodec;
+import io.quorate.consensus.store.state.TurnRequest;
 import io.quorate.core.Environment;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.remote.PeerChannel;
-import io.quorate.core.rights.Rights;
-import io.quorate.core.rights.ServesClients;
+import io.quorate.core.rights.ClientFacingHandler;
+import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.transport.Request;
 import java.time.Duration;
 import java.util.Map;
@@ -28,11 +28,11 @@ import java.util.concurrent.atomic.AtomicLong;
  * 1      1 a turn, 2 a forwarded turn, 3 a declined turn, 4 the same forwarded,
  *        5 changes, 6 the identity of the log
  * 8      id of the group
- * rest   1 to 4: a {@link Turn}; 5: the identity of the log that the caller knows and 1, or 0; the
- *        first index wanted; the keys as in {@link Question}; 6: nothing
+ * rest   1 to 4: a {@link TurnRequest}; 5: the identity of the log that the caller knows and 1, or 0; the
+ *        first index wanted; the keys as in {@link StoreQueryCodec}; 6: nothing
  *
- * 1      1, 2: the place of the answer in {@link Turn.Answer}; 3, 4: nothing
- * n      5: the identity of the log, the changes as in {@link Question}; 6: the identity
+ * 1      1, 2: the place of the answer in {@link TurnRequest.Answer}; 3, 4: nothing
+ * n      5: the identity of the log, the changes as in {@link StoreQueryCodec}; 6: the identity
  * </pre>
  *
  * <p>A request for changes with at most {@link #AT_ONCE} left is answered at once, even if there
@@ -50,18 +50,18 @@ public final class StoreService {
   private static final String SERVICE = "stores";
   private static final int VERSION = 1;
 
-  private final Rights rights;
+  private final PeerAuthorizer rights;
   private final Scope scope;
   private final PeerChannel channel;
-  private final LongRequests longRequests;
-  private final LongRequests callers;
-  private final Map<Long, StoreMember> members = new ConcurrentHashMap<>();
+  private final LongPollMonitor longRequests;
+  private final LongPollMonitor callers;
+  private final Map<Long, StoreRequestHandler> members = new ConcurrentHashMap<>();
 
   /** Different for all callers of all processes, with high probability. */
   private final AtomicLong callerIds;
 
   private StoreService(Environment environment) {
-    this.rights = Rights.of(environment);
+    this.rights = PeerAuthorizer.of(environment);
     this.scope = new Scope(environment.eventLoop(LOOP), environment.clock(), SERVICE);
     this.callerIds = new AtomicLong(environment.random(SERVICE).nextLong());
     this.channel =
@@ -69,14 +69,14 @@ public final class StoreService {
             environment,
             SERVICE,
             environment.eventLoop(LOOP),
-            new ServesClients() {
+            new ClientFacingHandler() {
               @Override
               public void onRequest(Request request) {
                 requested(request);
               }
             });
-    this.longRequests = new LongRequests(channel, scope, environment.clock());
-    this.callers = new LongRequests(channel, scope, environment.clock());
+    this.longRequests = new LongPollMonitor(channel, scope, environment.clock());
+    this.callers = new LongPollMonitor(channel, scope, environment.clock());
   }
 
   /** Returns the service of {@code environment}; opens it if necessary. */
@@ -89,12 +89,12 @@ public final class StoreService {
     return channel;
   }
 
-  public LongRequests longRequests() {
+  public LongPollMonitor longRequests() {
     return longRequests;
   }
 
   /** Probes the processes that wait in a line at this node. */
-  LongRequests callers() {
+  LongPollMonitor callers() {
     return callers;
   }
 
@@ -103,11 +103,11 @@ public final class StoreService {
   }
 
   /** Answers requests to the group {@code id} from now on; replaces an earlier member. */
-  void serve(long id, StoreMember member) {
+  void serve(long id, StoreRequestHandler member) {
     members.put(id, member);
   }
 
-  public void end(long id, StoreMember member) {
+  public void end(long id, StoreRequestHandler member) {
     members.remove(id, member);
   }
 
@@ -124,19 +124,19 @@ public final class StoreService {
         request.refuse("requests of version " + version + " and kind " + kind + " are not known");
         return;
       }
-      StoreMember member = members.get(in.int64());
+      StoreRequestHandler member = members.get(in.int64());
       if (member == null) {
         request.refuse("no such store here");
       } else if (kind == CHANGES) {
         long knownLog = in.varint() - 1;
         long fromIndex = in.varint();
-        KeyFilter filter = Question.filter(in);
+        KeyFilter filter = StoreQueryCodec.filter(in);
         GrantedRequest.admit(request, rights, scope, () -> member.rights().toRead(filter))
             .ifPresent(granted -> member.changes(granted, knownLog, fromIndex, filter));
       } else if (kind == LOG) {
         member.logId(request);
       } else {
-        Turn turn = Turn.read(in);
+        TurnRequest turn = TurnRequest.read(in);
         GrantedRequest.admit(request, rights, scope, () -> member.rights().toWait(turn.resource()))
             .ifPresent(granted -> takeTurn(member, granted, kind, turn));
       }
@@ -145,7 +145,8 @@ public final class StoreService {
     }
   }
 
-  private static void takeTurn(StoreMember member, Request request, int kind, Turn turn) {
+  private static void takeTurn(
+      StoreRequestHandler member, Request request, int kind, TurnRequest turn) {
     if (kind == DECLINED || kind == DECLINED_PASSED_ON) {
       member.decline(turn, kind == DECLINED);
       request.respond(new byte[0]);

@@ -2,33 +2,33 @@ package io.quorate.consensus.store.access;
 
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.store.state.Change;
-import io.quorate.consensus.store.state.Condition;
-import io.quorate.consensus.store.state.Found;
 import io.quorate.consensus.store.state.KeyChange;
+import io.quorate.consensus.store.state.KeyCondition;
 import io.quorate.consensus.store.state.KeyFilter;
-import io.quorate.consensus.store.state.Range;
-import io.quorate.consensus.store.state.Record;
+import io.quorate.consensus.store.state.KeyedRecord;
+import io.quorate.consensus.store.state.ScanRange;
 import io.quorate.consensus.store.state.StoreCommand;
+import io.quorate.consensus.store.state.StoreMutation;
+import io.quorate.consensus.store.state.StoreRecord;
 import io.quorate.consensus.store.state.StoreResult;
-import io.quorate.consensus.store.state.Turn;
+import io.quorate.consensus.store.state.TurnRequest;
 import io.quorate.core.Environment;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.ReplyFuture;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /** Access to the keys of a store that begin with a prefix, without this prefix. */
-public final class ViewAccess implements Access {
-  private final Access store;
+public final class ViewAccess implements StoreAccess {
+  private final StoreAccess store;
   private final byte[] prefix;
 
   /** True if the codecs of the view may block, although those of its store may not. */
   private final boolean userCodecs;
 
-  public ViewAccess(Access store, byte[] prefix, boolean userCodecs) {
+  public ViewAccess(StoreAccess store, byte[] prefix, boolean userCodecs) {
     this.userCodecs = userCodecs;
     this.store = store;
     this.prefix = prefix;
@@ -48,7 +48,7 @@ public final class ViewAccess implements Access {
     return new KeyFilter(full(filter.bytes()), filter.whole());
   }
 
-  private Turn full(Turn turn) {
+  private TurnRequest full(TurnRequest turn) {
     return turn.of(full(turn.resource()));
   }
 
@@ -73,10 +73,11 @@ public final class ViewAccess implements Access {
   }
 
   private StoreCommand full(StoreCommand command) {
-    Condition[] conditions = new Condition[command.conditions().size()];
+    KeyCondition[] conditions = new KeyCondition[command.conditions().size()];
     for (int i = 0; i < conditions.length; i++) {
-      Condition condition = command.conditions().get(i);
-      conditions[i] = new Condition(full(condition.key()), condition.kind(), condition.version());
+      KeyCondition condition = command.conditions().get(i);
+      conditions[i] =
+          new KeyCondition(full(condition.key()), condition.kind(), condition.version());
     }
     return new StoreCommand(
         List.of(conditions),
@@ -86,33 +87,33 @@ public final class ViewAccess implements Access {
         command.evenIfFull());
   }
 
-  private List<Change> full(List<Change> changes) {
-    Change[] full = new Change[changes.size()];
+  private List<StoreMutation> full(List<StoreMutation> changes) {
+    StoreMutation[] full = new StoreMutation[changes.size()];
     for (int i = 0; i < full.length; i++) {
-      Change change = changes.get(i);
-      full[i] = new Change(full(change.key()), change.value(), change.ttlMillis());
+      StoreMutation change = changes.get(i);
+      full[i] = new StoreMutation(full(change.key()), change.value(), change.ttlMillis());
     }
     return List.of(full);
   }
 
   @Override
-  public <T> CompletableFuture<T> get(byte[] key, Read mode, Function<Record, T> answer) {
+  public <T> CompletableFuture<T> get(byte[] key, Read mode, Function<StoreRecord, T> answer) {
     return userCodecs
-        ? Reply.decoded(environment(), store.get(full(key), mode, found -> found), answer)
+        ? ReplyFuture.decoded(environment(), store.get(full(key), mode, found -> found), answer)
         : store.get(full(key), mode, answer);
   }
 
   @Override
-  public <T> CompletableFuture<T> scan(Range range, Read mode, Function<Stretch, T> answer) {
-    byte[] to = range.to() == null ? Range.endOf(prefix) : full(range.to());
+  public <T> CompletableFuture<T> scan(ScanRange range, Read mode, Function<Stretch, T> answer) {
+    byte[] to = range.to() == null ? ScanRange.endOf(prefix) : full(range.to());
     return store.scan(
-        new Range(full(range.from()), to, range.limit(), range.onePage()),
+        new ScanRange(full(range.from()), to, range.limit(), range.onePage()),
         mode,
         stretch -> answer.apply(new Stretch(stretch.index(), bare(stretch.found()))));
   }
 
-  private List<Found> bare(List<Found> found) {
-    return found.stream().map(each -> new Found(bare(each.key()), each.record())).toList();
+  private List<KeyedRecord> bare(List<KeyedRecord> found) {
+    return found.stream().map(each -> new KeyedRecord(bare(each.key()), each.record())).toList();
   }
 
   @Override
@@ -156,7 +157,7 @@ public final class ViewAccess implements Access {
   }
 
   @Override
-  public CompletableFuture<Turn.Answer> turn(Turn turn) {
+  public CompletableFuture<TurnRequest.Answer> turn(TurnRequest turn) {
     return store.turn(full(turn));
   }
 
@@ -171,7 +172,7 @@ public final class ViewAccess implements Access {
   }
 
   @Override
-  public void decline(Turn turn) {
+  public void decline(TurnRequest turn) {
     store.decline(full(turn));
   }
 

@@ -1,11 +1,11 @@
 package io.quorate.consensus.store.lease;
 
-import io.quorate.consensus.store.state.Change;
+import io.quorate.consensus.store.state.StoreMutation;
 import io.quorate.core.Environment;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.BlockingWaitGuard;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.OwnedComponents;
-import io.quorate.core.callback.Waits;
 import java.util.Collections;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -16,7 +16,7 @@ import java.util.concurrent.CompletableFuture;
  * The values that this process keeps in one store. They are deleted when the store or its
  * environment closes, so that other processes get locks at once. Components that were opened after
  * the store close before it, and still hold their locks. Closing first waits for the work of each
- * {@link ScopedUse}. Thread-safe.
+ * {@link ScopedResourceUse}. Thread-safe.
  */
 public final class KeptValues {
   /** An upper bound for the numbers in a renewal, and for the prefixes of views. */
@@ -45,7 +45,7 @@ public final class KeptValues {
   }
 
   /** Rejects a value that is too large: it is written later, when the call has returned. */
-  public void requireRenewable(Change change) {
+  public void requireRenewable(StoreMutation change) {
     long bytes = 2L * change.key().length + change.value().length;
     int maxBytes = Math.max(maxCommandBytes - OVERHEAD_BYTES, maxCommandBytes / 2);
     if (bytes > maxBytes) {
@@ -73,13 +73,13 @@ public final class KeptValues {
   /** Waits for running work, deletes the values, then closes the store with {@code closeStore}. */
   public void close(Runnable closeStore) {
     CompletableFuture<Void> drained = work.drain();
-    if (drained.isDone() || Waits.areAllowed(environment)) {
+    if (drained.isDone() || BlockingWaitGuard.areAllowed(environment)) {
       if (!drained.isDone()) {
-        Waits.await(drained, OwnedComponents.WORK_NANOS);
+        BlockingWaitGuard.await(drained, OwnedComponents.WORK_NANOS);
       }
       deleteAndClose(closeStore);
     } else {
-      Handover.limit(environment, drained, OwnedComponents.WORK_NANOS)
+      LeaseHandoffWait.limit(environment, drained, OwnedComponents.WORK_NANOS)
           .whenComplete((done, failure) -> deleteAndClose(closeStore));
     }
   }
@@ -87,7 +87,7 @@ public final class KeptValues {
   private void deleteAndClose(Runnable closeStore) {
     workEnd.close();
     CompletableFuture<Void> deleted = end();
-    Handover.await(environment, deleted);
+    LeaseHandoffWait.await(environment, deleted);
     deleted.whenComplete(
         (done, failure) -> {
           environmentEnd.close();
@@ -112,7 +112,7 @@ public final class KeptValues {
     } else {
       CompletableFuture<?>[] released =
           last.stream().map(LeaseRenewal::released).toArray(CompletableFuture[]::new);
-      Handover.limit(environment, CompletableFuture.allOf(released))
+      LeaseHandoffWait.limit(environment, CompletableFuture.allOf(released))
           .whenComplete((done, failure) -> begun.complete(null));
     }
     return begun;

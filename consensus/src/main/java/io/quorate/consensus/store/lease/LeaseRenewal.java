@@ -2,21 +2,21 @@ package io.quorate.consensus.store.lease;
 
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.replica.Ends;
+import io.quorate.consensus.replica.FinalFailureClassifier;
 import io.quorate.consensus.store.Kept;
-import io.quorate.consensus.store.access.Access;
+import io.quorate.consensus.store.access.StoreAccess;
 import io.quorate.consensus.store.access.StoreService;
-import io.quorate.consensus.store.state.Change;
-import io.quorate.consensus.store.state.Condition;
-import io.quorate.consensus.store.state.Record;
+import io.quorate.consensus.store.state.KeyCondition;
 import io.quorate.consensus.store.state.StoreCommand;
+import io.quorate.consensus.store.state.StoreMutation;
+import io.quorate.consensus.store.state.StoreRecord;
 import io.quorate.consensus.store.state.StoreResult;
 import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.CallbackObserver;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.flow.ClosingTime;
+import io.quorate.core.flow.ShutdownTimeLimit;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -50,12 +50,12 @@ public final class LeaseRenewal implements Kept {
   /** The size of the keys that one command deletes when a store closes. */
   private static final int MAX_KEY_BYTES = 4 << 10;
 
-  private final Access access;
+  private final StoreAccess access;
   private final KeptValues owner;
   private final Scope scope;
 
   /** The written changes, which each renewal repeats; all have the same time to live. */
-  private final List<Change> changes;
+  private final List<StoreMutation> changes;
 
   private final long ttlNanos;
   private final long firstVersion;
@@ -63,7 +63,7 @@ public final class LeaseRenewal implements Kept {
   /** The log with the values: in another one, their versions may belong to other values. */
   private final long logId;
 
-  private final Reply<Void> lost;
+  private final ReplyFuture<Void> lost;
 
   /** Completes after the end, when no command is pending any more. */
   private final CompletableFuture<Void> released = new CompletableFuture<>();
@@ -84,9 +84,9 @@ public final class LeaseRenewal implements Kept {
   private volatile boolean leftAtLoss;
 
   private LeaseRenewal(
-      Access access,
+      StoreAccess access,
       KeptValues owner,
-      List<Change> changes,
+      List<StoreMutation> changes,
       long version,
       long logId,
       long givenNanos) {
@@ -103,7 +103,7 @@ public final class LeaseRenewal implements Kept {
     this.firstVersion = version;
     this.logId = logId;
     this.version = version;
-    this.lost = Reply.urgent(access.environment());
+    this.lost = ReplyFuture.urgent(access.environment());
     this.keptUntilNanos = keptUntil(givenNanos);
   }
 
@@ -112,7 +112,10 @@ public final class LeaseRenewal implements Kept {
    * would not delete them.
    */
   public static CompletableFuture<LockAcquisition.Attempt<Kept>> write(
-      Access access, KeptValues owner, List<Condition> conditions, List<Change> changes) {
+      StoreAccess access,
+      KeptValues owner,
+      List<KeyCondition> conditions,
+      List<StoreMutation> changes) {
     return access
         .logId()
         .thenCompose(
@@ -120,7 +123,7 @@ public final class LeaseRenewal implements Kept {
   }
 
   private static CompletableFuture<LockAcquisition.Attempt<Kept>> write(
-      Access access, KeptValues owner, StoreCommand command) {
+      StoreAccess access, KeptValues owner, StoreCommand command) {
     if (owner.isEnded()) {
       return CompletableFuture.failedFuture(new RaftStoppedException("store is closed", null));
     }
@@ -153,7 +156,7 @@ public final class LeaseRenewal implements Kept {
 
   /** Repeats {@code command} if it has failed only because it named another log. */
   private static CompletableFuture<LockAcquisition.Attempt<Kept>> notWritten(
-      Access access, KeptValues owner, StoreCommand command, long index) {
+      StoreAccess access, KeptValues owner, StoreCommand command, long index) {
     return access
         .logId()
         .thenCompose(
@@ -283,8 +286,8 @@ public final class LeaseRenewal implements Kept {
     if (values.isEmpty()) {
       return;
     }
-    List<Condition> unchanged = new ArrayList<>();
-    List<Change> deletions = new ArrayList<>();
+    List<KeyCondition> unchanged = new ArrayList<>();
+    List<StoreMutation> deletions = new ArrayList<>();
     for (LeaseRenewal each : values) {
       each.pending++;
       unchanged.addAll(each.unchanged());
@@ -319,18 +322,18 @@ public final class LeaseRenewal implements Kept {
   }
 
   /** Submits {@code then} on condition that the values still have their version, in their log. */
-  private CompletableFuture<StoreResult> submitIfUnchanged(List<Change> then) {
+  private CompletableFuture<StoreResult> submitIfUnchanged(List<StoreMutation> then) {
     return access.submitInternally(new StoreCommand(unchanged(), then, List.of(), logId));
   }
 
-  private List<Condition> unchanged() {
+  private List<KeyCondition> unchanged() {
     return changes.stream()
-        .map(change -> new Condition(change.key(), Condition.Kind.VERSION, version))
+        .map(change -> new KeyCondition(change.key(), KeyCondition.Kind.VERSION, version))
         .toList();
   }
 
-  private List<Change> deletions() {
-    return changes.stream().map(change -> new Change(change.key(), null, 0)).toList();
+  private List<StoreMutation> deletions() {
+    return changes.stream().map(change -> new StoreMutation(change.key(), null, 0)).toList();
   }
 
   private void answered(long givenNanos, StoreResult result, Throwable error) {
@@ -370,7 +373,7 @@ public final class LeaseRenewal implements Kept {
   private void renewLater(long givenNanos) {
     // Counted from the request, since the answer may have taken a good part of the time to live.
     long sinceNanos = scope.nowNanos() - givenNanos;
-    ClosingTime.of(access.environment()).answered(sinceNanos);
+    ShutdownTimeLimit.of(access.environment()).answered(sinceNanos);
     // All leases of a node with this time to live renew at the same moments, and so share a sync.
     long periodNanos = ttlNanos / RENEWALS_PER_TTL;
     long dueNanos = periodNanos - Math.floorMod(givenNanos, periodNanos);
@@ -384,7 +387,7 @@ public final class LeaseRenewal implements Kept {
         .whenComplete((found, error) -> scope.execute(() -> lookedAgain(found, error)));
   }
 
-  private void lookedAgain(Optional<Record> found, Throwable error) {
+  private void lookedAgain(Optional<StoreRecord> found, Throwable error) {
     if (error != null) {
       goOn(ttlNanos / ATTEMPTS_PER_TTL);
     } else if (isKept()
@@ -473,7 +476,7 @@ public final class LeaseRenewal implements Kept {
 
   private void deleted(Throwable error) {
     pending--;
-    if (error != null && !Ends.isFinal(error)) {
+    if (error != null && !FinalFailureClassifier.isFinal(error)) {
       scope.schedule(RELEASE_RETRY_NANOS, this::release);
     } else {
       settleReleased();

@@ -1,18 +1,18 @@
 package io.quorate.consensus.store.lease;
 
 import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.replica.Ends;
+import io.quorate.consensus.replica.FinalFailureClassifier;
 import io.quorate.consensus.replica.FinalRefusalException;
-import io.quorate.consensus.store.access.Access;
+import io.quorate.consensus.store.access.StoreAccess;
 import io.quorate.consensus.store.access.StoreService;
 import io.quorate.consensus.store.state.KeyChange;
-import io.quorate.consensus.store.state.Turn;
-import io.quorate.consensus.time.Spans;
+import io.quorate.consensus.store.state.TurnRequest;
+import io.quorate.consensus.time.DurationClamp;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Claim;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.ResourceClaim;
 import io.quorate.core.callback.Scope;
 import java.time.Duration;
 import java.util.Optional;
@@ -25,7 +25,7 @@ import java.util.function.Supplier;
  * <p>While the leader runs a release without wait queues, callers compete: each tries again when a
  * key of the resource is deleted.
  */
-public final class LockAcquisition<T extends Registration> implements Access.PageReader {
+public final class LockAcquisition<T extends Registration> implements StoreAccess.PageReader {
   private static final long RESUME_NANOS = 1_000_000_000;
   private static final long RETRY_NANOS = 50_000_000;
 
@@ -40,19 +40,19 @@ public final class LockAcquisition<T extends Registration> implements Access.Pag
 
   private static final int MAX_CHECKS = 10;
 
-  private final Access access;
+  private final StoreAccess access;
   private final Scope scope;
-  private final Turn turn;
+  private final TurnRequest turn;
   private final Supplier<CompletableFuture<Attempt<T>>> attempt;
   private final long beganNanos;
   private final long deadlineNanos;
-  private final Claim<Optional<T>> claim;
+  private final ResourceClaim<Optional<T>> claim;
 
   /** True while this request has left the line, since its result would reach no caller. */
   private volatile boolean suspended;
 
   private EventLoop.Timer resumption = () -> {};
-  private CompletableFuture<Turn.Answer> asking;
+  private CompletableFuture<TurnRequest.Answer> asking;
   private long askedNanos;
   private EventLoop.Timer deadline;
 
@@ -92,8 +92,8 @@ public final class LockAcquisition<T extends Registration> implements Access.Pag
    * @param patience the time to wait for others; zero to try once
    */
   public LockAcquisition(
-      Access access,
-      Turn turn,
+      StoreAccess access,
+      TurnRequest turn,
       Duration patience,
       Supplier<CompletableFuture<Attempt<T>>> attempt) {
     this.access = access;
@@ -107,7 +107,7 @@ public final class LockAcquisition<T extends Registration> implements Access.Pag
     this.attempt = attempt;
     this.beganNanos = scope.nowNanos();
     this.deadlineNanos = beganNanos + patience.toNanos();
-    this.claim = new Claim<>(access.environment());
+    this.claim = new ResourceClaim<>(access.environment());
   }
 
   /** Limits {@code patience} so that it can be counted; rejects negative values. */
@@ -115,7 +115,7 @@ public final class LockAcquisition<T extends Registration> implements Access.Pag
     if (patience.isNegative()) {
       throw new IllegalArgumentException("patience must not be negative, was " + patience);
     }
-    return Spans.countable(patience);
+    return DurationClamp.countable(patience);
   }
 
   public CompletableFuture<Optional<T>> begin() {
@@ -140,7 +140,7 @@ public final class LockAcquisition<T extends Registration> implements Access.Pag
       return;
     }
     askedNanos = scope.nowNanos();
-    CompletableFuture<Turn.Answer> next = access.turn(turn.after(askedNanos - beganNanos));
+    CompletableFuture<TurnRequest.Answer> next = access.turn(turn.after(askedNanos - beganNanos));
     asking = next;
     next.whenComplete((answer, error) -> scope.execute(() -> answered(next, answer)));
   }
@@ -157,24 +157,24 @@ public final class LockAcquisition<T extends Registration> implements Access.Pag
     }
   }
 
-  private void answered(CompletableFuture<Turn.Answer> from, Turn.Answer answer) {
+  private void answered(CompletableFuture<TurnRequest.Answer> from, TurnRequest.Answer answer) {
     if (asking == from) {
       asking = null;
     }
     if (ended || claim.isGivenUp()) {
-      if (answer == Turn.Answer.GO) {
+      if (answer == TurnRequest.Answer.GO) {
         access.decline(turn);
       }
       giveUp();
       return;
     }
-    if (answer != Turn.Answer.AGAIN) {
+    if (answer != TurnRequest.Answer.AGAIN) {
       leaderlessNanos = 0;
     }
-    competing = answer == Turn.Answer.COMPETE;
-    if (answer == Turn.Answer.GO) {
+    competing = answer == TurnRequest.Answer.COMPETE;
+    if (answer == TurnRequest.Answer.GO) {
       attempt();
-    } else if (answer == Turn.Answer.TAKEN) {
+    } else if (answer == TurnRequest.Answer.TAKEN) {
       failure = null;
       giveUp();
     } else if (competing) {
@@ -262,7 +262,8 @@ public final class LockAcquisition<T extends Registration> implements Access.Pag
         || claim.isGivenUp()
         || scope.nowNanos() - deadlineNanos >= 0
         || error != null
-            && (Ends.isFinal(error) || Failures.cause(error) instanceof FinalRefusalException)) {
+            && (FinalFailureClassifier.isFinal(error)
+                || FailureInspector.cause(error) instanceof FinalRefusalException)) {
       giveUp();
     } else if (error != null) {
       freed = true;
@@ -326,7 +327,7 @@ public final class LockAcquisition<T extends Registration> implements Access.Pag
       return;
     }
     if (error != null) {
-      failure = Failures.cause(error);
+      failure = FailureInspector.cause(error);
       giveUp();
     } else if (++checks > MAX_CHECKS) {
       failure = new IndeterminateException("the store answers reads, but not this request");

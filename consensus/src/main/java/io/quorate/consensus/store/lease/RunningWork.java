@@ -1,6 +1,6 @@
 package io.quorate.consensus.store.lease;
 
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FutureCombinators;
 import java.util.LinkedHashSet;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -49,6 +49,7 @@ final class RunningWork {
       return CompletableFuture.allOf();
     }
     draining = true;
-    return Futures.all(running.stream().filter(ended -> !ended.equals(current.get())).toList());
+    return FutureCombinators.all(
+        running.stream().filter(ended -> !ended.equals(current.get())).toList());
   }
 }

@@ -1,7 +1,7 @@
 package io.quorate.consensus.store.state;
 
 import io.quorate.consensus.memory.BytePages;
-import io.quorate.consensus.memory.LongRows;
+import io.quorate.consensus.memory.LongRowQueue;
 import io.quorate.core.codec.ByteReader;
 import java.util.Arrays;
 
@@ -18,7 +18,7 @@ final class ChangeRing {
   private static final int VALUE_LENGTH = 3;
 
   private final BytePages pages = new BytePages();
-  private final LongRows rows = new LongRows(4);
+  private final LongRowQueue rows = new LongRowQueue(4);
   private long first;
   private long bytes;
 

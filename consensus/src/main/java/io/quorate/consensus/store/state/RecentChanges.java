@@ -26,7 +26,7 @@ public final class RecentChanges {
   private static final int CHANGES_PER_LIMIT = 32;
 
   private final LongSupplier maxBytes;
-  private final KeyIndex<Watcher> watchers = new KeyIndex<>();
+  private final KeyInterestIndex<Watcher> watchers = new KeyInterestIndex<>();
   private final Set<Watcher> all = new LinkedHashSet<>();
 
   private final ChangeRing ring = new ChangeRing();
@@ -214,7 +214,7 @@ public final class RecentChanges {
    *
    * @param newest the index of the newest change that can be known here
    */
-  public synchronized Question.Changes after(long fromIndex, KeyFilter filter, long newest) {
+  public synchronized StoreQueryCodec.Changes after(long fromIndex, KeyFilter filter, long newest) {
     long gap = fromIndex < completeFrom ? completeFrom : 0;
     long position = from(Math.max(fromIndex, completeFrom)).position;
     List<KeyChange> changes = new ArrayList<>();
@@ -226,7 +226,7 @@ public final class RecentChanges {
       boolean full =
           position >= looksEnd || changes.size() >= PAGE_CHANGES || pageBytes >= PAGE_BYTES;
       if (full && index != last) {
-        return new Question.Changes(gap, index, true, changes);
+        return new StoreQueryCodec.Changes(gap, index, true, changes);
       }
       last = index;
       if (ring.concerns(filter, position)) {
@@ -235,6 +235,6 @@ public final class RecentChanges {
       }
       position++;
     }
-    return new Question.Changes(gap, Math.max(fromIndex, newest + 1), false, changes);
+    return new StoreQueryCodec.Changes(gap, Math.max(fromIndex, newest + 1), false, changes);
   }
 }

@@ -2,7 +2,7 @@ package io.quorate.consensus.store.state;
 
 import static io.quorate.core.codec.ByteWriter.varintBytes;
 
-import io.quorate.consensus.replica.Awaited;
+import io.quorate.consensus.replica.LateResultCommand;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
@@ -20,12 +20,12 @@ import java.util.concurrent.TimeUnit;
  * @param evenIfFull see {@code Transaction.evenIfFull}
  */
 public record StoreCommand(
-    List<Condition> conditions,
-    List<Change> changes,
-    List<Change> otherwise,
+    List<KeyCondition> conditions,
+    List<StoreMutation> changes,
+    List<StoreMutation> otherwise,
     long logId,
     boolean evenIfFull)
-    implements Awaited {
+    implements LateResultCommand {
   public static final long ANY_LOG = -1;
 
   private static final long OUTAGE_MILLIS = 60_000;
@@ -33,7 +33,7 @@ public record StoreCommand(
   private static final int PUT = 0;
   private static final int PUT_FOR_A_TIME = 1;
   private static final int DELETE = 2;
-  private static final List<Condition.Kind> CONDITIONS = List.of(Condition.Kind.values());
+  private static final List<KeyCondition.Kind> CONDITIONS = List.of(KeyCondition.Kind.values());
 
   /**
    * A version byte, then each list, preceded by its count. An element has a kind, the key, and the
@@ -46,9 +46,9 @@ public record StoreCommand(
         public void write(ByteWriter out, StoreCommand command) {
           out.int8(VERSION).varint(command.conditions.size());
           for (int i = 0; i < command.conditions.size(); i++) {
-            Condition condition = command.conditions.get(i);
+            KeyCondition condition = command.conditions.get(i);
             out.int8(condition.kind().ordinal()).block(condition.key());
-            if (condition.kind() == Condition.Kind.VERSION) {
+            if (condition.kind() == KeyCondition.Kind.VERSION) {
               out.varint(condition.version());
             }
           }
@@ -68,9 +68,9 @@ public record StoreCommand(
         @Override
         public StoreCommand read(ByteReader in) {
           in.expectVersion(VERSION, "store command");
-          List<Condition> conditions = readConditions(in);
-          List<Change> changes = readChanges(in);
-          List<Change> otherwise = readChanges(in);
+          List<KeyCondition> conditions = readConditions(in);
+          List<StoreMutation> changes = readChanges(in);
+          List<StoreMutation> otherwise = readChanges(in);
           long extras = readExtras(in);
           return new StoreCommand(
               conditions, changes, otherwise, (extras >>> 1) - 1, (extras & 1) == 1);
@@ -81,23 +81,27 @@ public record StoreCommand(
   private static final byte[] VOID =
       CODEC.encode(
           new StoreCommand(
-              List.of(new Condition(new byte[0], Condition.Kind.VERSION, 0)),
+              List.of(new KeyCondition(new byte[0], KeyCondition.Kind.VERSION, 0)),
               List.of(),
               List.of()));
 
-  public StoreCommand(List<Condition> conditions, List<Change> changes, List<Change> otherwise) {
+  public StoreCommand(
+      List<KeyCondition> conditions, List<StoreMutation> changes, List<StoreMutation> otherwise) {
     this(conditions, changes, otherwise, ANY_LOG, false);
   }
 
   public StoreCommand(
-      List<Condition> conditions, List<Change> changes, List<Change> otherwise, long logId) {
+      List<KeyCondition> conditions,
+      List<StoreMutation> changes,
+      List<StoreMutation> otherwise,
+      long logId) {
     this(conditions, changes, otherwise, logId, false);
   }
 
   /** The state to which {@link #apply} applies a command. */
   interface Target {
     /** Returns the record of {@code key}, or null. */
-    Record get(byte[] key);
+    StoreRecord get(byte[] key);
 
     /** Sets {@code key} to the remaining bytes of {@code value}, which are part of the command. */
     void put(byte[] key, ByteReader value, long ttlMillis);
@@ -111,7 +115,7 @@ public record StoreCommand(
     in.expectVersion(VERSION, "store command");
     boolean held = true;
     for (int count = in.count(2, "conditions"); count > 0; count--) {
-      Condition condition = readCondition(in);
+      KeyCondition condition = readCondition(in);
       held &= condition.holds(target.get(condition.key()));
     }
     // Both lists are checked first, since a command of a later release must change nothing.
@@ -213,7 +217,7 @@ public record StoreCommand(
     }
     // No stream and no iterator: this runs for every command.
     for (int i = 0; i < changes.size(); i++) {
-      Change change = changes.get(i);
+      StoreMutation change = changes.get(i);
       if (change.value() != null && !renews(change)) {
         return false;
       }
@@ -246,41 +250,41 @@ public record StoreCommand(
     return isOfLease() && !changes.isEmpty() && changes.get(0).value() != null;
   }
 
-  private boolean renews(Change change) {
+  private boolean renews(StoreMutation change) {
     return change.ttlMillis() != 0
         && conditions.stream()
             .anyMatch(
                 condition ->
-                    condition.kind() == Condition.Kind.VERSION
+                    condition.kind() == KeyCondition.Kind.VERSION
                         && Arrays.equals(condition.key(), change.key()));
   }
 
-  private static List<Condition> readConditions(ByteReader in) {
+  private static List<KeyCondition> readConditions(ByteReader in) {
     int count = in.count(2, "conditions");
     if (count == 0) {
       return List.of();
     }
-    List<Condition> conditions = new ArrayList<>(count);
+    List<KeyCondition> conditions = new ArrayList<>(count);
     for (int i = 0; i < count; i++) {
       conditions.add(readCondition(in));
     }
     return conditions;
   }
 
-  private static Condition readCondition(ByteReader in) {
+  private static KeyCondition readCondition(ByteReader in) {
     int number = in.uint8();
     if (number >= CONDITIONS.size()) {
       throw in.malformed("a condition of kind " + number);
     }
-    Condition.Kind kind = CONDITIONS.get(number);
-    return new Condition(in.block(), kind, kind == Condition.Kind.VERSION ? in.varint() : 0);
+    KeyCondition.Kind kind = CONDITIONS.get(number);
+    return new KeyCondition(in.block(), kind, kind == KeyCondition.Kind.VERSION ? in.varint() : 0);
   }
 
   /** The number of bytes that {@link #writeChanges} writes. */
-  private static int bytes(List<Change> changes) {
+  private static int bytes(List<StoreMutation> changes) {
     int bytes = varintBytes(changes.size());
     for (int i = 0; i < changes.size(); i++) {
-      Change change = changes.get(i);
+      StoreMutation change = changes.get(i);
       bytes += 1 + blockBytes(change.key().length);
       bytes += change.value() == null ? 0 : blockBytes(change.value().length);
       bytes += change.ttlMillis() == 0 ? 0 : varintBytes(change.ttlMillis());
@@ -292,11 +296,11 @@ public record StoreCommand(
     return varintBytes(length) + length;
   }
 
-  private static void writeChanges(ByteWriter out, List<Change> changes) {
+  private static void writeChanges(ByteWriter out, List<StoreMutation> changes) {
     out.varint(changes.size());
     // No iterator: it would be allocated for each command.
     for (int i = 0; i < changes.size(); i++) {
-      Change change = changes.get(i);
+      StoreMutation change = changes.get(i);
       boolean delete = change.value() == null;
       out.int8(delete ? DELETE : change.ttlMillis() == 0 ? PUT : PUT_FOR_A_TIME);
       out.block(change.key());
@@ -309,20 +313,20 @@ public record StoreCommand(
     }
   }
 
-  private static List<Change> readChanges(ByteReader in) {
+  private static List<StoreMutation> readChanges(ByteReader in) {
     int count = in.count(2, "changes");
-    List<Change> changes = new ArrayList<>(count);
+    List<StoreMutation> changes = new ArrayList<>(count);
     for (int i = 0; i < count; i++) {
       changes.add(readChange(in));
     }
     return changes;
   }
 
-  private static Change readChange(ByteReader in) {
+  private static StoreMutation readChange(ByteReader in) {
     int kind = readKind(in);
     byte[] key = in.block();
     return kind == DELETE
-        ? new Change(key, null, 0)
-        : new Change(key, in.block(), kind == PUT ? 0 : in.varint());
+        ? new StoreMutation(key, null, 0)
+        : new StoreMutation(key, in.block(), kind == PUT ? 0 : in.varint());
   }
 }

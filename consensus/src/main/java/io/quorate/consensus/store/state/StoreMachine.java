@@ -2,10 +2,10 @@ package io.quorate.consensus.store.state;
 
 import io.quorate.consensus.raft.Applied;
 import io.quorate.consensus.raft.Frozen;
-import io.quorate.consensus.replica.EncodedCommands;
-import io.quorate.consensus.replica.OwnKeys;
-import io.quorate.consensus.replica.OwnMachine;
-import io.quorate.consensus.replica.Replica;
+import io.quorate.consensus.replica.EncodedCommandMachine;
+import io.quorate.consensus.replica.InternalKeyCodec;
+import io.quorate.consensus.replica.InternalReplica;
+import io.quorate.consensus.replica.InternalStateMachine;
 import io.quorate.consensus.replica.VersionRange;
 import io.quorate.core.Environment;
 import io.quorate.core.MemoryBudget;
@@ -16,8 +16,8 @@ import io.quorate.core.codec.MalformedException;
 import io.quorate.core.lsm.ByteTree;
 import io.quorate.core.lsm.RunFile;
 import io.quorate.core.lsm.RunFolder;
-import io.quorate.core.lsm.RunReaders;
-import io.quorate.core.rights.Need;
+import io.quorate.core.lsm.RunReaderPool;
+import io.quorate.core.rights.RequiredRight;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -31,9 +31,9 @@ import java.util.zip.CRC32C;
 
 /** The replica of a store. */
 public final class StoreMachine
-    implements OwnMachine<StoreCommand, StoreResult>, EncodedCommands<StoreResult> {
+    implements InternalStateMachine<StoreCommand, StoreResult>, EncodedCommandMachine<StoreResult> {
   private static final byte[] EMPTY = {};
-  private static final OwnKeys USER_KEYS = new OwnKeys() {};
+  private static final InternalKeyCodec USER_KEYS = new InternalKeyCodec() {};
 
   /** The part of the memory for data that one state on disk may use before it is written. */
   private static final int PARTS_OF_BUDGET = 16;
@@ -46,9 +46,9 @@ public final class StoreMachine
   /** Applies commands if the state is on disk; empty if it is in the heap. */
   private final Optional<Executor> executor;
 
-  private final OwnKeys keys;
+  private final InternalKeyCodec keys;
   private final Target target = new Target();
-  private Records records = new HeapRecords(Optional.empty());
+  private RecordTable records = new HeapRecordTable(Optional.empty());
 
   /** Kept by the leader, and no part of the replicated state. */
   private final WaitQueues lines = new WaitQueues();
@@ -65,7 +65,7 @@ public final class StoreMachine
   private long logId;
 
   private long timeMillis;
-  private Replica<StoreCommand, StoreResult> replica;
+  private InternalReplica<StoreCommand, StoreResult> replica;
   private Optional<RunFolder> folder = Optional.empty();
 
   /**
@@ -78,13 +78,13 @@ public final class StoreMachine
   }
 
   /** As above, for a store that the library uses for itself. */
-  public StoreMachine(long watchBytes, Optional<Executor> executor, OwnKeys keys) {
+  public StoreMachine(long watchBytes, Optional<Executor> executor, InternalKeyCodec keys) {
     this.keys = keys;
     this.recent = new RecentChanges(() -> replica.fitting(watchBytes));
     this.executor = executor;
   }
 
-  public Records records() {
+  public RecordTable records() {
     return records;
   }
 
@@ -117,13 +117,13 @@ public final class StoreMachine
   }
 
   @Override
-  public List<Need> toApply(NodeId peer, byte[] command) {
+  public List<RequiredRight> toApply(NodeId peer, byte[] command) {
     return rights().toApply(peer, StoreCommand.CODEC.decode(command));
   }
 
   @Override
-  public List<Need> toAnswer(byte[] question) {
-    return Question.needsOf(question, rights());
+  public List<RequiredRight> toAnswer(byte[] question) {
+    return StoreQueryCodec.needsOf(question, rights());
   }
 
   @Override
@@ -137,7 +137,7 @@ public final class StoreMachine
   }
 
   @Override
-  public void joined(Replica<StoreCommand, StoreResult> newReplica) {
+  public void joined(InternalReplica<StoreCommand, StoreResult> newReplica) {
     replica = newReplica;
     folder =
         replica
@@ -154,10 +154,11 @@ public final class StoreMachine
     Environment environment = replica.environment();
     records =
         executor.isPresent() && folder.isPresent()
-            ? new DiskRecords(
+            ? new DiskRecordTable(
                 folder.get(),
-                new RunReaders(environment::blockingExecutor, environment.clock()::monotonicNanos))
-            : new HeapRecords(folder);
+                new RunReaderPool(
+                    environment::blockingExecutor, environment.clock()::monotonicNanos))
+            : new HeapRecordTable(folder);
   }
 
   @Override
@@ -198,7 +199,7 @@ public final class StoreMachine
     records.close();
   }
 
-  public Replica<StoreCommand, StoreResult> replica() {
+  public InternalReplica<StoreCommand, StoreResult> replica() {
     return replica;
   }
 
@@ -255,12 +256,12 @@ public final class StoreMachine
 
   @Override
   public byte[] answer(byte[] question) {
-    return Question.answer(this, question);
+    return StoreQueryCodec.answer(this, question);
   }
 
   @Override
   public CompletableFuture<byte[]> answerAsync(byte[] question) {
-    return Question.answerAsync(this, keys, question);
+    return StoreQueryCodec.answerAsync(this, keys, question);
   }
 
   @Override
@@ -297,7 +298,7 @@ public final class StoreMachine
 
   @Override
   public Frozen comparable() {
-    Records.View view = records.freeze();
+    RecordTable.View view = records.freeze();
     return out -> {
       CRC32C sum = new CRC32C();
       ByteWriter item = new ByteWriter();
@@ -333,12 +334,12 @@ public final class StoreMachine
   }
 
   private void reportKeys(byte[] prefix) {
-    ByteTree.Visitor<Record> report =
+    ByteTree.Visitor<StoreRecord> report =
         (key, record) -> {
           keys.written(key, new ByteReader(record.value()), record.version());
           return true;
         };
-    records.visit(prefix, Range.endOf(prefix), report);
+    records.visit(prefix, ScanRange.endOf(prefix), report);
     records.visitBookmarks(report);
   }
 
@@ -351,7 +352,7 @@ public final class StoreMachine
   /** Changes the state for the command at {@link #index}. */
   private final class Target implements StoreCommand.Target {
     @Override
-    public Record get(byte[] key) {
+    public StoreRecord get(byte[] key) {
       return records.get(key);
     }
 
@@ -373,7 +374,7 @@ public final class StoreMachine
 
   /** Returns false if {@code key} has no value. */
   private boolean remove(byte[] key, boolean expired) {
-    Record removed = records.get(key);
+    StoreRecord removed = records.get(key);
     if (removed == null) {
       return false;
     }

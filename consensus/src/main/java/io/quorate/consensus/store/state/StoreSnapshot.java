@@ -52,7 +52,8 @@ final class StoreSnapshot {
     return data;
   }
 
-  static void write(OutputStream out, long index, ByteTree<Record> records) throws IOException {
+  static void write(OutputStream out, long index, ByteTree<StoreRecord> records)
+      throws IOException {
     DataOutputStream data = begin(out, RECORDS, index);
     ByteWriter block = new ByteWriter();
     // In the order of the keys: equal states have equal bytes. For a record, see Record.CODEC.
@@ -76,12 +77,12 @@ final class StoreSnapshot {
   }
 
   /** Reads the records of format {@link #RECORDS}. */
-  static void readRecords(DataInputStream in, ByteTree.Visitor<? super Record> visitor)
+  static void readRecords(DataInputStream in, ByteTree.Visitor<? super StoreRecord> visitor)
       throws IOException {
     while (in.readByte() == 1) {
       byte[] key = in.readNBytes(in.readInt());
       byte[] value = in.readNBytes(in.readInt());
-      visitor.visit(key, new Record(value, in.readLong(), in.readLong()));
+      visitor.visit(key, new StoreRecord(value, in.readLong(), in.readLong()));
     }
   }
 

@@ -32,7 +32,7 @@ public final class WaitQueues {
         return laterNanos != 0 ? Long.signum(laterNanos) : Long.compare(left.number, right.number);
       };
 
-  private final KeyIndex<Line> lines = new KeyIndex<>();
+  private final KeyInterestIndex<Line> lines = new KeyInterestIndex<>();
 
   /** Lines whose resources have changed since {@link #settle}. */
   private final Set<Line> changed = new LinkedHashSet<>();
@@ -50,16 +50,16 @@ public final class WaitQueues {
     /** Returns whether the caller no longer waits. */
     boolean isGone();
 
-    void answer(Turn.Answer answer);
+    void answer(TurnRequest.Answer answer);
   }
 
   private static final class Waiting {
-    final Turn turn;
+    final TurnRequest turn;
     final long sinceNanos;
     final long number;
     Caller caller;
 
-    Waiting(Turn turn, long sinceNanos, long number, Caller caller) {
+    Waiting(TurnRequest turn, long sinceNanos, long number, Caller caller) {
       this.turn = turn;
       this.sinceNanos = sinceNanos;
       this.number = number;
@@ -73,7 +73,7 @@ public final class WaitQueues {
     final long atNanos;
     int left;
 
-    Grant(Turn turn, long atNanos) {
+    Grant(TurnRequest turn, long atNanos) {
       this.id = turn.id();
       this.atNanos = atNanos;
       this.left = turn.size();
@@ -118,7 +118,8 @@ public final class WaitQueues {
   }
 
   /** Adds a caller to its line, or updates the request of a caller that is in the line. */
-  public synchronized void join(Turn turn, Caller caller, Records records, long nowNanos) {
+  public synchronized void join(
+      TurnRequest turn, Caller caller, RecordTable records, long nowNanos) {
     Line line = lines.first(turn.resource());
     if (line == null) {
       line = new Line(turn.resource());
@@ -140,7 +141,8 @@ public final class WaitQueues {
   }
 
   /** Records that the caller {@code id} will not write the keys of its turn. */
-  public synchronized void decline(KeyFilter resource, long id, Records records, long nowNanos) {
+  public synchronized void decline(
+      KeyFilter resource, long id, RecordTable records, long nowNanos) {
     Line line = lines.first(resource);
     if (line != null && line.grants.removeIf(grant -> grant.id == id)) {
       serve(line, records, nowNanos);
@@ -161,7 +163,7 @@ public final class WaitQueues {
   }
 
   /** Serves the lines whose resources have changed. */
-  public synchronized void settle(Records records, long nowNanos) {
+  public synchronized void settle(RecordTable records, long nowNanos) {
     if (!changed.isEmpty()) {
       List<Line> due = List.copyOf(changed);
       changed.clear();
@@ -170,7 +172,7 @@ public final class WaitQueues {
   }
 
   /** Skips callers that are gone, or have not written the keys of their turn in time. */
-  public synchronized void tick(Records records, long nowNanos) {
+  public synchronized void tick(RecordTable records, long nowNanos) {
     List.copyOf(polled).forEach(line -> serve(line, records, nowNanos));
   }
 
@@ -182,17 +184,17 @@ public final class WaitQueues {
     empty = true;
     changed.clear();
     polled.clear();
-    all.forEach(waiting -> waiting.caller.answer(Turn.Answer.AGAIN));
+    all.forEach(waiting -> waiting.caller.answer(TurnRequest.Answer.AGAIN));
   }
 
-  private void serve(Line line, Records records, long nowNanos) {
+  private void serve(Line line, RecordTable records, long nowNanos) {
     line.grants.removeIf(grant -> nowNanos - grant.atNanos >= GRACE_NANOS);
     int written = -1;
     int blockedCapacity = 0;
     Waiting next = line.waiting.isEmpty() ? null : line.waiting.first();
     while (next != null && blockedCapacity < line.maxCapacity) {
       Waiting following = line.waiting.higher(next);
-      Turn turn = next.turn;
+      TurnRequest turn = next.turn;
       if (next.caller.isGone()) {
         line.remove(next);
       } else if (turn.capacity() > blockedCapacity) {
@@ -205,7 +207,7 @@ public final class WaitQueues {
         } else {
           line.remove(next);
           line.grants.add(new Grant(turn, nowNanos));
-          next.caller.answer(Turn.Answer.GO);
+          next.caller.answer(TurnRequest.Answer.GO);
         }
       }
       next = following;
@@ -236,13 +238,13 @@ public final class WaitQueues {
     for (Waiting waiting : List.copyOf(line.waiting)) {
       if (!waiting.turn.patient()) {
         line.remove(waiting);
-        waiting.caller.answer(kept ? Turn.Answer.TAKEN : Turn.Answer.GO);
+        waiting.caller.answer(kept ? TurnRequest.Answer.TAKEN : TurnRequest.Answer.GO);
       }
     }
   }
 
   /** The number of keys of {@code resource} that have values, counted up to {@code capacity}. */
-  private static int count(KeyFilter resource, Records records, int capacity) {
+  private static int count(KeyFilter resource, RecordTable records, int capacity) {
     if (resource.whole()) {
       return records.get(resource.bytes()) == null ? 0 : 1;
     }

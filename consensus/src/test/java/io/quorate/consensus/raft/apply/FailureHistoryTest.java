@@ -17,7 +17,7 @@ class FailureHistoryTest {
   void the_rows_of_a_snapshot_have_fixed_bytes() {
     history.failed(1);
     ByteWriter table = new ByteWriter();
-    new Sessions<String>(1).write(table, Codec.STRING, history.rows(9, true));
+    new ClientSessionTable<String>(1).write(table, Codec.STRING, history.rows(9, true));
 
     String id = "8080808080808020";
     assertThat(HexFormat.of().formatHex(table.toByteArray()))
@@ -29,7 +29,7 @@ class FailureHistoryTest {
                 + ("83" + id + "00b9f3ddf10900")
                 + ("84" + id + "000100"));
     Map<Long, Long> rows =
-        new Sessions<String>(1).read(new ByteReader(table.toByteArray()), Codec.STRING);
+        new ClientSessionTable<String>(1).read(new ByteReader(table.toByteArray()), Codec.STRING);
     assertThat(restored.restore(9, rows)).as("diverged").isTrue();
     assertThat(restored.at(9).sum()).isEqualTo(history.at(9).sum());
     assertThat(restored.at(8)).isNull();

@@ -3,12 +3,12 @@ package io.quorate.consensus.raft.client;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.raft.RaftOptions;
-import io.quorate.consensus.raft.apply.Completion;
-import io.quorate.consensus.raft.core.Entry;
+import io.quorate.consensus.raft.apply.ProposalCallback;
 import io.quorate.consensus.raft.core.Proposal;
-import io.quorate.consensus.store.state.Change;
-import io.quorate.consensus.store.state.Condition;
+import io.quorate.consensus.raft.core.RaftEntry;
+import io.quorate.consensus.store.state.KeyCondition;
 import io.quorate.consensus.store.state.StoreCommand;
+import io.quorate.consensus.store.state.StoreMutation;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
@@ -29,9 +29,9 @@ class HeldCommandsTest {
   private final Simulation simulation = Simulation.seeded(1);
   private final Environment environment = simulation.environment(NodeId.of("a"));
   private final List<Long> sequences = new ArrayList<>();
-  private final List<Completion<Long>> underWay = new ArrayList<>();
+  private final List<ProposalCallback<Long>> underWay = new ArrayList<>();
 
-  private final class Leader implements CommandRetries.Routes<Long> {
+  private final class Leader implements CommandSubmitter.Routes<Long> {
     @Override
     public long nowNanos() {
       return simulation.nowNanos();
@@ -67,8 +67,8 @@ class HeldCommandsTest {
 
     @Override
     public void send(
-        NodeId leader, List<Proposal> batch, List<? extends Completion<Long>> completions) {
-      if (batch.get(0).kind() == Entry.SESSION) {
+        NodeId leader, List<Proposal> batch, List<? extends ProposalCallback<Long>> completions) {
+      if (batch.get(0).kind() == RaftEntry.SESSION) {
         completions.get(0).applied(1, null);
       } else {
         batch.forEach(command -> sequences.add(command.sequence()));
@@ -85,8 +85,8 @@ class HeldCommandsTest {
   @Test
   void refused_commands_are_sent_again_before_those_that_were_held() {
     EventLoop loop = environment.eventLoop("raft");
-    CommandRetries<byte[], Long> commands =
-        new CommandRetries<>(new Leader(), loop, Codec.BYTES, true, RaftOptions.defaults());
+    CommandSubmitter<byte[], Long> commands =
+        new CommandSubmitter<>(new Leader(), loop, Codec.BYTES, true, RaftOptions.defaults());
     for (int i = 0; i < 6; i++) {
       commands.submit(new byte[50_000], false, (result, failure) -> {});
     }
@@ -104,8 +104,8 @@ class HeldCommandsTest {
 
   @Test
   void a_renewal_passes_a_full_queue_and_a_release_joins_it() {
-    CommandRetries<StoreCommand, Long> commands =
-        new CommandRetries<>(
+    CommandSubmitter<StoreCommand, Long> commands =
+        new CommandSubmitter<>(
             new Leader(),
             environment.eventLoop("raft"),
             StoreCommand.CODEC,
@@ -115,7 +115,8 @@ class HeldCommandsTest {
     List<Throwable> refusals = new ArrayList<>();
     for (int bytes = 1 << 20; bytes > 0; bytes /= 2) {
       StoreCommand put =
-          new StoreCommand(List.of(), List.of(new Change(key, new byte[bytes], 0)), List.of());
+          new StoreCommand(
+              List.of(), List.of(new StoreMutation(key, new byte[bytes], 0)), List.of());
       for (refusals.clear(); refusals.isEmpty(); ) {
         commands.submit(put, false, (result, failure) -> refusals.add(failure));
       }
@@ -123,14 +124,14 @@ class HeldCommandsTest {
     simulation.run(Duration.ofMillis(10));
     assertThat(sequences).containsExactly(1L);
 
-    List<Condition> held = List.of(new Condition(key, Condition.Kind.VERSION, 7));
+    List<KeyCondition> held = List.of(new KeyCondition(key, KeyCondition.Kind.VERSION, 7));
     List<Long> results = new ArrayList<>();
     commands.submit(
-        new StoreCommand(held, List.of(new Change(key, null, 0)), List.of(), 0),
+        new StoreCommand(held, List.of(new StoreMutation(key, null, 0)), List.of(), 0),
         false,
         (result, failure) -> results.add(-1L));
     commands.submit(
-        new StoreCommand(held, List.of(new Change(key, key, 1_000)), List.of(), 0),
+        new StoreCommand(held, List.of(new StoreMutation(key, key, 1_000)), List.of(), 0),
         false,
         (result, failure) -> results.add(result));
     simulation.run(Duration.ofMillis(10));
@@ -142,8 +143,8 @@ class HeldCommandsTest {
   @Test
   void a_final_refusal_after_an_unanswered_attempt_leaves_the_outcome_open() {
     EventLoop loop = environment.eventLoop("raft");
-    CommandRetries<byte[], Long> commands =
-        new CommandRetries<>(new Leader(), loop, Codec.BYTES, true, RaftOptions.defaults());
+    CommandSubmitter<byte[], Long> commands =
+        new CommandSubmitter<>(new Leader(), loop, Codec.BYTES, true, RaftOptions.defaults());
     List<Throwable> failures = new ArrayList<>();
     commands.submit(new byte[1], false, (result, failure) -> failures.add(failure));
     simulation.run(Duration.ofMillis(10));

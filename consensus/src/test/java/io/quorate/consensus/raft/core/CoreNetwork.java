@@ -56,7 +56,7 @@ final class CoreNetwork {
     }
   }
 
-  private record Envelope(Member from, NodeId to, byte[] bytes, long dueNanos) {}
+  private record Envelope(MemberIncarnation from, NodeId to, byte[] bytes, long dueNanos) {}
 
   private record Held(long barrier, NodeId to, Message message) {}
 
@@ -81,7 +81,7 @@ final class CoreNetwork {
     final Deque<Held> held = new ArrayDeque<>();
 
     /** The entry that was written last at each index, durably or not. */
-    final Map<Long, Entry> written = new HashMap<>();
+    final Map<Long, RaftEntry> written = new HashMap<>();
 
     final SortedMap<Long, Reading> asked = new TreeMap<>();
     final SortedMap<Long, List<Reading>> ready = new TreeMap<>();
@@ -105,8 +105,8 @@ final class CoreNetwork {
       this.options = new CoreOptions(100 * MILLI, 20 * MILLI, 200, 600, 4000, priority);
     }
 
-    Member member() {
-      return new Member(id, birth);
+    MemberIncarnation member() {
+      return new MemberIncarnation(id, birth);
     }
 
     /**
@@ -166,7 +166,7 @@ final class CoreNetwork {
 
     void start() {
       SnapshotMark mark = snapshot == null ? first : snapshot.mark;
-      Replay replay = new Replay(mark);
+      JournalReplay replay = new JournalReplay(mark);
       durable.forEach(replay::take);
       RaftCore.Recovered recovered = replay.finish(snapshot == null ? null : snapshot.id);
       replay.reset().ifPresent(durable::add);
@@ -283,7 +283,7 @@ final class CoreNetwork {
               && hasDurably(snapshot, durable, last, core.log().termAt(last)),
           id + " reads entries that are not in its files: " + load);
       long to = Math.min(load.to(), load.from() + 1 + random.nextInt(60));
-      List<Entry> entries = LongStream.range(load.from(), to).mapToObj(written::get).toList();
+      List<RaftEntry> entries = LongStream.range(load.from(), to).mapToObj(written::get).toList();
       answerLater(() -> new Input.Loaded(load, entries, now()));
     }
 
@@ -297,16 +297,16 @@ final class CoreNetwork {
           });
     }
 
-    private void apply(long firstIndex, List<Entry> entries) {
+    private void apply(long firstIndex, List<RaftEntry> entries) {
       require(
           firstIndex == appliedIndex + 1,
           id + " applies " + firstIndex + " after " + appliedIndex);
-      for (Entry entry : entries) {
+      for (RaftEntry entry : entries) {
         appliedIndex++;
         appliedHash = 31 * appliedHash + entry.term * 7 + new String(entry.payload()).hashCode();
         committed(this, appliedIndex, entry, appliedHash);
         if (core.role() == Role.LEADER
-            && entry.kind == Entry.COMMAND
+            && entry.kind == RaftEntry.COMMAND
             && entry.term == core.term()) {
           acknowledged = Math.max(acknowledged, appliedIndex);
           writes++;
@@ -396,7 +396,7 @@ final class CoreNetwork {
   private final Map<SnapshotId, File> files = new HashMap<>();
   private final TreeSet<String> cuts = new TreeSet<>();
   private final Map<Long, NodeId> leaders = new HashMap<>();
-  private final Map<Long, Entry> committed = new HashMap<>();
+  private final Map<Long, RaftEntry> committed = new HashMap<>();
   private final Map<Long, Long> hashes = new HashMap<>();
   private long nowNanos = 1_000_000_000L;
   private long maxCommitted;
@@ -710,7 +710,7 @@ final class CoreNetwork {
     deferred.add(task);
   }
 
-  private void post(Member from, NodeId to, Message message) {
+  private void post(MemberIncarnation from, NodeId to, Message message) {
     byte[] bytes = MessageCodec.INSTANCE.encode(message);
     if (!healed && chance(weather.linger)) {
       long dueNanos = nowNanos + random.nextInt(400) * MILLI;
@@ -744,8 +744,8 @@ final class CoreNetwork {
   }
 
   /** State-machine safety. */
-  private void committed(Node node, long index, Entry entry, long hash) {
-    Entry known = committed.putIfAbsent(index, entry);
+  private void committed(Node node, long index, RaftEntry entry, long hash) {
+    RaftEntry known = committed.putIfAbsent(index, entry);
     Long knownHash = hashes.putIfAbsent(index, hash);
     require(
         known == null || known.term == entry.term,

@@ -370,8 +370,8 @@ class ElectionTest {
   void item_23_one_that_a_change_removes_may_be_needed_until_the_change_is_committed() {
     Electorate old = Electorate.of(List.of(A));
     Electorate target = Electorate.of(List.of(B));
-    Entry joint = Entry.of(Proposal.configuration(old.jointWith(target)), 1, 0);
-    Entry settled = Entry.of(Proposal.configuration(target), 1, 0);
+    RaftEntry joint = RaftEntry.of(Proposal.configuration(old.jointWith(target)), 1, 0);
+    RaftEntry settled = RaftEntry.of(Proposal.configuration(target), 1, 0);
 
     OneCore one = new OneCore(recovered(1, null, old, joint, settled));
 

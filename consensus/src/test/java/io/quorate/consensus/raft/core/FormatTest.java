@@ -21,8 +21,8 @@ import org.junit.jupiter.api.Test;
 /** The formats on the wire and on the disk, byte by byte. */
 class FormatTest {
   private static final SnapshotId ID = new SnapshotId(9, 2, 300, 0x01020304);
-  private static final List<Entry> ENTRIES =
-      Entry.encode(
+  private static final List<RaftEntry> ENTRIES =
+      RaftEntry.encode(
           List.of(
               Proposal.noop(),
               Proposal.command(new byte[] {1, 2}),
@@ -80,7 +80,7 @@ class FormatTest {
   private static byte[] addressed(long id, Message.Append append) {
     ByteWriter head = new ByteWriter().int64(id).int64(id);
     MessageCodec.writeHead(head, append);
-    return Entry.behind(head, append.entries());
+    return RaftEntry.behind(head, append.entries());
   }
 
   @Test
@@ -99,7 +99,7 @@ class FormatTest {
             1, 7, Optional.of(B), Optional.of(new SnapshotMark(8, 6, 5, 0, three)), 9,
             ENTRIES.subList(0, 1));
     byte[] bytes = Units.encode(unit);
-    Replay replay = new Replay(new SnapshotMark(8, 6, 5, 0, three));
+    JournalReplay replay = new JournalReplay(new SnapshotMark(8, 6, 5, 0, three));
 
     replay.take(Units.decode(bytes));
 

@@ -65,7 +65,7 @@ class LoadingTest {
     Effect.Load earlier = one.acknowledge(C, 0).effect(Effect.Load.class).orElseThrow();
     one.receive(B, new Message.VoteReply(one.core.term() + 1, false)).sync().leadAndCommit(B);
     Effect.Load present = one.acknowledge(C, 0).effect(Effect.Load.class).orElseThrow();
-    List<Entry> entries = List.of(entry(1, "x"));
+    List<RaftEntry> entries = List.of(entry(1, "x"));
 
     assertThat(one.step(new Input.Loaded(earlier, entries, one.nowNanos)).sent(Append.class))
         .isEmpty();

@@ -27,7 +27,7 @@ class LogViewTest {
       new LogView(SnapshotMark.initial(Electorate.of(List.of(NodeId.of("n1")))));
 
   /** Returned lists, which must not change with the log. */
-  private final List<List<Entry>> handedOut = new ArrayList<>();
+  private final List<List<RaftEntry>> handedOut = new ArrayList<>();
 
   private final List<List<byte[]>> handedOutPayloads = new ArrayList<>();
 
@@ -79,7 +79,7 @@ class LogViewTest {
     while (log.lastIndex() < 3_000) {
       append(random);
     }
-    List<Entry> many = log.entries(1, log.lastIndex() + 1, Long.MAX_VALUE);
+    List<RaftEntry> many = log.entries(1, log.lastIndex() + 1, Long.MAX_VALUE);
     List<byte[]> payloads = List.copyOf(expected.subList(1, expected.size()));
     log.compactTo(log.lastIndex());
     while (log.lastIndex() < 9_000) {
@@ -102,7 +102,7 @@ class LogViewTest {
       terms.add(term);
       times.add(time);
     }
-    Entry.encode(batch, term, time, 0).forEach(log::append);
+    RaftEntry.encode(batch, term, time, 0).forEach(log::append);
   }
 
   private void truncate(long index) {
@@ -117,14 +117,14 @@ class LogViewTest {
     }
   }
 
-  private void check(long from, List<Entry> found) {
+  private void check(long from, List<RaftEntry> found) {
     List<byte[]> payloads = expected.subList((int) from, (int) from + found.size());
     compare(found, payloads);
     handedOut.add(found);
     handedOutPayloads.add(List.copyOf(payloads));
   }
 
-  private static void compare(List<Entry> found, List<byte[]> payloads) {
+  private static void compare(List<RaftEntry> found, List<byte[]> payloads) {
     assertThat(found).isNotEmpty();
     for (int i = 0; i < found.size(); i++) {
       assertThat(Arrays.equals(found.get(i).payload(), payloads.get(i))).as("entry %d", i).isTrue();

@@ -64,9 +64,9 @@ class MembershipAndReadsTest {
     one.awaitPreVote();
     one.receive(B, new Message.PreVoteReply(0, 1, true)).sync();
 
-    one.receive(new Member(B, 7), new Message.VoteReply(1, true));
+    one.receive(new MemberIncarnation(B, 7), new Message.VoteReply(1, true));
     assertThat(one.core.role()).isEqualTo(Role.CANDIDATE);
-    one.receive(new Member(C, 8), new Message.VoteReply(1, true));
+    one.receive(new MemberIncarnation(C, 8), new Message.VoteReply(1, true));
 
     assertThat(one.core.role()).isEqualTo(Role.LEADER);
     assertThat(one.core.log().configuration().births())
@@ -78,7 +78,7 @@ class MembershipAndReadsTest {
     OneCore one = new OneCore(A, recoveredOf(Electorate.of(List.of(A, B, C))), 1);
     one.awaitPreVote();
     one.receive(B, new Message.PreVoteReply(0, 1, true)).sync();
-    one.receive(new Member(B, 7), new Message.VoteReply(1, true));
+    one.receive(new MemberIncarnation(B, 7), new Message.VoteReply(1, true));
 
     one.pass(20);
     assertThat(one.sent(Message.Vote.class)).hasSize(1);
@@ -96,15 +96,15 @@ class MembershipAndReadsTest {
     OneCore one = new OneCore(A, recoveredOf(Electorate.of(List.of(A, B, C))), 1);
     one.awaitPreVote();
     one.receive(B, new Message.PreVoteReply(0, 1, true)).sync();
-    one.receive(new Member(C, 8), new Message.VoteReply(1, false));
-    one.receive(new Member(B, 7), new Message.VoteReply(1, true));
+    one.receive(new MemberIncarnation(C, 8), new Message.VoteReply(1, false));
+    one.receive(new MemberIncarnation(B, 7), new Message.VoteReply(1, true));
 
     one.pass(50).sync();
     assertThat(one.core.role()).isEqualTo(Role.CANDIDATE);
     long term = one.core.term();
     assertThat(term).isGreaterThan(1);
-    one.receive(new Member(B, 7), new Message.VoteReply(term, true));
-    one.receive(new Member(C, 8), new Message.VoteReply(term, true)).sync();
+    one.receive(new MemberIncarnation(B, 7), new Message.VoteReply(term, true));
+    one.receive(new MemberIncarnation(C, 8), new Message.VoteReply(term, true)).sync();
 
     assertThat(one.core.role()).isEqualTo(Role.LEADER);
     assertThat(one.core.log().configuration().births())
@@ -119,8 +119,8 @@ class MembershipAndReadsTest {
     one.receive(B, new Message.PreVoteReply(0, 1, true)).sync();
 
     for (long term = 1; term <= 2; term++) {
-      one.receive(new Member(C, 8), new Message.VoteReply(term, false));
-      one.receive(new Member(B, 7), new Message.VoteReply(term, true));
+      one.receive(new MemberIncarnation(C, 8), new Message.VoteReply(term, false));
+      one.receive(new MemberIncarnation(B, 7), new Message.VoteReply(term, true));
       one.pass(25).sync();
       assertThat(one.core.term()).isEqualTo(2);
     }
@@ -157,7 +157,7 @@ class MembershipAndReadsTest {
   void item_35_a_first_voter_that_does_not_count_leads_without_counting_itself() {
     Electorate first = Electorate.of(List.of(A, B, C));
     Electorate founded = first.withBirths(Map.of(B, OneCore.BIRTH, C, OneCore.BIRTH));
-    Entry birth = Entry.of(Proposal.configuration(founded), 1, 0);
+    RaftEntry birth = RaftEntry.of(Proposal.configuration(founded), 1, 0);
     SnapshotMark mark = SnapshotMark.initial(first);
     OneCore one =
         new OneCore(new RaftCore.Recovered(1, null, OneCore.log(mark, birth), null))
@@ -194,7 +194,7 @@ class MembershipAndReadsTest {
   @Test
   void item_35_one_that_has_lost_its_directory_elects_nobody() {
     OneCore one = OneCore.ofThree().awaitPreVote();
-    Member reborn = new Member(B, 9);
+    MemberIncarnation reborn = new MemberIncarnation(B, 9);
 
     one.receive(reborn, new Message.PreVoteReply(0, 1, true));
     assertThat(one.core.role()).isEqualTo(Role.PRE_CANDIDATE);
@@ -219,7 +219,7 @@ class MembershipAndReadsTest {
   void item_35_one_that_has_lost_its_directory_commits_nothing_until_it_has_caught_up() {
     OneCore one = OneCore.ofThree().leadAndCommit(B);
     one.propose("x").sync();
-    Member reborn = new Member(B, 9);
+    MemberIncarnation reborn = new MemberIncarnation(B, 9);
 
     one.receive(reborn, new Message.AppendReply(1, 0, true, 2, 0));
     assertThat(one.core.commitIndex()).isEqualTo(1);
@@ -291,7 +291,7 @@ class MembershipAndReadsTest {
   @Test
   void item_21_a_configuration_goes_back_with_the_log() {
     OneCore one = OneCore.ofThree();
-    Entry change = Entry.of(Proposal.configuration(WITH_D), 1, 0);
+    RaftEntry change = RaftEntry.of(Proposal.configuration(WITH_D), 1, 0);
     one.receive(B, new Append(1, 0, 0, 0, 1, List.of(entry(1, "x"), change)));
     assertThat(one.core.log().configuration()).isEqualTo(WITH_D);
 
@@ -304,7 +304,7 @@ class MembershipAndReadsTest {
 
   @Test
   void item_21_a_configuration_is_found_in_the_log_after_a_restart() {
-    Entry change = Entry.of(Proposal.configuration(WITH_D), 1, 0);
+    RaftEntry change = RaftEntry.of(Proposal.configuration(WITH_D), 1, 0);
 
     OneCore one = new OneCore(recovered(1, null, THREE, entry(1, "x"), change));
 
@@ -314,7 +314,7 @@ class MembershipAndReadsTest {
 
   @Test
   void item_22_a_snapshot_carries_the_configuration_as_of_its_index_with_its_own_index() {
-    Entry change = Entry.of(Proposal.configuration(WITH_D), 1, 0);
+    RaftEntry change = RaftEntry.of(Proposal.configuration(WITH_D), 1, 0);
     OneCore one =
         new OneCore(
             recovered(1, null, THREE, entry(1, "x"), change, entry(1, "y"), entry(1, "z")));

@@ -53,7 +53,7 @@ class MutantTest {
           new KnownBug(
               "entries leave the heap before they are durable",
               1,
-              "NodeState",
+              "RaftCoreState",
               "Math.min(commitIndex, out.storedIndex()) + 1",
               "commitIndex + 1",
               "a_committed_entry_stays_in_the_heap_until_it_is_durable"),
@@ -203,7 +203,7 @@ class MutantTest {
           new KnownBug(
               "the leader counts itself before its disk",
               16,
-              "Replication",
+              "LogReplicator",
               "      return state.out.storedIndex();",
               "      return state.log.lastIndex();",
               "item_16_the_leader_sends_before_its_own_disk_and_counts_itself_after_it"),
@@ -281,7 +281,7 @@ class MutantTest {
           new KnownBug(
               "a snapshot keeps a log that conflicts with it",
               25,
-              "NodeState",
+              "RaftCoreState",
               "    if (log.termAt(mark.index()) == mark.term()) {",
               "    if (log.termAt(mark.index()) >= 0) {",
               "item_25_a_snapshot_keeps_a_log_that_goes_on_from_it_and_replaces_one_that_does"),
@@ -302,7 +302,7 @@ class MutantTest {
           new KnownBug(
               "a lost chunk is never sent again",
               26,
-              "Replication",
+              "LogReplicator",
               "        repeatChunk(peer);\n",
               "",
               "item_26_a_chunk_without_an_answer_is_sent_again"),
@@ -358,7 +358,7 @@ class MutantTest {
           new KnownBug(
               "a node that has lost its directory commits",
               35,
-              "Replication",
+              "LogReplicator",
               "return peer != null && Electorate.counts(birth, peer.birth) ? peer : null;",
               "return peer;",
               "item_35_a_first_voter_that_comes_late_counts_once_it_has_caught_up"),
@@ -372,7 +372,7 @@ class MutantTest {
           new KnownBug(
               "a leader counts itself in any birth",
               35,
-              "Member",
+              "MemberIncarnation",
               "id.equals(node) && Electorate.counts(noted, birth)",
               "id.equals(node)",
               "item_35_a_first_voter_that_does_not_count_leads_without_counting_itself"),

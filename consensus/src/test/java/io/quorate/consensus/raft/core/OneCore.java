@@ -38,7 +38,7 @@ final class OneCore {
   OneCore(NodeId self, RaftCore.Recovered recovered, long seed) {
     core =
         new RaftCore(
-            new Member(self, BIRTH), OPTIONS, new SplittableRandom(seed), recovered, 1, nowNanos);
+            new MemberIncarnation(self, BIRTH), OPTIONS, new SplittableRandom(seed), recovered, 1, nowNanos);
   }
 
   static OneCore ofThree() {
@@ -53,19 +53,19 @@ final class OneCore {
   }
 
   static RaftCore.Recovered recovered(
-      long term, NodeId vote, Electorate configuration, Entry... entries) {
+      long term, NodeId vote, Electorate configuration, RaftEntry... entries) {
     return new RaftCore.Recovered(
         term, vote, log(SnapshotMark.initial(inBirth(configuration)), entries), null);
   }
 
-  static LogView log(SnapshotMark base, Entry... entries) {
+  static LogView log(SnapshotMark base, RaftEntry... entries) {
     LogView log = new LogView(base);
     List.of(entries).forEach(log::append);
     return log;
   }
 
-  static Entry entry(long term, String command) {
-    return Entry.of(Proposal.command(command.getBytes()), term, 0);
+  static RaftEntry entry(long term, String command) {
+    return RaftEntry.of(Proposal.command(command.getBytes()), term, 0);
   }
 
   /** Steps, and keeps the effects of this step alone. */
@@ -84,10 +84,10 @@ final class OneCore {
   }
 
   OneCore receive(NodeId from, Message message) {
-    return receive(new Member(from, BIRTH), message);
+    return receive(new MemberIncarnation(from, BIRTH), message);
   }
 
-  OneCore receive(Member from, Message message) {
+  OneCore receive(MemberIncarnation from, Message message) {
     return step(new Input.Receive(from, message, nowNanos));
   }
 

@@ -35,8 +35,8 @@ class ReplicationTest {
   void item_10_a_leader_begins_its_term_with_a_no_op() {
     OneCore one = OneCore.ofThree().lead(B);
 
-    Entry first = one.core.log().entries(1, 2, 0).get(0);
-    assertThat(first.kind).isEqualTo(Entry.NOOP);
+    RaftEntry first = one.core.log().entries(1, 2, 0).get(0);
+    assertThat(first.kind).isEqualTo(RaftEntry.NOOP);
     assertThat(first.term).isEqualTo(one.core.term());
   }
 
@@ -61,7 +61,7 @@ class ReplicationTest {
   void the_data_of_a_single_node_is_not_deleted_by_a_group_of_added_nodes() {
     Electorate alone = Electorate.of(List.of(A));
     Append other = new Append(7, 0, 0, 0, 1, List.of(entry(7, "other")));
-    OneCore empty = new OneCore(recovered(1, null, alone, Entry.of(Proposal.noop(), 1, 0)));
+    OneCore empty = new OneCore(recovered(1, null, alone, RaftEntry.of(Proposal.noop(), 1, 0)));
     OneCore full = new OneCore(recovered(1, null, alone, entry(1, "value")));
 
     empty.receive(B, other);
@@ -74,7 +74,7 @@ class ReplicationTest {
   @Test
   void item_12_an_old_append_does_not_shorten_a_log_that_agrees_with_it() {
     OneCore one = OneCore.ofThree();
-    Entry x = entry(1, "x");
+    RaftEntry x = entry(1, "x");
     one.receive(B, new Append(1, 0, 0, 0, 1, List.of(x, entry(1, "y"), entry(1, "z"))));
 
     one.receive(B, new Append(1, 0, 0, 0, 1, List.of(x)));

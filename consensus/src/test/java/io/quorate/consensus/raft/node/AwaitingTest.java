@@ -2,8 +2,8 @@ package io.quorate.consensus.raft.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.quorate.consensus.raft.apply.Completion;
-import io.quorate.consensus.raft.core.Entry;
+import io.quorate.consensus.raft.apply.ProposalCallback;
+import io.quorate.consensus.raft.core.RaftEntry;
 import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 class AwaitingTest {
   private final Awaiting<Long> awaiting = new Awaiting<>();
 
-  private static final class Told implements Completion<Long> {
+  private static final class Told implements ProposalCallback<Long> {
     final List<OperationException> failures = new ArrayList<>();
 
     @Override
@@ -72,10 +72,10 @@ class AwaitingTest {
     assertThat(mine).allMatch(told -> told.failures.size() == 1);
   }
 
-  private static List<Entry> entries(long term, int count) {
-    List<Entry> entries = new ArrayList<>();
+  private static List<RaftEntry> entries(long term, int count) {
+    List<RaftEntry> entries = new ArrayList<>();
     for (int i = 0; i < count; i++) {
-      entries.add(Entry.of(Proposal.noop(), term, 0));
+      entries.add(RaftEntry.of(Proposal.noop(), term, 0));
     }
     return entries;
   }

@@ -12,7 +12,7 @@ import io.quorate.consensus.raft.StateMachine;
 import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
@@ -77,7 +77,8 @@ class OlderVotersTest {
       long beganNanos = sim.nowNanos();
       Throwable thrown =
           sim.await(
-              nodes.get(0).submit("x").handle((result, failure) -> Failures.cause(failure)), LIMIT);
+              nodes.get(0).submit("x").handle((result, failure) -> FailureInspector.cause(failure)),
+              LIMIT);
 
       assertThat(thrown).isInstanceOf(CommandFailedException.class);
       assertThat(Duration.ofNanos(sim.nowNanos() - beganNanos)).isLessThan(Duration.ofMillis(100));

@@ -40,12 +40,13 @@ class OutcomeTallyTest {
   void the_messages_have_fixed_bytes() {
     HexFormat hex = HexFormat.of();
     Checksum checksum = new Checksum(9, 2, 3, 4);
-    assertThat(hex.formatHex(OutcomeService.compare(7, checksum)))
+    assertThat(hex.formatHex(OutcomeRequestClient.compare(7, checksum)))
         .isEqualTo("010b" + "0000000000000007" + "090203" + "0000000000000004");
-    assertThat(hex.formatHex(new OutcomeService.Answer(checksum, 5, true).encode()))
+    assertThat(hex.formatHex(new OutcomeRequestClient.Answer(checksum, 5, true).encode()))
         .isEqualTo("090203" + "0000000000000004" + "0000000000000005" + "01");
-    assertThat(hex.formatHex(OutcomeService.snapshot(7, 9))).isEqualTo("010c000000000000000709");
-    assertThat(hex.formatHex(OutcomeService.encode(new SnapshotId(9, 2, 3, 4))))
+    assertThat(hex.formatHex(OutcomeRequestClient.snapshot(7, 9)))
+        .isEqualTo("010c000000000000000709");
+    assertThat(hex.formatHex(OutcomeRequestClient.encode(new SnapshotId(9, 2, 3, 4))))
         .isEqualTo("09020300000004");
   }
 }

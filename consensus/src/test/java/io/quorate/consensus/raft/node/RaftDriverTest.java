@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.consensus.raft.Applied;
 import io.quorate.consensus.raft.Frozen;
 import io.quorate.consensus.raft.StateMachine;
-import io.quorate.consensus.raft.apply.Completion;
-import io.quorate.consensus.raft.apply.Group;
+import io.quorate.consensus.raft.apply.LocalGroupConfig;
+import io.quorate.consensus.raft.apply.ProposalCallback;
 import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.consensus.raft.core.Proposal;
@@ -48,9 +48,9 @@ class RaftDriverTest {
       NodeId self = NodeId.of("a");
       Environment environment = simulation.environment(self);
       RaftDriver<Long, Long> driver =
-          NodeHost.open(environment, Optional.empty())
+          RaftGroupHost.open(environment, Optional.empty())
               .start(
-                  new Group<>(
+                  new LocalGroupConfig<>(
                       "group",
                       ClientService.idOf("group"),
                       Electorate.of(List.of(self)),
@@ -61,8 +61,8 @@ class RaftDriverTest {
       simulation.runUntil(driver.state()::leads, LIMIT);
       Proposal emptyConfiguration = new Proposal(2, 0, 0, 0, new byte[0]);
       List<OperationException> failures = new ArrayList<>();
-      Completion<Long> completion =
-          new Completion<>() {
+      ProposalCallback<Long> completion =
+          new ProposalCallback<>() {
             @Override
             public void applied(long index, Long result) {
               throw new AssertionError("applied at " + index);

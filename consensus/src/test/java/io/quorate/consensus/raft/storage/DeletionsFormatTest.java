@@ -13,13 +13,13 @@ class DeletionsFormatTest {
   void the_bytes_of_version_1_never_change() {
     Storage storage = Storage.inMemory();
 
-    new Deletions(storage).add("g", 5);
+    new GroupDeletionMarkers(storage).add("g", 5);
 
     try (StorageFile file = storage.openToRead("raft-premises/deleted-g")) {
       byte[] bytes = new byte[(int) file.size()];
       file.read(0, ByteBuffer.wrap(bytes));
       assertThat(HexFormat.of().formatHex(bytes)).isEqualTo("01" + "00000005" + "48920d85");
     }
-    assertThat(new Deletions(storage).birth("g", 1)).isEqualTo(5L << 32 | 1);
+    assertThat(new GroupDeletionMarkers(storage).birth("g", 1)).isEqualTo(5L << 32 | 1);
   }
 }

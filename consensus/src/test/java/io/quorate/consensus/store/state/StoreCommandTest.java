@@ -9,9 +9,9 @@ import org.junit.jupiter.api.Test;
 class StoreCommandTest {
   @Test
   void large_values_fill_their_array_exactly_so_that_they_are_copied_once() {
-    Change put = new Change(new byte[16], new byte[100_000], 0);
-    Change expiring = new Change(new byte[200], new byte[20_000], 5_000);
-    Change delete = new Change(new byte[1], null, 0);
+    StoreMutation put = new StoreMutation(new byte[16], new byte[100_000], 0);
+    StoreMutation expiring = new StoreMutation(new byte[200], new byte[20_000], 5_000);
+    StoreMutation delete = new StoreMutation(new byte[1], null, 0);
 
     for (StoreCommand command :
         List.of(

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.management.ThreadMXBean;
 import io.quorate.consensus.raft.Applied;
-import io.quorate.consensus.replica.Replica;
+import io.quorate.consensus.replica.InternalReplica;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.MalformedException;
 import java.lang.management.ManagementFactory;
@@ -30,11 +30,11 @@ public class StoreMachineTest {
 
   /** A group that only provides the machine's share of the heap. */
   @SuppressWarnings("unchecked")
-  public static Replica<StoreCommand, StoreResult> replica() {
-    return (Replica<StoreCommand, StoreResult>)
+  public static InternalReplica<StoreCommand, StoreResult> replica() {
+    return (InternalReplica<StoreCommand, StoreResult>)
         Proxy.newProxyInstance(
             StoreMachineTest.class.getClassLoader(),
-            new Class<?>[] {Replica.class},
+            new Class<?>[] {InternalReplica.class},
             (proxy, method, arguments) ->
                 switch (method.getName()) {
                   case "fitting" -> arguments[0];
@@ -60,7 +60,7 @@ public class StoreMachineTest {
   void a_value_that_was_deleted_or_replaced_for_ever_leaves_no_deadline() {
     put(0, "deleted", 1_000);
     put(0, "replaced", 1_000);
-    change(10, new Change(bytes("deleted"), null, 0));
+    change(10, new StoreMutation(bytes("deleted"), null, 0));
     put(10, "replaced", 0);
 
     assertThat(machine.nextDeadlineMillis()).isEmpty();
@@ -69,17 +69,17 @@ public class StoreMachineTest {
   @Test
   void random_commands_give_the_results_of_a_map() {
     Random random = new Random(1);
-    Map<String, Record> model = new HashMap<>();
+    Map<String, StoreRecord> model = new HashMap<>();
     for (int step = 0; step < 3_000; step++) {
-      Condition condition =
-          new Condition(bytes("k" + random.nextInt(20)), Condition.Kind.PRESENT, 0);
+      KeyCondition condition =
+          new KeyCondition(bytes("k" + random.nextInt(20)), KeyCondition.Kind.PRESENT, 0);
       StoreCommand command = new StoreCommand(List.of(condition), changes(random), changes(random));
       boolean held = model.containsKey(text(condition.key()));
       int effective = 0;
       index++;
-      for (Change change : held ? command.changes() : command.otherwise()) {
+      for (StoreMutation change : held ? command.changes() : command.otherwise()) {
         if (change.value() != null) {
-          model.put(text(change.key()), new Record(change.value(), index, change.ttlMillis()));
+          model.put(text(change.key()), new StoreRecord(change.value(), index, change.ttlMillis()));
           effective++;
         } else if (model.remove(text(change.key())) != null) {
           effective++;
@@ -91,16 +91,21 @@ public class StoreMachineTest {
       assertThat(result).isEqualTo(new StoreResult(held, index, effective));
       assertThat(machine.nextDeadlineMillis())
           .isEqualTo(
-              model.values().stream().mapToLong(Record::expiryMillis).filter(at -> at > 0).min());
-      Record found = machine.records().get(condition.key());
+              model.values().stream()
+                  .mapToLong(StoreRecord::expiryMillis)
+                  .filter(at -> at > 0)
+                  .min());
+      StoreRecord found = machine.records().get(condition.key());
       assertThat(describe(found)).isEqualTo(describe(model.get(text(condition.key()))));
     }
   }
 
   @Test
   void a_command_that_is_cut_short_changes_nothing() {
-    List<Change> changes =
-        List.of(new Change(bytes("a"), bytes("1"), 0), new Change(bytes("b"), bytes("2"), 300));
+    List<StoreMutation> changes =
+        List.of(
+            new StoreMutation(bytes("a"), bytes("1"), 0),
+            new StoreMutation(bytes("b"), bytes("2"), 300));
     byte[] command = StoreCommand.CODEC.encode(new StoreCommand(List.of(), changes, changes));
 
     for (int length = 0; length < command.length; length++) {
@@ -118,7 +123,9 @@ public class StoreMachineTest {
     byte[] command =
         StoreCommand.CODEC.encode(
             new StoreCommand(
-                List.of(), List.of(new Change(bytes("k"), new byte[valueBytes], 0)), List.of()));
+                List.of(),
+                List.of(new StoreMutation(bytes("k"), new byte[valueBytes], 0)),
+                List.of()));
     ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
     long before = 0;
     // The first half fills the buffer of recent changes.
@@ -132,20 +139,22 @@ public class StoreMachineTest {
   }
 
   /** Puts and deletions; some values are too large to be stored encoded. */
-  private static List<Change> changes(Random random) {
-    List<Change> changes = new ArrayList<>();
+  private static List<StoreMutation> changes(Random random) {
+    List<StoreMutation> changes = new ArrayList<>();
     for (int count = random.nextInt(3); count > 0; count--) {
       byte[] key = bytes("k" + random.nextInt(20));
       byte[] value = new byte[random.nextInt(random.nextBoolean() ? 10 : 6_000)];
       random.nextBytes(value);
       long ttlMillis = random.nextInt(4) == 0 ? 1 + random.nextInt(1_000) : 0;
       changes.add(
-          random.nextInt(3) == 0 ? new Change(key, null, 0) : new Change(key, value, ttlMillis));
+          random.nextInt(3) == 0
+              ? new StoreMutation(key, null, 0)
+              : new StoreMutation(key, value, ttlMillis));
     }
     return changes;
   }
 
-  private static List<Long> describe(Record record) {
+  private static List<Long> describe(StoreRecord record) {
     return record == null
         ? List.of()
         : List.of((long) Arrays.hashCode(record.value()), record.version(), record.expiryMillis());
@@ -156,10 +165,10 @@ public class StoreMachineTest {
   }
 
   private void put(long timeMillis, String key, long ttlMillis) {
-    change(timeMillis, new Change(bytes(key), bytes("v"), ttlMillis));
+    change(timeMillis, new StoreMutation(bytes(key), bytes("v"), ttlMillis));
   }
 
-  private void change(long timeMillis, Change change) {
+  private void change(long timeMillis, StoreMutation change) {
     machine.apply(
         new Applied(++index, 1, timeMillis),
         new StoreCommand(List.of(), List.of(change), List.of()));

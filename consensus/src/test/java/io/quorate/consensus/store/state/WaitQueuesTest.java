@@ -15,7 +15,7 @@ class WaitQueuesTest {
   private static final KeyFilter PERMITS = new KeyFilter(bytes("permit/"), false);
 
   private final WaitQueues lines = new WaitQueues();
-  private final Records records = new HeapRecords(Optional.empty());
+  private final RecordTable records = new HeapRecordTable(Optional.empty());
   private final List<String> told = new ArrayList<>();
   private final Set<Long> gone = new HashSet<>();
 
@@ -125,7 +125,7 @@ class WaitQueuesTest {
   private void join(
       KeyFilter resource, int capacity, int size, long id, long waitedNanos, boolean patient) {
     lines.join(
-        new Turn(resource, capacity, size, id, waitedNanos, patient),
+        new TurnRequest(resource, capacity, size, id, waitedNanos, patient),
         new WaitQueues.Caller() {
           @Override
           public boolean isGone() {
@@ -133,7 +133,7 @@ class WaitQueuesTest {
           }
 
           @Override
-          public void answer(Turn.Answer answer) {
+          public void answer(TurnRequest.Answer answer) {
             told.add(id + " " + answer);
           }
         },
@@ -143,7 +143,7 @@ class WaitQueuesTest {
   }
 
   private void write(String key) {
-    records.put(bytes(key), new Record(new byte[0], 1, 0));
+    records.put(bytes(key), new StoreRecord(new byte[0], 1, 0));
     lines.changed(bytes(key), true);
     lines.settle(records, nowNanos);
   }

@@ -38,7 +38,7 @@ import tools.jackson.databind.module.SimpleModule;
  */
 public final class JsonCodec<T> implements Codec<T> {
   private final String typeName;
-  private final BeanFields beans = new BeanFields();
+  private final BeanFieldRecorder beans = new BeanFieldRecorder();
   private final AtomicBoolean warned = new AtomicBoolean();
   private final JsonMapper mapper;
   private final ObjectReader reader;
@@ -48,7 +48,7 @@ public final class JsonCodec<T> implements Codec<T> {
     JsonMapper.Builder builder = builder();
     settings.accept(builder);
     builder.addModule(new SimpleModule("quorate-bean-fields").setSerializerModifier(beans));
-    this.mapper = builder.addHandler(new UnknownFields.Collector()).build();
+    this.mapper = builder.addHandler(new UnknownFieldCheck.Collector()).build();
     JavaType resolved = mapper.constructType(type);
     this.typeName = type.getTypeName();
     this.reader = mapper.readerFor(resolved);
@@ -92,7 +92,7 @@ public final class JsonCodec<T> implements Codec<T> {
             .maxNumberLength(Integer.MAX_VALUE)
             .build();
     return JsonMapper.builder(JsonFactory.builder().streamReadConstraints(lengths).build())
-        .addModule(SortedSets.module())
+        .addModule(SortingSetSerializer.module())
         .enable(MapperFeature.SORT_PROPERTIES_ALPHABETICALLY)
         .disable(MapperFeature.SORT_CREATOR_PROPERTIES_FIRST)
         .enable(SerializationFeature.ORDER_MAP_ENTRIES_BY_KEYS)
@@ -156,7 +156,7 @@ public final class JsonCodec<T> implements Codec<T> {
           e);
     }
     Optional<String> difference =
-        new RoundTrip(beans, mapper).difference(value, copy, reader::getValueType);
+        new JsonRoundTripCheck(beans, mapper).difference(value, copy, reader::getValueType);
     if (difference.isPresent()) {
       throw new IllegalArgumentException("cannot write as JSON: " + typeName + difference.get());
     }
@@ -167,8 +167,8 @@ public final class JsonCodec<T> implements Codec<T> {
     T value;
     try {
       byte[] json = in.bytes(in.remaining());
-      UnknownFields unknown = new UnknownFields(reader.getValueType().getRawClass());
-      value = reader.withAttribute(UnknownFields.class, unknown).readValue(json);
+      UnknownFieldCheck unknown = new UnknownFieldCheck(reader.getValueType().getRawClass());
+      value = reader.withAttribute(UnknownFieldCheck.class, unknown).readValue(json);
       unknown.check(mapper, json, warned);
     } catch (JacksonException e) {
       MalformedException malformed =

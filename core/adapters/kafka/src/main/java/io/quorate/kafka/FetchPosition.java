@@ -13,7 +13,7 @@ final class FetchPosition {
   private static final int NEAR = 100;
 
   /** Messages to fetch again, by offset; all before {@link #next}. */
-  private final TreeMap<Long, Shelf.Item> absent = new TreeMap<>();
+  private final TreeMap<Long, UnsettledMessageBuffer.Item> absent = new TreeMap<>();
 
   /** The offset of the next new message; -1 before the first. */
   private long next = -1;
@@ -33,7 +33,7 @@ final class FetchPosition {
   }
 
   /** The content of {@code item} has to be fetched again. */
-  void addAbsent(Shelf.Item item) {
+  void addAbsent(UnsettledMessageBuffer.Item item) {
     absent.put(item.offset, item);
   }
 
@@ -55,23 +55,23 @@ final class FetchPosition {
    * Records that the consumer has returned a known message. Returns the item that waits for that
    * message, or null.
    */
-  Shelf.Item reread(long offset) {
+  UnsettledMessageBuffer.Item reread(long offset) {
     position = offset + 1;
     return absent.get(offset);
   }
 
-  void removeAbsent(Shelf.Item item) {
+  void removeAbsent(UnsettledMessageBuffer.Item item) {
     absent.remove(item.offset);
   }
 
   /** Removes the items between the last message and {@code offset}: Kafka has compacted them. */
-  List<Shelf.Item> takeCompacted(long offset) {
+  List<UnsettledMessageBuffer.Item> takeCompacted(long offset) {
     return position < offset ? take(position, offset) : List.of();
   }
 
-  private List<Shelf.Item> take(long from, long to) {
-    SortedMap<Long, Shelf.Item> range = absent.subMap(from, to);
-    List<Shelf.Item> items = List.copyOf(range.values());
+  private List<UnsettledMessageBuffer.Item> take(long from, long to) {
+    SortedMap<Long, UnsettledMessageBuffer.Item> range = absent.subMap(from, to);
+    List<UnsettledMessageBuffer.Item> items = List.copyOf(range.values());
     range.clear();
     return items;
   }
@@ -93,7 +93,7 @@ final class FetchPosition {
   }
 
   /** Kafka's first message is at {@code to}; returns the items that it no longer has. */
-  List<Shelf.Item> jump(long to) {
+  List<UnsettledMessageBuffer.Item> jump(long to) {
     position = to;
     next = Math.max(next, to);
     return take(0, to);

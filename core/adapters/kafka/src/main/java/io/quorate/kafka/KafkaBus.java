@@ -3,11 +3,11 @@ package io.quorate.kafka;
 import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Claim;
 import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.Repetition;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.ReplyFuture;
+import io.quorate.core.callback.ResourceClaim;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.pubsub.Delivery;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
@@ -81,19 +81,19 @@ public final class KafkaBus implements MessageBus {
   private final Environment environment;
   private final KafkaClients clients;
   private final KafkaBusOptions options;
-  private final Topics topics;
-  private final Groups groups;
-  private final Outbox outbox;
-  private final Requests requests;
+  private final KafkaTopicCatalog topics;
+  private final ConsumerGroupAdmin groups;
+  private final ProducerOutbox outbox;
+  private final KafkaRequestClient requests;
   private final Executor admin;
   private final Registration registration;
-  private final Set<Reader> readers = ConcurrentHashMap.newKeySet();
-  private final Completions completions;
+  private final Set<KafkaSubscription> readers = ConcurrentHashMap.newKeySet();
+  private final FutureCompletionQueue completions;
 
   /** Numbers of the threads of subscriptions. */
-  private final Numbers threads = new Numbers();
+  private final ExecutorNumberPool threads = new ExecutorNumberPool();
 
-  private final BusNames names;
+  private final BusNameAllocator names;
 
   /** Begins the names of this bus's executors; no other open bus of the environment has it. */
   private final String name;
@@ -109,15 +109,16 @@ public final class KafkaBus implements MessageBus {
     this.environment = environment;
     this.clients = Objects.requireNonNull(clients, "clients");
     this.options = Objects.requireNonNull(options, "options");
-    this.names = BusNames.of(environment);
+    this.names = BusNameAllocator.of(environment);
     this.name = names.take(options.name());
     this.admin = executor("admin");
-    this.completions = new Completions(environment.callbackExecutor(), executor("answers"));
-    this.topics = new Topics(clients, options, this::nowNanos);
-    this.groups = new Groups(clients, topics);
-    this.outbox = new Outbox(this, options.maxPending());
+    this.completions =
+        new FutureCompletionQueue(environment.callbackExecutor(), executor("answers"));
+    this.topics = new KafkaTopicCatalog(clients, options, this::nowNanos);
+    this.groups = new ConsumerGroupAdmin(clients, topics);
+    this.outbox = new ProducerOutbox(this, options.maxPending());
     this.requests =
-        new Requests(
+        new KafkaRequestClient(
             this,
             environment.eventLoop(thread("requests")),
             String.format(Locale.ROOT, "%016x", environment.random(thread("requests")).nextLong()));
@@ -175,19 +176,19 @@ public final class KafkaBus implements MessageBus {
     return options;
   }
 
-  Topics topics() {
+  KafkaTopicCatalog topics() {
     return topics;
   }
 
-  Groups groups() {
+  ConsumerGroupAdmin groups() {
     return groups;
   }
 
-  Outbox outbox() {
+  ProducerOutbox outbox() {
     return outbox;
   }
 
-  Requests requests() {
+  KafkaRequestClient requests() {
     return requests;
   }
 
@@ -216,7 +217,7 @@ public final class KafkaBus implements MessageBus {
     completions.complete(future, value, failure);
   }
 
-  Completions completions() {
+  FutureCompletionQueue completions() {
     return completions;
   }
 
@@ -241,7 +242,7 @@ public final class KafkaBus implements MessageBus {
               complete(future, task.call(), null);
             } catch (Throwable e) {
               // An Error, too: another version of the client may lack a class.
-              complete(future, null, Failures.of("Kafka has failed", e));
+              complete(future, null, KafkaExceptionMapper.of("Kafka has failed", e));
             }
           });
     } catch (RejectedExecutionException e) {
@@ -257,7 +258,7 @@ public final class KafkaBus implements MessageBus {
    * @throws IllegalArgumentException if the delivery comes from another kind of bus
    */
   public static ConsumerRecord<byte[], byte[]> record(Delivery delivery) {
-    if (delivery instanceof Handed handed) {
+    if (delivery instanceof KafkaDelivery handed) {
       return handed.record();
     }
     throw new IllegalArgumentException("delivery must come from a KafkaBus, was " + delivery);
@@ -290,7 +291,8 @@ public final class KafkaBus implements MessageBus {
     Objects.requireNonNull(wish, "options");
     Objects.requireNonNull(subscriber, "subscriber");
     CompletableFuture<Subscription> opened = open(pattern, wish, subscriber);
-    return Claim.of(Claim.withOwnReceiver(environment), opened, Subscription::close);
+    return ResourceClaim.of(
+        ResourceClaim.withOwnReceiver(environment), opened, Subscription::close);
   }
 
   /** Subscribes; the future completes on a thread of the bus. */
@@ -300,8 +302,8 @@ public final class KafkaBus implements MessageBus {
       return CompletableFuture.failedFuture(new RefusedException("bus is closed"));
     }
     int number = threads.take();
-    Reader reader =
-        new Reader(
+    KafkaSubscription reader =
+        new KafkaSubscription(
             this, TopicPattern.of(pattern), wish, subscriber, executor("subscriber-" + number));
     readers.add(reader);
     reader.over.thenRun(() -> forget(reader, number));
@@ -317,7 +319,7 @@ public final class KafkaBus implements MessageBus {
     return reader.ready.thenApply(ready -> reader);
   }
 
-  private void forget(Reader reader, int number) {
+  private void forget(KafkaSubscription reader, int number) {
     if (readers.remove(reader)) {
       threads.release(number);
     }
@@ -326,10 +328,10 @@ public final class KafkaBus implements MessageBus {
   @Override
   public CompletableFuture<Void> ready() {
     Scope scope = new Scope(environment.eventLoop(thread("requests")), environment.clock(), "bus");
-    Repetition whileOpen =
-        Repetition.pausing(READY_PAUSE_NANOS, READY_PAUSE_NANOS)
+    StepRetryRule whileOpen =
+        StepRetryRule.pausing(READY_PAUSE_NANOS, READY_PAUSE_NANOS)
             .after(failure -> phase == Phase.OPEN);
-    return Reply.of(
+    return ReplyFuture.of(
         environment,
         scope.repeat(
             () -> onAdmin(() -> topics.askAll(NO_TOPIC)).thenAccept(found -> {}), whileOpen));
@@ -383,7 +385,7 @@ public final class KafkaBus implements MessageBus {
     closeByNanos = nowNanos() + options.timeout().toNanos();
     phase = Phase.ENDING_SUBSCRIPTIONS;
     requests.close();
-    List<Reader> all = List.copyOf(readers);
+    List<KafkaSubscription> all = List.copyOf(readers);
     all.forEach(reader -> reader.end("bus was closed", options.timeout()));
     CompletableFuture.allOf(
             all.stream().map(reader -> reader.over).toArray(CompletableFuture[]::new))
@@ -407,7 +409,7 @@ public final class KafkaBus implements MessageBus {
 
   @Override
   public CompletableFuture<Void> ended() {
-    return Reply.ofEnd(environment, ending);
+    return ReplyFuture.ofEnd(environment, ending);
   }
 
   @Override
@@ -421,7 +423,7 @@ public final class KafkaBus implements MessageBus {
     CompletableFuture<Void> over = beginClose();
     registration.close();
     boolean mayWait =
-        !environment.inEventLoop() && readers.stream().noneMatch(Reader::isCalledHere);
+        !environment.inEventLoop() && readers.stream().noneMatch(KafkaSubscription::isCalledHere);
     if (mayWait) {
       try {
         over.get(2 * options.timeout().toNanos(), TimeUnit.NANOSECONDS);

@@ -16,7 +16,7 @@ final class ReadyQueue {
   private long bytes;
 
   private static int sizeOf(Object each) {
-    return each instanceof Shelf.Item item ? item.bytes : 0;
+    return each instanceof UnsettledMessageBuffer.Item item ? item.bytes : 0;
   }
 
   void addLast(Object next) {
@@ -24,7 +24,7 @@ final class ReadyQueue {
     bytes += sizeOf(next);
   }
 
-  void addFirst(Shelf.Item next) {
+  void addFirst(UnsettledMessageBuffer.Item next) {
     queue.addFirst(next);
     bytes += sizeOf(next);
   }
@@ -40,18 +40,18 @@ final class ReadyQueue {
     return next;
   }
 
-  void forEachItem(Consumer<Shelf.Item> each) {
+  void forEachItem(Consumer<UnsettledMessageBuffer.Item> each) {
     for (Object next : queue) {
-      if (next instanceof Shelf.Item item) {
+      if (next instanceof UnsettledMessageBuffer.Item item) {
         each.accept(item);
       }
     }
   }
 
-  void removeItems(Predicate<Shelf.Item> which) {
+  void removeItems(Predicate<UnsettledMessageBuffer.Item> which) {
     queue.removeIf(
         each -> {
-          boolean goes = each instanceof Shelf.Item item && which.test(item);
+          boolean goes = each instanceof UnsettledMessageBuffer.Item item && which.test(item);
           if (goes) {
             bytes -= sizeOf(each);
           }

@@ -29,7 +29,7 @@ public final class TracedBus implements MessageBus {
   private final MessageBus bus;
   private final String system;
   private final Tracer tracer;
-  private final Propagation propagation;
+  private final GuardedPropagator propagation;
 
   /** Traces all calls through this object. */
   public TracedBus(MessageBus bus, OpenTelemetry openTelemetry) {
@@ -45,7 +45,7 @@ public final class TracedBus implements MessageBus {
     this.bus = Objects.requireNonNull(bus, "bus");
     this.system = Objects.requireNonNull(system, "system");
     this.tracer = openTelemetry.getTracer(TracedBus.class.getPackageName());
-    this.propagation = new Propagation(openTelemetry.getPropagators().getTextMapPropagator());
+    this.propagation = new GuardedPropagator(openTelemetry.getPropagators().getTextMapPropagator());
   }
 
   @Override
@@ -80,13 +80,13 @@ public final class TracedBus implements MessageBus {
 
   @Override
   public CompletableFuture<Receipt> publish(String topic, Message message) {
-    return Spans.around(
+    return AsyncSpanRecorder.around(
         span("publish", topic, SpanKind.PRODUCER), () -> bus.publish(topic, traced(message)));
   }
 
   @Override
   public CompletableFuture<Message> request(String topic, Message message, Duration deadline) {
-    return Spans.around(
+    return AsyncSpanRecorder.around(
         span("request", topic, SpanKind.CLIENT),
         () -> bus.request(topic, traced(message), deadline));
   }

@@ -50,13 +50,13 @@ record TracedDelivery(Delivery delivery, Span span) implements Delivery {
 
   @Override
   public CompletableFuture<Void> nack(Duration delay) {
-    Spans.markFailed(span, "nacked", "");
+    AsyncSpanRecorder.markFailed(span, "nacked", "");
     return delivery.nack(delay);
   }
 
   @Override
   public CompletableFuture<Void> reject(String reason) {
-    Spans.markFailed(span, "rejected", reason);
+    AsyncSpanRecorder.markFailed(span, "rejected", reason);
     return delivery.reject(reason);
   }
 

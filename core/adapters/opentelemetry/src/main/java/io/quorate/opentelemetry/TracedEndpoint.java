@@ -21,10 +21,10 @@ public final class TracedEndpoint implements Endpoint {
   private final Endpoint endpoint;
   private final String service;
   private final Tracer tracer;
-  private final Propagation propagation;
+  private final GuardedPropagator propagation;
 
   private TracedEndpoint(
-      Endpoint endpoint, String service, Tracer tracer, Propagation propagation) {
+      Endpoint endpoint, String service, Tracer tracer, GuardedPropagator propagation) {
     this.endpoint = endpoint;
     this.service = service;
     this.tracer = tracer;
@@ -39,8 +39,8 @@ public final class TracedEndpoint implements Endpoint {
       Handler handler,
       OpenTelemetry openTelemetry) {
     Tracer tracer = openTelemetry.getTracer(TracedEndpoint.class.getPackageName());
-    Propagation propagation =
-        new Propagation(openTelemetry.getPropagators().getTextMapPropagator());
+    GuardedPropagator propagation =
+        new GuardedPropagator(openTelemetry.getPropagators().getTextMapPropagator());
     Handler traced = new TracedHandler(handler, loop, service, tracer, propagation);
     return new TracedEndpoint(transport.open(service, loop, traced), service, tracer, propagation);
   }
@@ -52,7 +52,7 @@ public final class TracedEndpoint implements Endpoint {
 
   @Override
   public CompletableFuture<byte[]> request(NodeId to, byte[] payload, Duration timeout) {
-    return Spans.around(
+    return AsyncSpanRecorder.around(
         tracer
             .spanBuilder("request " + service)
             .setSpanKind(SpanKind.CLIENT)
@@ -74,7 +74,7 @@ public final class TracedEndpoint implements Endpoint {
 
   @Override
   public int maxPayloadBytes() {
-    return endpoint.maxPayloadBytes() - Envelope.HEADER_BYTES;
+    return endpoint.maxPayloadBytes() - TraceEnvelope.HEADER_BYTES;
   }
 
   @Override
@@ -103,6 +103,6 @@ public final class TracedEndpoint implements Endpoint {
   }
 
   private byte[] sealed(byte[] payload) {
-    return Envelope.seal(propagation.inject(Map.of()), payload, endpoint.maxPayloadBytes());
+    return TraceEnvelope.seal(propagation.inject(Map.of()), payload, endpoint.maxPayloadBytes());
   }
 }

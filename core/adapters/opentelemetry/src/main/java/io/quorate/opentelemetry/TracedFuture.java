@@ -28,7 +28,7 @@ final class TracedFuture<T> extends CompletableFuture<T> {
     operation.whenComplete(
         (value, failure) -> {
           try {
-            Spans.end(span, failure);
+            AsyncSpanRecorder.end(span, failure);
           } finally {
             caller.wrap(() -> traced.settle(value, failure)).run();
           }

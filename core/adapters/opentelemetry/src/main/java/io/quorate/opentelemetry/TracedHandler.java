@@ -16,10 +16,14 @@ final class TracedHandler implements Handler {
   private final EventLoop loop;
   private final String service;
   private final Tracer tracer;
-  private final Propagation propagation;
+  private final GuardedPropagator propagation;
 
   TracedHandler(
-      Handler handler, EventLoop loop, String service, Tracer tracer, Propagation propagation) {
+      Handler handler,
+      EventLoop loop,
+      String service,
+      Tracer tracer,
+      GuardedPropagator propagation) {
     this.handler = handler;
     this.loop = loop;
     this.service = service;
@@ -29,7 +33,7 @@ final class TracedHandler implements Handler {
 
   @Override
   public void onMessage(NodeId from, byte[] payload) {
-    Envelope envelope = Envelope.open(payload);
+    TraceEnvelope envelope = TraceEnvelope.open(payload);
     propagation
         .extract(envelope.fields())
         .wrap(() -> handler.onMessage(from, envelope.payload()))
@@ -38,9 +42,9 @@ final class TracedHandler implements Handler {
 
   @Override
   public void onRequest(Request request) {
-    Envelope envelope;
+    TraceEnvelope envelope;
     try {
-      envelope = Envelope.open(request.payload());
+      envelope = TraceEnvelope.open(request.payload());
     } catch (MalformedException e) {
       request.refuse(
           "service " + service + " is traced here: open it with TracedEndpoint on all nodes");
@@ -60,7 +64,7 @@ final class TracedHandler implements Handler {
     try {
       caller.with(span).wrap(() -> handler.onRequest(traced)).run();
     } catch (RuntimeException | Error e) {
-      Spans.end(span, e);
+      AsyncSpanRecorder.end(span, e);
       throw e;
     }
   }

@@ -16,7 +16,8 @@ record TracedRequest(Request request, byte[] payload, Span span, EventLoop.Timer
   static TracedRequest waiting(Request request, byte[] payload, Span span, EventLoop loop) {
     EventLoop.Timer timer =
         loop.schedule(
-            request.remainingNanos(), () -> Spans.fail(span, "timeout", "no answer in time"));
+            request.remainingNanos(),
+            () -> AsyncSpanRecorder.fail(span, "timeout", "no answer in time"));
     return new TracedRequest(request, payload, span, timer);
   }
 
@@ -53,13 +54,13 @@ record TracedRequest(Request request, byte[] payload, Span span, EventLoop.Timer
   public void refuse(String reason) {
     request.refuse(reason);
     timer.cancel();
-    Spans.fail(span, "refused", reason);
+    AsyncSpanRecorder.fail(span, "refused", reason);
   }
 
   @Override
   public void fail(String reason) {
     request.fail(reason);
     timer.cancel();
-    Spans.fail(span, "failed", reason);
+    AsyncSpanRecorder.fail(span, "failed", reason);
   }
 }

@@ -40,74 +40,74 @@ public final class TracedStore<K, V> implements KeyValue<K, V> {
 
   @Override
   public CompletableFuture<Versioned<V>> get(K key, ReadOptions options) {
-    return Spans.around(span("get"), () -> store.get(key, options));
+    return AsyncSpanRecorder.around(span("get"), () -> store.get(key, options));
   }
 
   @Override
   public CompletableFuture<Versioned<V>> get(K key) {
-    return Spans.around(span("get"), () -> store.get(key));
+    return AsyncSpanRecorder.around(span("get"), () -> store.get(key));
   }
 
   @Override
   public CompletableFuture<Tag> put(K key, V value, WriteOptions options) {
-    return Spans.around(span("put"), () -> store.put(key, value, options));
+    return AsyncSpanRecorder.around(span("put"), () -> store.put(key, value, options));
   }
 
   @Override
   public CompletableFuture<Tag> put(K key, V value) {
-    return Spans.around(span("put"), () -> store.put(key, value));
+    return AsyncSpanRecorder.around(span("put"), () -> store.put(key, value));
   }
 
   @Override
   public CompletableFuture<Optional<Tag>> delete(K key, WriteOptions options) {
-    return Spans.around(span("delete"), () -> store.delete(key, options));
+    return AsyncSpanRecorder.around(span("delete"), () -> store.delete(key, options));
   }
 
   @Override
   public CompletableFuture<Optional<Tag>> delete(K key) {
-    return Spans.around(span("delete"), () -> store.delete(key));
+    return AsyncSpanRecorder.around(span("delete"), () -> store.delete(key));
   }
 
   @Override
   public CompletableFuture<Void> putAll(Map<? extends K, ? extends V> entries) {
-    return Spans.around(span("put all"), () -> store.putAll(entries));
+    return AsyncSpanRecorder.around(span("put all"), () -> store.putAll(entries));
   }
 
   @Override
   public CompletableFuture<Void> putAll(
       Map<? extends K, ? extends V> entries, WriteOptions options) {
-    return Spans.around(span("put all"), () -> store.putAll(entries, options));
+    return AsyncSpanRecorder.around(span("put all"), () -> store.putAll(entries, options));
   }
 
   @Override
   public CompletableFuture<Map<K, Versioned<V>>> getAll(Collection<? extends K> keys) {
-    return Spans.around(span("get all"), () -> store.getAll(keys));
+    return AsyncSpanRecorder.around(span("get all"), () -> store.getAll(keys));
   }
 
   @Override
   public CompletableFuture<Map<K, Versioned<V>>> getAll(
       Collection<? extends K> keys, ReadOptions options) {
-    return Spans.around(span("get all"), () -> store.getAll(keys, options));
+    return AsyncSpanRecorder.around(span("get all"), () -> store.getAll(keys, options));
   }
 
   @Override
   public CompletableFuture<Long> forEach(BiConsumer<? super K, ? super Versioned<V>> visitor) {
-    return Spans.around(span("for each"), () -> store.forEach(visitor));
+    return AsyncSpanRecorder.around(span("for each"), () -> store.forEach(visitor));
   }
 
   @Override
   public CompletableFuture<Long> count() {
-    return Spans.around(span("count"), store::count);
+    return AsyncSpanRecorder.around(span("count"), store::count);
   }
 
   @Override
   public CompletableFuture<Long> backup(OutputStream out) {
-    return Spans.around(span("backup"), () -> store.backup(out));
+    return AsyncSpanRecorder.around(span("backup"), () -> store.backup(out));
   }
 
   @Override
   public CompletableFuture<Long> restore(InputStream in) {
-    return Spans.around(span("restore"), () -> store.restore(in));
+    return AsyncSpanRecorder.around(span("restore"), () -> store.restore(in));
   }
 
   @Override

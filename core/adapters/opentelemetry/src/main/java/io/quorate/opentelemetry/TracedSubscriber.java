@@ -17,14 +17,14 @@ final class TracedSubscriber implements Subscriber {
   private final String system;
   private final Optional<String> group;
   private final Tracer tracer;
-  private final Propagation propagation;
+  private final GuardedPropagator propagation;
 
   TracedSubscriber(
       Subscriber subscriber,
       String system,
       Optional<String> group,
       Tracer tracer,
-      Propagation propagation) {
+      GuardedPropagator propagation) {
     this.subscriber = Objects.requireNonNull(subscriber, "subscriber");
     this.system = system;
     this.group = group;
@@ -55,7 +55,7 @@ final class TracedSubscriber implements Subscriber {
       failure = e;
       throw e;
     } finally {
-      Spans.end(span, failure);
+      AsyncSpanRecorder.end(span, failure);
     }
   }
 

@@ -284,7 +284,8 @@ class TracingTest {
   }
 
   private CompletableFuture<String> around(CompletableFuture<String> operation) {
-    return Spans.around(traces.api().getTracer("test").spanBuilder("operation"), () -> operation);
+    return AsyncSpanRecorder.around(
+        traces.api().getTracer("test").spanBuilder("operation"), () -> operation);
   }
 
   @Test

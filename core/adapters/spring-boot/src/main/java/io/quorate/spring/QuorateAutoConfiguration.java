@@ -86,7 +86,7 @@ public class QuorateAutoConfiguration {
       QuorateProperties properties,
       ZoneProperties zones,
       Metrics metrics,
-      NodeAdmin admin,
+      NodeAdminHolder admin,
       QuorateShutdown shutdown) {
     NodeId self = properties.self(QuorateAutoConfiguration::hostName);
     EnvironmentOptions options =
@@ -141,12 +141,12 @@ public class QuorateAutoConfiguration {
 
   @Bean
   @Lazy
-  MemberSettings quorateMembers(
+  MemberSettingsReconciler quorateMembers(
       Raft raft,
       QuorateProperties properties,
       ClusterProperties settings,
       ListableBeanFactory beans,
-      NodeAdmin admin,
+      NodeAdminHolder admin,
       QuorateShutdown shutdown) {
     SortedSet<NodeId> members = new TreeSet<>(properties.addresses().keySet());
     if (members.isEmpty()) {
@@ -159,7 +159,7 @@ public class QuorateAutoConfiguration {
     Cluster cluster = Cluster.open(raft, coordination, settings.options(raft, members));
     admin.started(raft.environment());
     shutdown.noteCluster(cluster);
-    return new MemberSettings(cluster, members, given.isEmpty());
+    return new MemberSettingsReconciler(cluster, members, given.isEmpty());
   }
 
   /** The application's own bean, if that has opened the group on this node. */
@@ -184,7 +184,7 @@ public class QuorateAutoConfiguration {
   /** The entry point, for sharded stores and for Raft groups of the application. */
   @Bean(destroyMethod = "")
   @Lazy
-  Cluster quorateCluster(MemberSettings members) {
+  Cluster quorateCluster(MemberSettingsReconciler members) {
     return members.cluster();
   }
 
@@ -193,7 +193,7 @@ public class QuorateAutoConfiguration {
   @Lazy
   @ConditionalOnMissingBean
   QuorateStores quorateStores(
-      MemberSettings members, ClusterProperties settings, ListableBeanFactory beans) {
+      MemberSettingsReconciler members, ClusterProperties settings, ListableBeanFactory beans) {
     return new QuorateStores(members, settings.stores(), beans);
   }
 
@@ -203,7 +203,8 @@ public class QuorateAutoConfiguration {
   @Bean
   @Lazy
   @ConditionalOnMissingBean(MessageBus.class)
-  ReplicatedTopics quorateTopics(MemberSettings members, ObjectProvider<TopicsOptions> options) {
+  ReplicatedTopics quorateTopics(
+      MemberSettingsReconciler members, ObjectProvider<TopicsOptions> options) {
     return members.cluster().topics(options.getIfAvailable(TopicsOptions::defaults));
   }
 
@@ -211,7 +212,7 @@ public class QuorateAutoConfiguration {
   @Bean
   @Lazy
   @ConditionalOnMissingBean
-  Coordination quorateCoordination(MemberSettings members) {
+  Coordination quorateCoordination(MemberSettingsReconciler members) {
     return members.cluster().coordination();
   }
 
@@ -224,8 +225,8 @@ public class QuorateAutoConfiguration {
   }
 
   @Bean
-  static EagerBeans quorateEagerBeans(ConfigurableListableBeanFactory beans) {
-    return new EagerBeans(beans);
+  static EagerBeanFilter quorateEagerBeans(ConfigurableListableBeanFactory beans) {
+    return new EagerBeanFilter(beans);
   }
 
   @Bean
@@ -236,8 +237,8 @@ public class QuorateAutoConfiguration {
   /** A child context shares the node of its parent. */
   @Bean
   @ConditionalOnMissingBean
-  NodeAdmin quorateNodeAdmin() {
-    return new NodeAdmin();
+  NodeAdminHolder quorateNodeAdmin() {
+    return new NodeAdminHolder();
   }
 
   /** One breaker for each name. */
@@ -257,7 +258,7 @@ public class QuorateAutoConfiguration {
   /** Publishes the node's readiness and liveness. */
   @Bean
   QuorateReadiness quorateReadiness(
-      NodeAdmin admin, ClusterProperties settings, ApplicationEventPublisher events) {
+      NodeAdminHolder admin, ClusterProperties settings, ApplicationEventPublisher events) {
     return new QuorateReadiness(admin, settings.readyWithoutQuorum(), events);
   }
 
@@ -326,7 +327,7 @@ public class QuorateAutoConfiguration {
   @ConditionalOnClass(org.springframework.boot.actuate.endpoint.annotation.Endpoint.class)
   static class Reports {
     @Bean
-    QuorateEndpoint quorateEndpoint(NodeAdmin admin) {
+    QuorateEndpoint quorateEndpoint(NodeAdminHolder admin) {
       return new QuorateEndpoint(admin);
     }
   }
@@ -337,7 +338,7 @@ public class QuorateAutoConfiguration {
   @Conditional(HealthEnabled.class)
   static class Boot3 {
     @Bean
-    Boot3Health quorateHealthIndicator(NodeAdmin admin, List<BreakerRegistry> breakers) {
+    Boot3Health quorateHealthIndicator(NodeAdminHolder admin, List<BreakerRegistry> breakers) {
       return new Boot3Health(new QuorateHealth(admin, breakers));
     }
   }
@@ -349,7 +350,7 @@ public class QuorateAutoConfiguration {
   @Conditional(HealthEnabled.class)
   static class Boot4 {
     @Bean
-    Boot4Health quorateHealthIndicator(NodeAdmin admin, List<BreakerRegistry> breakers) {
+    Boot4Health quorateHealthIndicator(NodeAdminHolder admin, List<BreakerRegistry> breakers) {
       return new Boot4Health(new QuorateHealth(admin, breakers));
     }
   }

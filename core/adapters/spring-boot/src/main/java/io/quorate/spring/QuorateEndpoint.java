@@ -13,9 +13,9 @@ import org.springframework.boot.actuate.endpoint.web.WebEndpointResponse;
 final class QuorateEndpoint {
   private static final Duration SILENCE = Duration.ofMillis(1_500);
 
-  private final NodeAdmin admin;
+  private final NodeAdminHolder admin;
 
-  QuorateEndpoint(NodeAdmin admin) {
+  QuorateEndpoint(NodeAdminHolder admin) {
     this.admin = admin;
   }
 

@@ -1,9 +1,9 @@
 package io.quorate.spring;
 
+import io.quorate.core.status.ClusterSurvey;
 import io.quorate.core.status.NodeStatus;
-import io.quorate.core.status.Part;
-import io.quorate.core.status.StatusCodec;
-import io.quorate.core.status.Survey;
+import io.quorate.core.status.ReportedComponent;
+import io.quorate.core.status.StatusReportCodec;
 import io.quorate.resilience.BreakerRegistry;
 import io.quorate.resilience.CircuitBreaker;
 import java.util.LinkedHashMap;
@@ -16,7 +16,7 @@ import java.util.Optional;
  * the node is not ready or a store has no quorum. Open breakers are listed but do not affect the
  * status, since they indicate the failure of another system.
  */
-record QuorateHealth(NodeAdmin admin, List<BreakerRegistry> registries) {
+record QuorateHealth(NodeAdminHolder admin, List<BreakerRegistry> registries) {
   enum Condition {
     UP,
     OUT_OF_SERVICE,
@@ -39,7 +39,9 @@ record QuorateHealth(NodeAdmin admin, List<BreakerRegistry> registries) {
 
   Map<String, Object> details() {
     Map<String, Object> details = new LinkedHashMap<>();
-    admin.get().ifPresent(own -> addGroups(StatusCodec.node(own.report().join().toMap()), details));
+    admin
+        .get()
+        .ifPresent(own -> addGroups(StatusReportCodec.node(own.report().join().toMap()), details));
     List<String> open =
         registries.stream()
             .flatMap(registry -> registry.breakers().stream())
@@ -61,13 +63,13 @@ record QuorateHealth(NodeAdmin admin, List<BreakerRegistry> registries) {
   }
 
   private static void addGroups(NodeStatus node, Map<String, Object> details) {
-    Survey own = new Survey(List.of(node), node.name());
+    ClusterSurvey own = new ClusterSurvey(List.of(node), node.name());
     own.groups().stream()
         .filter(group -> own.storeOf(group).isEmpty())
         .forEach(group -> details.put(group.name(), describe(group.newest())));
   }
 
-  private static String describe(Part group) {
+  private static String describe(ReportedComponent group) {
     return group
         .status()
         .failure()

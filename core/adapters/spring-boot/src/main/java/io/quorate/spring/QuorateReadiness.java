@@ -26,7 +26,7 @@ final class QuorateReadiness implements AutoCloseable {
   private static final Executor LATER =
       CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS, Runnable::run);
 
-  private final NodeAdmin admin;
+  private final NodeAdminHolder admin;
   private final String path;
   private final ApplicationEventPublisher events;
   private volatile boolean closed;
@@ -43,7 +43,7 @@ final class QuorateReadiness implements AutoCloseable {
   /** True if this class has overridden that state. Guarded by this. */
   private boolean refusing;
 
-  QuorateReadiness(NodeAdmin admin, boolean withoutQuorum, ApplicationEventPublisher events) {
+  QuorateReadiness(NodeAdminHolder admin, boolean withoutQuorum, ApplicationEventPublisher events) {
     this.admin = admin;
     this.path = withoutQuorum ? "/ready?exclude=quorum" : "/ready";
     this.events = events;

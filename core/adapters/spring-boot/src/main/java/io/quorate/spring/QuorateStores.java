@@ -24,14 +24,15 @@ import org.springframework.beans.factory.ListableBeanFactory;
  * }</pre>
  */
 public final class QuorateStores {
-  private final MemberSettings members;
+  private final MemberSettingsReconciler members;
   private final StoreOptions storeOptions;
   private final ListableBeanFactory beans;
 
   /** Null until a quorum store needs it. Guarded by this. */
-  private Placements placements;
+  private PlacementStoreLocator placements;
 
-  QuorateStores(MemberSettings members, StoreOptions storeOptions, ListableBeanFactory beans) {
+  QuorateStores(
+      MemberSettingsReconciler members, StoreOptions storeOptions, ListableBeanFactory beans) {
     this.members = members;
     this.storeOptions = storeOptions;
     this.beans = beans;
@@ -66,10 +67,11 @@ public final class QuorateStores {
     return QuorumStore.open(members.cluster(), options.name(), keys, values, options, register);
   }
 
-  private synchronized Placements placements() {
+  private synchronized PlacementStoreLocator placements() {
     if (placements == null) {
       placements =
-          new Placements(members, () -> strong(Placements.GROUP, Codec.STRING, Codec.BYTES));
+          new PlacementStoreLocator(
+              members, () -> strong(PlacementStoreLocator.GROUP, Codec.STRING, Codec.BYTES));
     }
     return placements;
   }

@@ -15,11 +15,11 @@ final class BlockOutline {
   private final ByteReader rest;
 
   /** Outlines the entries of {@code chunk}, which are in the heap and sorted by time. */
-  BlockOutline(Chunk chunk) {
+  BlockOutline(PartitionChunk chunk) {
     ByteWriter out = new ByteWriter(4 * chunk.count());
     for (int i = chunk.from; i < chunk.to; i++) {
-      Entry entry = chunk.entries[i];
-      Entry next = chunk.entries[Math.min(i + 1, chunk.to - 1)];
+      PartitionEntry entry = chunk.entries[i];
+      PartitionEntry next = chunk.entries[Math.min(i + 1, chunk.to - 1)];
       out.varint(entry.message().sizeBytes());
       out.varint(next.timestampMillis() - entry.timestampMillis());
     }
@@ -31,7 +31,7 @@ final class BlockOutline {
   }
 
   /** Removes the first entry from this outline and from its {@code chunk}. */
-  void removeFirst(Chunk chunk) {
+  void removeFirst(PartitionChunk chunk) {
     long sizeBytes = rest.varint();
     chunk.removeFirst(sizeBytes, chunk.firstMillis() + rest.varint());
   }

@@ -60,9 +60,9 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
   private static final int MESSAGE_OVERHEAD_BYTES = 8;
   private static final int MAX_ROOM_BYTES = 1 << 20;
 
-  private final Messages messages;
+  private final BrokerMessageAccess messages;
 
-  public BrokerCommandCodec(Messages messages) {
+  public BrokerCommandCodec(BrokerMessageAccess messages) {
     this.messages = messages;
   }
 

@@ -35,9 +35,9 @@ public final class BrokerEffectCodec implements Codec<BrokerEffect> {
   private static final int VERSION = 1;
   private static final int MAX_REASON_BYTES = 3 * 1_024;
 
-  private final Messages messages;
+  private final BrokerMessageAccess messages;
 
-  public BrokerEffectCodec(Messages messages) {
+  public BrokerEffectCodec(BrokerMessageAccess messages) {
     this.messages = messages;
   }
 

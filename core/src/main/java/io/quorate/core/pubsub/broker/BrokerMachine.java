@@ -40,7 +40,7 @@ public final class BrokerMachine {
   private static final int MAX_SUBSCRIPTIONS = 10_000;
   private static final int MAX_GROUPS = 10_000;
 
-  private final Messages messages;
+  private final BrokerMessageAccess messages;
   private final Supplier<Optional<BrokerHistory>> histories;
   private final LongSupplier heapBytes;
   private Turn turn;
@@ -58,7 +58,9 @@ public final class BrokerMachine {
    * @param heapBytes limit for messages in the heap, beyond which the oldest are moved out
    */
   public BrokerMachine(
-      Messages messages, Supplier<Optional<BrokerHistory>> histories, LongSupplier heapBytes) {
+      BrokerMessageAccess messages,
+      Supplier<Optional<BrokerHistory>> histories,
+      LongSupplier heapBytes) {
     this.messages = messages;
     this.histories = histories;
     this.heapBytes = heapBytes;
@@ -108,7 +110,7 @@ public final class BrokerMachine {
   }
 
   public Farewell farewell(long nowMillis, long aheadMillis) {
-    return SilentSessions.farewell(turn, nowMillis, aheadMillis);
+    return ExpiringSessionDetector.farewell(turn, nowMillis, aheadMillis);
   }
 
   public long nowMillis() {
@@ -120,11 +122,11 @@ public final class BrokerMachine {
   }
 
   public List<TopicStatus> topics(TopicPattern pattern) {
-    return PatternIndex.matching(turn.topics, pattern).stream().map(Topic::status).toList();
+    return PatternIndex.matching(turn.topics, pattern).stream().map(BrokerTopic::status).toList();
   }
 
   public List<BrokerCore.Item> read(String topic, OptionalInt partition, long from, int maxBytes) {
-    return new TopicRepairs(turn).read(topic, partition, from, maxBytes);
+    return new TopicRepairHandler(turn).read(topic, partition, from, maxBytes);
   }
 
   public BrokerCore.Hold hold(long maxBytes) {
@@ -158,8 +160,11 @@ public final class BrokerMachine {
       return wish;
     }
     SortedMap<String, StartPosition.Place> places = new TreeMap<>();
-    for (Topic topic : PatternIndex.matching(turn.topics, wish.pattern())) {
-      if (wish.group().map(Group::namedKey).filter(topic.groups::containsKey).isEmpty()) {
+    for (BrokerTopic topic : PatternIndex.matching(turn.topics, wish.pattern())) {
+      if (wish.group()
+          .map(BrokerConsumerGroup::namedKey)
+          .filter(topic.groups::containsKey)
+          .isEmpty()) {
         places.put(topic.name, topic.placeAt(fromMillis.getAsLong()));
       }
     }
@@ -195,10 +200,10 @@ public final class BrokerMachine {
     return turn.hasHadReaders;
   }
 
-  public FrozenState freeze() {
+  public FrozenBrokerState freeze() {
     // If the previous snapshot was never written, its blocks still take room on the disk.
     unpin();
-    FrozenState frozen = FrozenState.of(turn, sessions);
+    FrozenBrokerState frozen = FrozenBrokerState.of(turn, sessions);
     pinned = frozen.pinned();
     return frozen;
   }
@@ -210,9 +215,9 @@ public final class BrokerMachine {
 
   public void restore(InputStream in) throws IOException {
     MessageMemory memory = newMemory();
-    FrozenState.Restored restored;
+    FrozenBrokerState.Restored restored;
     try {
-      restored = FrozenState.read(in, messages, memory);
+      restored = FrozenBrokerState.read(in, messages, memory);
     } catch (IOException | RuntimeException | Error e) {
       memory.close();
       throw e;
@@ -230,10 +235,10 @@ public final class BrokerMachine {
     } else if (due instanceof Cursor cursor) {
       cursor.timePassed();
       turn.agenda.update(cursor);
-    } else if (due instanceof Waiting waiting) {
+    } else if (due instanceof ScheduledMessageQueue waiting) {
       waiting.timePassed(turn.nowMillis);
       turn.agenda.update(waiting);
-    } else if (due instanceof Topic.Partition partition) {
+    } else if (due instanceof BrokerTopic.Partition partition) {
       partition.timePassed(turn.nowMillis);
       turn.agenda.update(partition);
     } else {
@@ -259,33 +264,33 @@ public final class BrokerMachine {
       return create(create);
     }
     if (command instanceof BrokerCommand.Describe describe) {
-      Topic topic = turn.topics.get(describe.topic());
+      BrokerTopic topic = turn.topics.get(describe.topic());
       return topic == null ? noTopic(describe.topic()) : new Outcome.Described(topic.options);
     }
     if (command instanceof BrokerCommand.DropGroup drop) {
       return dropGroup(drop);
     }
     if (command instanceof BrokerCommand.Delete delete) {
-      return new TopicChanges(turn).delete(delete.topic());
+      return new TopicChangeHandler(turn).delete(delete.topic());
     }
     if (command instanceof BrokerCommand.ReadAhead ahead) {
       return withSession(ahead.session(), session -> ExtraCredits.grant(session, ahead));
     }
     if (command instanceof BrokerCommand.Trim trim) {
-      return new TopicChanges(turn).trim(trim.topic());
+      return new TopicChangeHandler(turn).trim(trim.topic());
     }
     if (command instanceof BrokerCommand.Load load) {
-      return new TopicRepairs(turn).load(load);
+      return new TopicRepairHandler(turn).load(load);
     }
     if (command instanceof BrokerCommand.Seek seek) {
-      return new TopicRepairs(turn).seek(seek);
+      return new TopicRepairHandler(turn).seek(seek);
     }
     if (command instanceof BrokerCommand.Change change) {
       return withDeadLetters(
           change.topic(),
           change.options(),
           0,
-          () -> new TopicChanges(turn).change(change.topic(), change.options()));
+          () -> new TopicChangeHandler(turn).change(change.topic(), change.options()));
     }
     if (command instanceof BrokerCommand.Ask ask) {
       return ask(ask);
@@ -348,7 +353,7 @@ public final class BrokerMachine {
   }
 
   private Outcome create(BrokerCommand.Create create) {
-    Topic known = turn.topics.get(create.topic());
+    BrokerTopic known = turn.topics.get(create.topic());
     if (known != null) {
       return known.options.equals(create.options())
           ? Outcome.DONE
@@ -380,7 +385,7 @@ public final class BrokerMachine {
     }
     Outcome outcome = action.get();
     if (alsoDeadLetters && outcome == Outcome.DONE) {
-      int headerRoom = 4 * Limits.MAX_HEADER_LENGTH;
+      int headerRoom = 4 * BrokerLimits.MAX_HEADER_LENGTH;
       TopicOptions letters = TopicOptions.of(options.kind()).withPartitions(1);
       int bytes = options.maxMessageBytes() + headerRoom;
       Retention retention =
@@ -391,7 +396,7 @@ public final class BrokerMachine {
   }
 
   private void add(String name, TopicOptions options) {
-    Topic topic = Topic.create(name, options, turn);
+    BrokerTopic topic = BrokerTopic.create(name, options, turn);
     turn.topics.put(name, topic);
     for (BrokerSubscription subscription : patterns.subscribersOf(name)) {
       topic.join(subscription, StartPosition.EARLIEST);
@@ -399,11 +404,11 @@ public final class BrokerMachine {
   }
 
   private Outcome dropGroup(BrokerCommand.DropGroup drop) {
-    Topic topic = turn.topics.get(drop.topic());
+    BrokerTopic topic = turn.topics.get(drop.topic());
     if (topic == null) {
       return noTopic(drop.topic());
     }
-    Group group = topic.groups.get(Group.namedKey(drop.group()));
+    BrokerConsumerGroup group = topic.groups.get(BrokerConsumerGroup.namedKey(drop.group()));
     if (group == null) {
       return Outcome.refused(
           Code.UNKNOWN, "topic " + drop.topic() + " has no group " + drop.group());
@@ -423,7 +428,7 @@ public final class BrokerMachine {
     return Outcome.DONE;
   }
 
-  private void remove(Group group) {
+  private void remove(BrokerConsumerGroup group) {
     group.cursors.forEach(turn.agenda::forget);
     group.topic.groups.remove(group.key);
   }
@@ -438,16 +443,16 @@ public final class BrokerMachine {
 
   private List<Outcome> schedule(BrokerCommand.Schedule schedule) {
     turn.level = 2;
-    return each(schedule.topic(), schedule.stamp(), schedule.messages(), Topic::schedule);
+    return each(schedule.topic(), schedule.stamp(), schedule.messages(), BrokerTopic::schedule);
   }
 
   private interface Storing {
-    Outcome store(Topic topic, Message message, ProducerSequence stamp);
+    Outcome store(BrokerTopic topic, Message message, ProducerSequence stamp);
   }
 
   private List<Outcome> each(
       String name, Optional<ProducerSequence> first, List<Message> messages, Storing storing) {
-    Topic topic = turn.topics.get(name);
+    BrokerTopic topic = turn.topics.get(name);
     if (topic != null && topic.waiting != null && topic.waiting.retryAtMillis() > turn.nowMillis) {
       // Due messages wait for room, which new messages must not take from them.
       timePassed(topic.waiting);
@@ -469,7 +474,7 @@ public final class BrokerMachine {
   }
 
   private Outcome ask(BrokerCommand.Ask ask) {
-    Topic topic = turn.topics.get(ask.topic());
+    BrokerTopic topic = turn.topics.get(ask.topic());
     if (topic == null) {
       return noTopic(ask.topic());
     }
@@ -536,7 +541,7 @@ public final class BrokerMachine {
     }
     subscription.outstanding.values().forEach(held -> held.cursor().lost(held.sequence()));
     for (String name : List.copyOf(subscription.topics)) {
-      Group group = turn.topics.get(name).groups.get(subscription.groupKey());
+      BrokerConsumerGroup group = turn.topics.get(name).groups.get(subscription.groupKey());
       group.leave(subscription, failed);
       if (!group.isNamed()) {
         remove(group);
@@ -561,8 +566,8 @@ public final class BrokerMachine {
       return noTopic(wish.pattern().value());
     }
     BrokerSubscription subscription = new BrokerSubscription(session, wish, turn);
-    List<Topic> matching = PatternIndex.matching(turn.topics, wish.pattern());
-    for (Topic topic : matching) {
+    List<BrokerTopic> matching = PatternIndex.matching(turn.topics, wish.pattern());
+    for (BrokerTopic topic : matching) {
       if (topic.groups.size() >= MAX_GROUPS && !topic.groups.containsKey(subscription.groupKey())) {
         return Outcome.refused(
             Code.LIMIT, "topic " + topic.name + " has " + MAX_GROUPS + " groups");

@@ -39,14 +39,14 @@ import java.util.TreeSet;
  * </pre>
  */
 final class BrokerStateCodec {
-  private static final int MAX_KEY_BYTES = 3 * Limits.MAX_KEY_LENGTH;
+  private static final int MAX_KEY_BYTES = 3 * BrokerLimits.MAX_KEY_LENGTH;
 
   private final Turn turn;
   private final SortedMap<String, BrokerSession> sessions = new TreeMap<>();
   private final Map<Long, Cursor> cursors = new TreeMap<>();
   private final ByteReader in;
 
-  private BrokerStateCodec(ByteReader in, Messages messages, MessageMemory memory) {
+  private BrokerStateCodec(ByteReader in, BrokerMessageAccess messages, MessageMemory memory) {
     this.turn = new Turn(messages, memory);
     this.in = in;
   }
@@ -56,7 +56,7 @@ final class BrokerStateCodec {
     turn.topics.values().forEach(topic -> write(out, topic));
     out.varint(sessions.size());
     sessions.values().forEach(session -> write(out, session));
-    for (Topic topic : turn.topics.values()) {
+    for (BrokerTopic topic : turn.topics.values()) {
       out.varint(topic.groups.size());
       topic.groups.values().forEach(group -> write(out, group));
     }
@@ -65,7 +65,7 @@ final class BrokerStateCodec {
     }
     if (turn.level > 1) {
       out.int64(turn.clockOffsetMillis);
-      for (Topic topic : turn.topics.values()) {
+      for (BrokerTopic topic : turn.topics.values()) {
         out.bool(topic.waiting != null);
         if (topic.waiting != null) {
           out.varint(topic.waiting.serial)
@@ -76,10 +76,10 @@ final class BrokerStateCodec {
     }
   }
 
-  private static void write(ByteWriter out, Topic topic) {
+  private static void write(ByteWriter out, BrokerTopic topic) {
     Fields.write(out.text(topic.name), topic.options);
     out.varint(topic.epoch).varint(topic.roundRobin);
-    for (Topic.Partition each : topic.partitions) {
+    for (BrokerTopic.Partition each : topic.partitions) {
       out.varint(each.serial).varint(each.log.start()).varint(each.log.end());
     }
     out.varint(topic.dedup.producers().size());
@@ -107,7 +107,7 @@ final class BrokerStateCodec {
     }
   }
 
-  private static void write(ByteWriter out, Group group) {
+  private static void write(ByteWriter out, BrokerConsumerGroup group) {
     out.text(group.key).varint(group.generation).varint(group.members.size());
     group.members.forEach(member -> out.text(member.session.name).varint(member.number));
     for (Cursor cursor : group.cursors) {
@@ -151,8 +151,8 @@ final class BrokerStateCodec {
     subscription.starving.forEach(cursor -> out.varint(cursor.serial));
   }
 
-  static FrozenState.Restored read(
-      ByteReader in, int version, Messages messages, MessageMemory memory) {
+  static FrozenBrokerState.Restored read(
+      ByteReader in, int version, BrokerMessageAccess messages, MessageMemory memory) {
     BrokerStateCodec codec = new BrokerStateCodec(in, messages, memory);
     codec.turn.level = version;
     Fields.checked(
@@ -161,7 +161,7 @@ final class BrokerStateCodec {
           codec.readAll();
           return true;
         });
-    return new FrozenState.Restored(codec.turn, codec.sessions);
+    return new FrozenBrokerState.Restored(codec.turn, codec.sessions);
   }
 
   private void readAll() {
@@ -173,7 +173,7 @@ final class BrokerStateCodec {
     for (int i = in.count(1, "sessions"); i > 0; i--) {
       readSession();
     }
-    for (Topic topic : turn.topics.values()) {
+    for (BrokerTopic topic : turn.topics.values()) {
       for (int i = in.count(1, "groups"); i > 0; i--) {
         readGroup(topic);
       }
@@ -183,9 +183,9 @@ final class BrokerStateCodec {
     }
     if (turn.level > 1) {
       turn.clockOffsetMillis = in.int64();
-      for (Topic topic : turn.topics.values()) {
+      for (BrokerTopic topic : turn.topics.values()) {
         if (in.bool()) {
-          topic.waiting = new Waiting(in.varint(), topic);
+          topic.waiting = new ScheduledMessageQueue(in.varint(), topic);
           topic.waiting.reset(in.varint(), in.varint());
         }
       }
@@ -194,11 +194,11 @@ final class BrokerStateCodec {
   }
 
   private void readTopic() {
-    Topic topic = new Topic(Fields.name(in), Fields.options(in), in.varint(), turn);
+    BrokerTopic topic = new BrokerTopic(Fields.name(in), Fields.options(in), in.varint(), turn);
     topic.roundRobin = in.varint(topic.options.partitions() - 1, "partition");
     for (int i = 0; i < topic.options.partitions(); i++) {
-      Topic.Partition partition =
-          new Topic.Partition(in.varint(), topic.options.retention(), turn.memory);
+      BrokerTopic.Partition partition =
+          new BrokerTopic.Partition(in.varint(), topic.options.retention(), turn.memory);
       partition.log.reset(in.varint(), in.varint());
       topic.partitions.add(partition);
     }
@@ -239,8 +239,8 @@ final class BrokerStateCodec {
     return found;
   }
 
-  private void readGroup(Topic topic) {
-    Group group = new Group(in.text(), topic);
+  private void readGroup(BrokerTopic topic) {
+    BrokerConsumerGroup group = new BrokerConsumerGroup(in.text(), topic);
     topic.groups.put(group.key, group);
     group.generation = in.varint();
     for (int i = in.count(1, "members"); i > 0; i--) {

@@ -41,14 +41,14 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
   /** True if it lets deliveries time out, so that others are to have its partitions. */
   boolean stalled;
 
-  /** True if the subscriber may only read; see {@link Readers}. Never set in {@link #wish}. */
+  /** True if the subscriber may only read; see {@link ReadOnlySubscriberRules}. Never set in {@link #wish}. */
   boolean readOnly;
 
-  /** Counts up to {@link Readers#SIGNS_OF_A_WORKER}, while this subscriber may consume. */
+  /** Counts up to {@link ReadOnlySubscriberRules#SIGNS_OF_A_WORKER}, while this subscriber may consume. */
   int signsOfWork;
 
   /**
-   * Tags of the deliveries that the bus has reported as begun in {@link Note}s. Like the next two
+   * Tags of the deliveries that the bus has reported as begun in {@link SubscriberNote}s. Like the next two
    * fields, not part of the captured state.
    */
   final SortedSet<Long> begun = new TreeSet<>();
@@ -76,9 +76,9 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
       return;
     }
     readOnly = mayOnlyRead;
-    signsOfWork = readOnly ? 0 : Readers.SIGNS_OF_A_WORKER;
+    signsOfWork = readOnly ? 0 : ReadOnlySubscriberRules.SIGNS_OF_A_WORKER;
     for (String topic : topics) {
-      Group group = turn.topics.get(topic).groups.get(groupKey());
+      BrokerConsumerGroup group = turn.topics.get(topic).groups.get(groupKey());
       if (!readOnly) {
         group.ofReaders = false;
         group.hasConsumers = true;
@@ -88,13 +88,13 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
         group.hasConsumers = false;
       }
       group.rebalanceMembers();
-      group.cursors.forEach(Readers::followOwner);
+      group.cursors.forEach(ReadOnlySubscriberRules::followOwner);
     }
   }
 
   /** Returns whether this subscriber may consume, and has not joined only to create its group. */
   boolean isWorker() {
-    return signsOfWork == Readers.SIGNS_OF_A_WORKER;
+    return signsOfWork == ReadOnlySubscriberRules.SIGNS_OF_A_WORKER;
   }
 
   /**
@@ -102,7 +102,7 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
    * has one credit and leaves at once.
    */
   void noteAlive() {
-    noteSignsOfWork(wish.credits() > 1 ? Readers.SIGNS_OF_A_WORKER : signsOfWork + 1);
+    noteSignsOfWork(wish.credits() > 1 ? ReadOnlySubscriberRules.SIGNS_OF_A_WORKER : signsOfWork + 1);
   }
 
   private void noteSignsOfWork(int signs) {
@@ -115,7 +115,7 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
 
   /** The name of its group in each topic; its own alone if it wishes for none. */
   String groupKey() {
-    return wish.group().map(Group::namedKey).orElse(Group.privateKey(session.name, number));
+    return wish.group().map(BrokerConsumerGroup::namedKey).orElse(BrokerConsumerGroup.privateKey(session.name, number));
   }
 
   /**
@@ -123,7 +123,7 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
    * only from which tag on deliveries count is of interest then.
    */
   Outcome settle(BrokerCommand.Settlement settlement) {
-    NoteCodec.decode(settlement).ifPresent(this::heed);
+    SubscriberNoteCodec.decode(settlement).ifPresent(this::heed);
     if (settlement.count() > 1) {
       return acknowledge(settlement);
     }
@@ -132,12 +132,12 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
     return released ? new Outcome.PutBack(nextTag) : outcome;
   }
 
-  private void heed(Note note) {
-    if (note instanceof Note.Lost) {
+  private void heed(SubscriberNote note) {
+    if (note instanceof SubscriberNote.Lost) {
       lostSinceMillis = session.heardBeforeMillis();
-    } else if (note instanceof Note.Renews renewal) {
+    } else if (note instanceof SubscriberNote.Renews renewal) {
       renews = renewal.enabled();
-    } else if (note instanceof Note.Begins begins) {
+    } else if (note instanceof SubscriberNote.Begins begins) {
       if (outstanding.get(begins.tag()) != null) {
         begun.add(begins.tag());
       }
@@ -173,7 +173,7 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
         && !readOnly
         && settlement.verdict() != BrokerCommand.Verdict.RELEASE) {
       cursor.provisional = null;
-      noteSignsOfWork(Readers.SIGNS_OF_A_WORKER);
+      noteSignsOfWork(ReadOnlySubscriberRules.SIGNS_OF_A_WORKER);
     }
     if (cursor.topic.options.kind() == TopicKind.MEMORY) {
       return Outcome.DONE;
@@ -204,7 +204,7 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
   }
 
   /** {@code topic} is gone, and with it what it had of that. */
-  void forget(Topic topic) {
+  void forget(BrokerTopic topic) {
     topics.remove(topic.name);
     starving.removeIf(cursor -> cursor.topic == topic);
     outstanding.forEach(
@@ -263,7 +263,7 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
     SortedMap<String, StartPosition.Place> places = new TreeMap<>();
     if (wish.group().isEmpty()) {
       for (String name : topics) {
-        Topic topic = turn.topics.get(name);
+        BrokerTopic topic = turn.topics.get(name);
         SortedMap<Integer, StartPosition.Spot> spots = new TreeMap<>();
         for (Cursor cursor : topic.groups.get(groupKey()).cursors) {
           spots.put(cursor.partition, new StartPosition.Spot(cursor.floor(), cursor.next));

@@ -64,8 +64,8 @@ final class Cursor extends Timed {
     }
   }
 
-  final Topic topic;
-  final Group group;
+  final BrokerTopic topic;
+  final BrokerConsumerGroup group;
   final int partition;
   final PartitionLog log;
 
@@ -76,7 +76,7 @@ final class Cursor extends Timed {
   BrokerSubscription owner;
 
   /** The progress of read-only members, which does not count for other members; null if none. */
-  Readers.Provisional provisional;
+  ReadOnlySubscriberRules.Provisional provisional;
 
   /** The generation of the group in which the owner was given the partition. */
   long generation;
@@ -111,7 +111,7 @@ final class Cursor extends Timed {
 
   private final Turn turn;
 
-  Cursor(long serial, Topic topic, Group group, int partition, long next) {
+  Cursor(long serial, BrokerTopic topic, BrokerConsumerGroup group, int partition, long next) {
     super(serial);
     this.turn = topic.turn;
     this.topic = topic;
@@ -136,7 +136,7 @@ final class Cursor extends Timed {
   }
 
   GroupStatus.Position status() {
-    if (Readers.isBorrowed(this)) {
+    if (ReadOnlySubscriberRules.isBorrowed(this)) {
       return new GroupStatus.Position(provisional.parked(), log.countFrom(provisional.parked()), 0);
     }
     long open = unsettled.values().stream().filter(message -> log.has(message.sequence)).count();
@@ -164,7 +164,7 @@ final class Cursor extends Timed {
         owner.wakeStarving();
         return;
       }
-      Entry entry = take();
+      PartitionEntry entry = take();
       if (entry != null) {
         handOut(entry);
       }
@@ -181,7 +181,7 @@ final class Cursor extends Timed {
         missed(next, log.start(), Gap.Reason.RETENTION);
         next = log.start();
       }
-      Entry entry = log.atOrAfter(next);
+      PartitionEntry entry = log.atOrAfter(next);
       if (entry == null) {
         return false;
       }
@@ -199,14 +199,14 @@ final class Cursor extends Timed {
   }
 
   /** The entry to hand out; null if it is gone, which has been reported then. */
-  private Entry take() {
+  private PartitionEntry take() {
     if (ready.isEmpty()) {
-      Entry entry = log.atOrAfter(next);
+      PartitionEntry entry = log.atOrAfter(next);
       next = entry.sequence() + 1;
       return entry;
     }
     long sequence = ready.first();
-    Entry entry = log.get(sequence);
+    PartitionEntry entry = log.get(sequence);
     if (entry == null) {
       if (!topic.options.retention().compacted() || sequence < log.start()) {
         missed(sequence, sequence + 1, Gap.Reason.RETENTION);
@@ -216,7 +216,7 @@ final class Cursor extends Timed {
     return entry;
   }
 
-  private void handOut(Entry entry) {
+  private void handOut(PartitionEntry entry) {
     owner.credits--;
     long tag = owner.nextTag++;
     owner.outstanding.put(tag, new BrokerSubscription.Outstanding(this, entry.sequence()));
@@ -242,7 +242,7 @@ final class Cursor extends Timed {
     turn.emit(delivery(entry, tag, failures, heldFrom));
   }
 
-  private BrokerEffect.Deliver delivery(Entry entry, long tag, int failures, long heldFrom) {
+  private BrokerEffect.Deliver delivery(PartitionEntry entry, long tag, int failures, long heldFrom) {
     return new BrokerEffect.Deliver(
         owner.session.name,
         owner.number,
@@ -257,7 +257,7 @@ final class Cursor extends Timed {
         entry.timestampMillis(),
         entry.message(),
         Optional.ofNullable(
-            entry.replyTo() != null && Readers.mayReply(this) ? entry.replyTo() : null),
+            entry.replyTo() != null && ReadOnlySubscriberRules.mayReply(this) ? entry.replyTo() : null),
         heldFrom);
   }
 
@@ -288,7 +288,7 @@ final class Cursor extends Timed {
    */
   boolean repeat(BrokerSubscription from, long sequence, long tag) {
     boolean counts = settledWhenHandedOut() ? owner == from : inFlight(from, sequence, tag) != null;
-    Entry entry = counts ? log.get(sequence) : null;
+    PartitionEntry entry = counts ? log.get(sequence) : null;
     if (entry != null) {
       Unsettled message = unsettled.get(sequence);
       // The subscriber may not have received the deliveries with later tags yet.
@@ -355,9 +355,9 @@ final class Cursor extends Timed {
 
   /** {@code message} goes to the dead-letter topic, or is dropped and reported. */
   void giveUp(Unsettled message, String reason) {
-    Entry entry = log.get(message.sequence);
+    PartitionEntry entry = log.get(message.sequence);
     String target = topic.options.redelivery().deadLetterTopic().orElse("");
-    if (entry != null && !target.isEmpty() && !Readers.onlyWatches(this)) {
+    if (entry != null && !target.isEmpty() && !ReadOnlySubscriberRules.onlyWatches(this)) {
       Message letter =
           new DeadLetterReason(
                   topic.name,

@@ -16,7 +16,7 @@ final class Dedup {
   /** One producer's window. */
   static final class Producer {
     /** Receipts by sequence. */
-    final Receipts recent = new Receipts();
+    final ReceiptWindow recent = new ReceiptWindow();
 
     /** The highest sequence that was forgotten; -1 if none was. */
     long forgotten = -1;

@@ -20,7 +20,7 @@ import java.util.function.Supplier;
  * The values that commands, effects and snapshots are made of.
  *
  * <pre>
- * Message    as {@link Messages} draws it
+ * Message    as {@link BrokerMessageAccess} draws it
  * Options    int8 kind | varint partitions | varint maxMessages | varint maxBytes
  *            | varint maxAgeMillis | bool compacted | int8 overflow | varint maxDeliveries
  *            | varint ackTimeoutMillis | varint maxUnsettled | text deadLetterTopic

@@ -36,7 +36,7 @@ final class MessageHold implements BrokerCore.Hold {
     this.present = present;
     this.turn = present.get();
     this.maxBytes = maxBytes;
-    for (Topic topic : turn.topics.values()) {
+    for (BrokerTopic topic : turn.topics.values()) {
       for (int i = 0; isLossless(topic) && i < topic.partitions.size(); i++) {
         PartitionLog log = topic.partitions.get(i).log;
         partitions.put(log, new Held(topic, log, firstUnsettled(topic, i)));
@@ -44,7 +44,7 @@ final class MessageHold implements BrokerCore.Hold {
     }
   }
 
-  private static boolean isLossless(Topic topic) {
+  private static boolean isLossless(BrokerTopic topic) {
     return topic.options.kind() != TopicKind.MEMORY && !topic.options.retention().compacted();
   }
 
@@ -52,13 +52,13 @@ final class MessageHold implements BrokerCore.Hold {
    * A group that retention has already overtaken counts only if it can catch up: it has members,
    * and new messages do not displace its oldest ones.
    */
-  private static long firstUnsettled(Topic topic, int partition) {
+  private static long firstUnsettled(BrokerTopic topic, int partition) {
     long start = topic.partitions.get(partition).log.start();
     long first = NOTHING;
-    for (Group group : topic.groups.values()) {
-      long floor = Readers.workersFloor(group.cursors.get(partition));
+    for (BrokerConsumerGroup group : topic.groups.values()) {
+      long floor = ReadOnlySubscriberRules.workersFloor(group.cursors.get(partition));
       boolean catchesUp = !group.members.isEmpty() && topic.options.overflow() == Overflow.REFUSE;
-      if (Readers.holdsMessages(group) && (floor >= start || catchesUp)) {
+      if (ReadOnlySubscriberRules.holdsMessages(group) && (floor >= start || catchesUp)) {
         first = Math.min(first, Math.max(floor, start));
       }
     }
@@ -67,9 +67,9 @@ final class MessageHold implements BrokerCore.Hold {
 
   /** The hold on one partition. Any thread may close it, and the log removes it later. */
   final class Held {
-    final Topic topic;
+    final BrokerTopic topic;
     final PartitionLog log;
-    final Deque<Entry> dropped = new ArrayDeque<>();
+    final Deque<PartitionEntry> dropped = new ArrayDeque<>();
     final Set<String> groups;
 
     /** The sequence of the first message that was stored after the hold began. */
@@ -90,7 +90,7 @@ final class MessageHold implements BrokerCore.Hold {
     boolean overflowed;
     private volatile boolean closed;
 
-    Held(Topic topic, PartitionLog log, long unsettled) {
+    Held(BrokerTopic topic, PartitionLog log, long unsettled) {
       this.topic = topic;
       this.log = log;
       this.groups = new TreeSet<>(topic.groups.keySet());
@@ -105,11 +105,11 @@ final class MessageHold implements BrokerCore.Hold {
       return closed;
     }
 
-    void keep(Entry entry) {
+    void keep(PartitionEntry entry) {
       synchronized (MessageHold.this) {
         if (entry.sequence() >= keptFrom) {
           dropped.add(entry);
-          bytes += Chunk.heapBytes(entry);
+          bytes += PartitionChunk.heapBytes(entry);
           if (bytes > maxBytes) {
             overflowed = true;
             close();
@@ -121,7 +121,7 @@ final class MessageHold implements BrokerCore.Hold {
     void keepFrom(long sequence) {
       keptFrom = sequence;
       while (!dropped.isEmpty() && dropped.peek().sequence() < sequence) {
-        bytes -= Chunk.heapBytes(dropped.remove());
+        bytes -= PartitionChunk.heapBytes(dropped.remove());
       }
     }
 
@@ -145,8 +145,8 @@ final class MessageHold implements BrokerCore.Hold {
     List<BrokerCore.Item> droppedPage(int pageBytes) {
       List<BrokerCore.Item> page = new ArrayList<>();
       long sum = 0;
-      for (Entry entry : dropped) {
-        sum += Chunk.heapBytes(entry);
+      for (PartitionEntry entry : dropped) {
+        sum += PartitionChunk.heapBytes(entry);
         if (sum > pageBytes && !page.isEmpty()) {
           break;
         }
@@ -173,13 +173,13 @@ final class MessageHold implements BrokerCore.Hold {
   @Override
   public synchronized List<BrokerCore.Item> read(
       String name, int partition, long from, int pageBytes) {
-    Topic topic = turn.topics.get(name);
+    BrokerTopic topic = turn.topics.get(name);
     if (present.get() != turn) {
       throw new RefusedException(
           "this replica fell behind before topic " + name + " was saved; try again");
     }
     Supplier<List<BrokerCore.Item>> stored =
-        () -> new TopicRepairs(turn).read(name, OptionalInt.of(partition), from, pageBytes);
+        () -> new TopicRepairHandler(turn).read(name, OptionalInt.of(partition), from, pageBytes);
     if (topic == null || partition >= topic.partitions.size() || !isLossless(topic)) {
       return stored.get();
     }
@@ -198,7 +198,7 @@ final class MessageHold implements BrokerCore.Hold {
     return page;
   }
 
-  private Held ofNew(Topic topic, PartitionLog log) {
+  private Held ofNew(BrokerTopic topic, PartitionLog log) {
     Held held = new Held(topic, log, NOTHING);
     held.groups.clear();
     held.start = 0;

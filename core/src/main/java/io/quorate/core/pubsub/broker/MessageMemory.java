@@ -44,12 +44,12 @@ final class MessageMemory {
   private static final int MIN_LOADED_BYTES = 1 << 20;
   private static final long RETRY_MILLIS = 1_000;
 
-  private final Messages messages;
+  private final BrokerMessageAccess messages;
   private final Optional<BrokerHistory> history;
   private final LongSupplier limitBytes;
 
   /** Chunks in the heap that can be moved out, oldest first. */
-  private final Set<Chunk> movable = new LinkedHashSet<>();
+  private final Set<PartitionChunk> movable = new LinkedHashSet<>();
 
   private long movableBytes;
   private long fixedBytes;
@@ -64,7 +64,7 @@ final class MessageMemory {
   private long checkedAtBytes;
 
   /** The entries of loaded chunks, the least recently read first. */
-  private final Map<Chunk, Entry[]> loaded = new LinkedHashMap<>(16, 0.75f, true);
+  private final Map<PartitionChunk, PartitionEntry[]> loaded = new LinkedHashMap<>(16, 0.75f, true);
 
   private long loadedBytes;
 
@@ -73,7 +73,8 @@ final class MessageMemory {
 
   private final ByteWriter buffer = new ByteWriter();
 
-  MessageMemory(Messages messages, Optional<BrokerHistory> history, LongSupplier limitBytes) {
+  MessageMemory(
+      BrokerMessageAccess messages, Optional<BrokerHistory> history, LongSupplier limitBytes) {
     this.messages = messages;
     this.history = history;
     this.limitBytes = limitBytes;
@@ -99,7 +100,7 @@ final class MessageMemory {
    *
    * @param mayMove whether the chunk can be moved out, if there is a history
    */
-  void changed(boolean mayMove, Chunk chunk, long bytes) {
+  void changed(boolean mayMove, PartitionChunk chunk, long bytes) {
     if (mayMove && history.isPresent()) {
       if (!chunk.movable) {
         chunk.movable = true;
@@ -114,8 +115,8 @@ final class MessageMemory {
   }
 
   /** Reads a chunk whose entries are in a block of the history. */
-  Chunk readChunk(ByteReader in) {
-    return Chunk.read(
+  PartitionChunk readChunk(ByteReader in) {
+    return PartitionChunk.read(
         in, history.orElseThrow(() -> in.malformed("a reference to messages in files")));
   }
 
@@ -131,7 +132,7 @@ final class MessageMemory {
   }
 
   /** Removes {@code chunk}. */
-  void forget(Chunk chunk) {
+  void forget(PartitionChunk chunk) {
     if (!chunk.isInHeap()) {
       blocks--;
       fixedBytes -= REST_BYTES;
@@ -147,29 +148,29 @@ final class MessageMemory {
   }
 
   /** Removes the first entry of {@code chunk}, which is in a block. */
-  void removeFirst(Chunk chunk) {
+  void removeFirst(PartitionChunk chunk) {
     if (chunk.outline != null) {
       chunk.outline.removeFirst(chunk);
       return;
     }
-    Entry[] entries = entriesOf(chunk);
-    Entry next = entries[Math.min(chunk.from + 1, chunk.to - 1)];
+    PartitionEntry[] entries = entriesOf(chunk);
+    PartitionEntry next = entries[Math.min(chunk.from + 1, chunk.to - 1)];
     chunk.removeFirst(entries[chunk.from].message().sizeBytes(), next.timestampMillis());
   }
 
   /** Returns the entries of {@code chunk}, loaded if they were moved out of the heap. */
-  Entry[] entriesOf(Chunk chunk) {
+  PartitionEntry[] entriesOf(PartitionChunk chunk) {
     if (chunk.isInHeap()) {
       return chunk.entries;
     }
-    Entry[] known = loaded.get(chunk);
+    PartitionEntry[] known = loaded.get(chunk);
     if (known != null) {
       return known;
     }
-    Entry[] read = read(chunk.block.read(), chunk.to, messages);
+    PartitionEntry[] read = read(chunk.block.read(), chunk.to, messages);
     loaded.put(chunk, read);
     loadedBytes += chunk.heapBytes;
-    Iterator<Chunk> oldest = loaded.keySet().iterator();
+    Iterator<PartitionChunk> oldest = loaded.keySet().iterator();
     long most = Math.max(MIN_LOADED_BYTES, limitBytes.getAsLong() / PARTS_LOADED);
     while (loadedBytes > most && loaded.size() > 1) {
       loadedBytes -= oldest.next().heapBytes;
@@ -178,17 +179,17 @@ final class MessageMemory {
     return read;
   }
 
-  static Entry[] read(byte[] block, int count, Messages messages) {
+  static PartitionEntry[] read(byte[] block, int count, BrokerMessageAccess messages) {
     ByteReader in = new ByteReader(block);
-    Entry[] entries = new Entry[count];
+    PartitionEntry[] entries = new PartitionEntry[count];
     for (int i = 0; i < count; i++) {
-      entries[i] = Entry.read(in, messages);
+      entries[i] = PartitionEntry.read(in, messages);
     }
     in.expectEnd();
     return entries;
   }
 
-  private void unload(Chunk chunk) {
+  private void unload(PartitionChunk chunk) {
     if (loaded.remove(chunk) != null) {
       loadedBytes -= chunk.heapBytes;
     }
@@ -207,8 +208,8 @@ final class MessageMemory {
     checkedAtBytes = storedBytes;
     // Frees a little more than necessary, so that not every message starts a new search.
     long enough = isOver ? limit / 8 * 7 : limit;
-    for (Iterator<Chunk> oldest = movable.iterator(); oldest.hasNext(); ) {
-      Chunk chunk = oldest.next();
+    for (Iterator<PartitionChunk> oldest = movable.iterator(); oldest.hasNext(); ) {
+      PartitionChunk chunk = oldest.next();
       if (movableBytes > enough ? chunk.heapBytes >= MIN_CHUNK_BYTES : isDue(chunk, limit)) {
         Optional<BrokerHistory.Block> block = write(chunk);
         if (block.isEmpty()) {
@@ -223,12 +224,12 @@ final class MessageMemory {
     }
   }
 
-  private boolean isDue(Chunk chunk, long limit) {
+  private boolean isDue(PartitionChunk chunk, long limit) {
     long stayBytes = chunk.lifetimeBytes > limit ? limit / PARTS_TAIL : limit;
     return chunk.isFull() && storedBytes - chunk.begunAtBytes > stayBytes;
   }
 
-  private void leaveHeap(Chunk chunk, BrokerHistory.Block block, long limit) {
+  private void leaveHeap(PartitionChunk chunk, BrokerHistory.Block block, long limit) {
     if (chunk.ofPartition && outlineBytes < limit / PARTS_OUTLINED) {
       chunk.outline = new BlockOutline(chunk);
       outlineBytes += chunk.outline.heapBytes();
@@ -240,7 +241,7 @@ final class MessageMemory {
     chunk.leaveHeap(block);
   }
 
-  private Optional<BrokerHistory.Block> write(Chunk chunk) {
+  private Optional<BrokerHistory.Block> write(PartitionChunk chunk) {
     buffer.clear();
     for (int i = chunk.from; i < chunk.to; i++) {
       chunk.entries[i].write(buffer, messages);

@@ -24,7 +24,7 @@ final class PartitionLog {
    * @param description of a block, to which a snapshot may refer; null for an array
    */
   record Slice(
-      Entry[] entries,
+      PartitionEntry[] entries,
       BrokerHistory.Pinned block,
       int from,
       int to,
@@ -35,7 +35,7 @@ final class PartitionLog {
      *
      * @param description called if the chunk is in a block
      */
-    static Slice of(Chunk chunk, BitSet without, Supplier<byte[]> description) {
+    static Slice of(PartitionChunk chunk, BitSet without, Supplier<byte[]> description) {
       if (!chunk.isInHeap()) {
         return new Slice(null, chunk.block.pin(), chunk.from, chunk.to, without, description.get());
       }
@@ -46,15 +46,15 @@ final class PartitionLog {
 
   private final boolean compacted;
   private final MessageMemory memory;
-  private final TreeMap<Long, Chunk> chunks = new TreeMap<>();
+  private final TreeMap<Long, PartitionChunk> chunks = new TreeMap<>();
 
   /** Receive each entry that retention drops, for backups. Not part of the state. */
   final List<MessageHold.Held> holds = new ArrayList<>();
 
   /** The ends of {@link #chunks}, which every message needs; null if there are no chunks. */
-  private Chunk oldest;
+  private PartitionChunk oldest;
 
-  private Chunk last;
+  private PartitionChunk last;
 
   /** In a compacted log: the newest sequence of each key. */
   private final Map<String, Long> newest = new HashMap<>();
@@ -63,7 +63,7 @@ final class PartitionLog {
   private final TreeSet<Long> tombstones = new TreeSet<>();
 
   /** The position of the last read, since readers usually continue with the next message. */
-  private Chunk lastRead = new Chunk();
+  private PartitionChunk lastRead = new PartitionChunk();
 
   /** Entries below this sequence may have been dropped, which a subscriber sees as a gap. */
   private long start;
@@ -105,16 +105,16 @@ final class PartitionLog {
   }
 
   /** Appends an entry with a sequence of at least {@link #end}. */
-  void append(Entry entry) {
+  void append(PartitionEntry entry) {
     if (last == null || !lastTakes(entry)) {
-      chunks.put(entry.sequence(), new Chunk());
+      chunks.put(entry.sequence(), new PartitionChunk());
       findEnds();
       memory.changed(!compacted, last, last.heapBytes);
       last.ofPartition = true;
       last.lifetimeBytes = last.begunAtBytes - oldest.begunAtBytes;
     }
     last.append(entry);
-    memory.changed(!compacted, last, Chunk.heapBytes(entry));
+    memory.changed(!compacted, last, PartitionChunk.heapBytes(entry));
     end = entry.sequence() + 1;
     count++;
     bytes += entry.message().sizeBytes();
@@ -130,7 +130,7 @@ final class PartitionLog {
   }
 
   /** Appends a restored chunk whose entries are in a block. */
-  void append(Chunk restored) {
+  void append(PartitionChunk restored) {
     chunks.put(restored.firstSequence(), restored);
     findEnds();
     memory.restored();
@@ -144,25 +144,25 @@ final class PartitionLog {
     last = chunks.isEmpty() ? null : chunks.lastEntry().getValue();
   }
 
-  private boolean lastTakes(Entry entry) {
-    if (!last.isInHeap() || last.to == Chunk.MAX_ENTRIES) {
+  private boolean lastTakes(PartitionEntry entry) {
+    if (!last.isInHeap() || last.to == PartitionChunk.MAX_ENTRIES) {
       return false;
     }
     return !memory.mayMove(this) || (!last.isFull() && last.lastSequence() + 1 == entry.sequence());
   }
 
-  private Entry entryAt(Chunk chunk, int index) {
+  private PartitionEntry entryAt(PartitionChunk chunk, int index) {
     return memory.entriesOf(chunk)[index];
   }
 
   /** The first entry from {@code sequence} on; null if there is none. */
-  Entry atOrAfter(long sequence) {
+  PartitionEntry atOrAfter(long sequence) {
     if (lastRead.spans(sequence)) {
       return entryAt(lastRead, lastRead.indexOf(sequence));
     }
     var floor = chunks.floorEntry(sequence);
     if (floor != null) {
-      Chunk chunk = floor.getValue();
+      PartitionChunk chunk = floor.getValue();
       int index = chunk.indexOf(sequence);
       if (index < chunk.to) {
         lastRead = chunk;
@@ -177,7 +177,7 @@ final class PartitionLog {
   long countFrom(long sequence) {
     Long first = chunks.floorKey(sequence);
     long found = 0;
-    for (Chunk chunk : (first == null ? chunks : chunks.tailMap(first, true)).values()) {
+    for (PartitionChunk chunk : (first == null ? chunks : chunks.tailMap(first, true)).values()) {
       found +=
           chunk.to - (chunk.firstSequence() >= sequence ? chunk.from : chunk.indexOf(sequence));
     }
@@ -191,8 +191,8 @@ final class PartitionLog {
   }
 
   /** The entry of {@code sequence}; null if it is gone. */
-  Entry get(long sequence) {
-    Entry entry = has(sequence) ? atOrAfter(sequence) : null;
+  PartitionEntry get(long sequence) {
+    PartitionEntry entry = has(sequence) ? atOrAfter(sequence) : null;
     return entry != null && entry.sequence() == sequence ? entry : null;
   }
 
@@ -217,7 +217,7 @@ final class PartitionLog {
 
   /** The first sequence stored at {@code millis} or later; {@link #end} if there is none. */
   long since(long millis) {
-    for (Chunk chunk : chunks.values()) {
+    for (PartitionChunk chunk : chunks.values()) {
       if (chunk.lastMillis() >= millis) {
         for (int i = chunk.from; i < chunk.to; i++) {
           if (entryAt(chunk, i).timestampMillis() >= millis) {
@@ -236,7 +236,7 @@ final class PartitionLog {
       holds.forEach(hold -> hold.keep(entryAt(oldest, oldest.from)));
     }
     if (oldest.isInHeap()) {
-      Entry entry = oldest.entries[oldest.from];
+      PartitionEntry entry = oldest.entries[oldest.from];
       forget(entry);
       remove(oldest, oldest.from);
       start = entry.sequence() + 1;
@@ -255,39 +255,39 @@ final class PartitionLog {
   }
 
   /** The oldest tombstone; null if there is none. */
-  Entry oldestTombstone() {
+  PartitionEntry oldestTombstone() {
     return tombstones.isEmpty() ? null : get(tombstones.first());
   }
 
   /** Drops the oldest tombstone, which causes no gap. */
   void dropTombstone() {
-    Entry tombstone = oldestTombstone();
+    PartitionEntry tombstone = oldestTombstone();
     forget(tombstone);
     remove(tombstone.sequence());
   }
 
   /** Returns whether an entry of {@code key} would replace another. */
-  Entry replacedBy(Message message) {
-    Long former = compacted ? newest.get(Entry.keyOf(message)) : null;
+  PartitionEntry replacedBy(Message message) {
+    Long former = compacted ? newest.get(PartitionEntry.keyOf(message)) : null;
     return former == null ? null : get(former);
   }
 
-  private void forget(Entry entry) {
+  private void forget(PartitionEntry entry) {
     if (compacted) {
       newest.remove(entry.key(), entry.sequence());
     }
   }
 
   private void remove(long sequence) {
-    Chunk chunk = chunks.floorEntry(sequence).getValue();
+    PartitionChunk chunk = chunks.floorEntry(sequence).getValue();
     remove(chunk, chunk.indexOf(sequence));
   }
 
-  private void remove(Chunk chunk, int index) {
-    Entry entry = chunk.entries[index];
+  private void remove(PartitionChunk chunk, int index) {
+    PartitionEntry entry = chunk.entries[index];
     long sequence = entry.sequence();
     chunk.remove(index);
-    memory.changed(!compacted, chunk, -Chunk.heapBytes(entry));
+    memory.changed(!compacted, chunk, -PartitionChunk.heapBytes(entry));
     count--;
     bytes -= entry.message().sizeBytes();
     if (!tombstones.isEmpty()) {
@@ -297,19 +297,19 @@ final class PartitionLog {
       memory.forget(chunk);
       chunks.remove(chunks.floorKey(sequence));
       findEnds();
-    } else if (compacted && chunk.count() <= Chunk.MAX_ENTRIES / 4) {
+    } else if (compacted && chunk.count() <= PartitionChunk.MAX_ENTRIES / 4) {
       mergeIntoFormer(chunks.floorKey(sequence), chunk);
     }
   }
 
   /** Keeps sparse chunks of a compacted log from adding up. */
-  private void mergeIntoFormer(long key, Chunk chunk) {
+  private void mergeIntoFormer(long key, PartitionChunk chunk) {
     var former = chunks.lowerEntry(key);
-    if (former == null || former.getValue().count() > Chunk.MAX_ENTRIES / 4) {
+    if (former == null || former.getValue().count() > PartitionChunk.MAX_ENTRIES / 4) {
       return;
     }
-    Chunk merged = new Chunk();
-    for (Chunk each : List.of(former.getValue(), chunk)) {
+    PartitionChunk merged = new PartitionChunk();
+    for (PartitionChunk each : List.of(former.getValue(), chunk)) {
       for (int i = each.from; i < each.to; i++) {
         merged.append(each.entries[i]);
       }

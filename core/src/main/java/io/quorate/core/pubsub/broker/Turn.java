@@ -14,9 +14,9 @@ import java.util.TreeMap;
  * themselves.
  */
 final class Turn {
-  final Messages messages;
+  final BrokerMessageAccess messages;
   final MessageMemory memory;
-  final SortedMap<String, Topic> topics = new TreeMap<>();
+  final SortedMap<String, BrokerTopic> topics = new TreeMap<>();
   final Agenda agenda = new Agenda();
   private final List<Cursor> dirty = new ArrayList<>();
   private List<BrokerEffect> effects = new ArrayList<>();
@@ -27,7 +27,10 @@ final class Turn {
   /** 1, or 2 once messages for later have been used: then older releases cannot go on with it. */
   int level = 1;
 
-  /** True once read-only subscriptions are expected; snapshots then contain {@link Readers}. */
+  /**
+   * True once read-only subscriptions are expected; snapshots then contain {@link
+   * ReadOnlySubscriberRules}.
+   */
   boolean hasHadReaders;
 
   /** Wall time minus the broker's time. */
@@ -36,7 +39,7 @@ final class Turn {
   long nowMillis;
   long nextSerial;
 
-  Turn(Messages messages, MessageMemory memory) {
+  Turn(BrokerMessageAccess messages, MessageMemory memory) {
     this.messages = messages;
     this.memory = memory;
   }
@@ -83,7 +86,7 @@ final class Turn {
 
   /** Stores a message that was given up; whether there was room. */
   boolean storeDeadLetter(String topic, Message message) {
-    Topic target = topics.get(topic);
+    BrokerTopic target = topics.get(topic);
     return target != null && target.store(message, null, null) instanceof Outcome.Stored;
   }
 }

@@ -6,12 +6,12 @@ import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.CallbackObserver;
-import io.quorate.core.callback.Claim;
 import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.OwnedComponents;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.ReplyFuture;
+import io.quorate.core.callback.ResourceClaim;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BrokerCommand;
@@ -29,7 +29,7 @@ import io.quorate.core.pubsub.Subscription;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
-import io.quorate.core.pubsub.host.Admission;
+import io.quorate.core.pubsub.host.BrokerMemoryLimiter;
 import io.quorate.core.pubsub.host.SessionNames;
 import io.quorate.core.pubsub.host.WindowedBroker;
 import io.quorate.core.remote.SendQueue;
@@ -67,14 +67,14 @@ public final class BrokerBus implements MessageBus {
   private final Broker broker;
   private final BusOptions options;
   private final BusSession session;
-  private final Publisher publisher;
+  private final BatchingPublisher publisher;
   private final Settler settler;
   private final BusRequests requests;
   private final BusMeters meters;
-  private final Subscriptions subscriptions;
-  private final Suspects suspects;
+  private final BusSubscriptionRegistry subscriptions;
+  private final PoisonMessageGate suspects;
   private final TopicCatalog catalog;
-  private final Closing closing;
+  private final BusShutdownLatch closing;
 
   /** The subscription with new deliveries for which it has not been woken; usually null. */
   private BusSubscription receiving;
@@ -103,9 +103,10 @@ public final class BrokerBus implements MessageBus {
     long opened = environment.shared(Opened.class, Opened::new).count.getAndIncrement();
     Supplier<String> names =
         () -> String.format(Locale.ROOT, "%s-%016x", options.name(), random.nextLong() + opened);
-    Admission memory = new Admission(environment, "messages to be published", true);
+    BrokerMemoryLimiter memory =
+        new BrokerMemoryLimiter(environment, "messages to be published", true);
     this.publisher =
-        new Publisher(
+        new BatchingPublisher(
             this, loop, options, names.get(), memory, () -> SendQueue.turnBytes(environment));
     this.meters = new BusMeters(environment, options.name(), publisher::pending);
     String owner = SessionNames.suffixOf(environment.self());
@@ -113,10 +114,10 @@ public final class BrokerBus implements MessageBus {
         new BusSession(this, environment, loop, broker, options, () -> names.get() + owner);
     this.settler = new Settler(this, loop, options);
     this.requests = new BusRequests(this, loop, options.maxPending());
-    this.subscriptions = new Subscriptions(this, environment, loop, options.name());
-    this.suspects = new Suspects(this, loop);
+    this.subscriptions = new BusSubscriptionRegistry(this, environment, loop, options.name());
+    this.suspects = new PoisonMessageGate(this, loop);
     this.catalog = new TopicCatalog(this, broker, options, publisher.kinds());
-    this.closing = new Closing(environment, scope);
+    this.closing = new BusShutdownLatch(environment, scope);
     scope.execute(session::open);
     Registration registration =
         ClosingStage.DELIVERIES.add(
@@ -155,8 +156,8 @@ public final class BrokerBus implements MessageBus {
   }
 
   /** Creates a future for users. */
-  <T> Reply<T> newReply() {
-    return new Reply<>(environment);
+  <T> ReplyFuture<T> newReply() {
+    return new ReplyFuture<>(environment);
   }
 
   CallbackObserver observer() {
@@ -168,7 +169,7 @@ public final class BrokerBus implements MessageBus {
     return nextNumber++;
   }
 
-  Subscriptions subscriptions() {
+  BusSubscriptionRegistry subscriptions() {
     return subscriptions;
   }
 
@@ -176,7 +177,7 @@ public final class BrokerBus implements MessageBus {
     return settler;
   }
 
-  Suspects suspects() {
+  PoisonMessageGate suspects() {
     return suspects;
   }
 
@@ -215,13 +216,14 @@ public final class BrokerBus implements MessageBus {
           CompletableFuture.failedFuture(
               new RefusedException("broker rejects the command: " + e.getMessage(), e));
     }
-    scope.then(submitted, (outcomes, failure) -> Futures.settle(future, outcomes, failure));
+    scope.then(
+        submitted, (outcomes, failure) -> FutureCombinators.settle(future, outcomes, failure));
     return future;
   }
 
   /** Converts {@code failure} to an exception that says whether there was an effect. */
   static OperationException problem(Throwable failure) {
-    return Failures.ofOperation("broker failed", failure);
+    return FailureInspector.ofOperation("broker failed", failure);
   }
 
   /** Runs on the loop, or here if the loop has ended: then no other thread uses the state. */
@@ -293,7 +295,7 @@ public final class BrokerBus implements MessageBus {
 
   @Override
   public CompletableFuture<Void> ready() {
-    return Reply.of(environment, session.firstOpened());
+    return ReplyFuture.of(environment, session.firstOpened());
   }
 
   @Override
@@ -313,7 +315,7 @@ public final class BrokerBus implements MessageBus {
 
   @Override
   public CompletableFuture<List<TopicStatus>> topics(String pattern) {
-    return Reply.of(environment, catalog.statusOf(TopicPattern.of(pattern)));
+    return ReplyFuture.of(environment, catalog.statusOf(TopicPattern.of(pattern)));
   }
 
   @Override
@@ -327,7 +329,7 @@ public final class BrokerBus implements MessageBus {
   }
 
   /** Completes {@code future} by the outcome of a single command. */
-  static void finish(Reply<Void> future, List<Outcome> outcomes, Throwable failure) {
+  static void finish(ReplyFuture<Void> future, List<Outcome> outcomes, Throwable failure) {
     if (failure != null) {
       future.settle(null, problem(failure));
     } else if (outcomes.get(0) instanceof Outcome.Refused refused) {
@@ -349,7 +351,7 @@ public final class BrokerBus implements MessageBus {
     TopicPattern topics = TopicPattern.of(pattern);
     Objects.requireNonNull(wish, "options");
     Objects.requireNonNull(subscriber, "subscriber");
-    Claim<Subscription> future = Claim.withOwnReceiver(environment);
+    ResourceClaim<Subscription> future = ResourceClaim.withOwnReceiver(environment);
     onLoop(
         () ->
             inSession(
@@ -365,7 +367,7 @@ public final class BrokerBus implements MessageBus {
 
   /** Any thread. Waits for the subscriber to finish its deliveries, up to the given time. */
   CompletableFuture<Void> unsubscribe(BusSubscription subscription, long patienceNanos) {
-    Reply<Void> future = newReply();
+    ReplyFuture<Void> future = newReply();
     onLoop(() -> subscriptions.end(subscription, patienceNanos, future));
     // A subscriber that unsubscribes in its own call cannot wait for the end of that call.
     return subscription.isCalledHere() ? CompletableFuture.completedFuture(null) : future;
@@ -381,7 +383,7 @@ public final class BrokerBus implements MessageBus {
     if (deadline.isNegative() || deadline.isZero()) {
       throw new IllegalArgumentException("deadline must be positive, was " + deadline);
     }
-    Reply<Message> future = newReply();
+    ReplyFuture<Message> future = newReply();
     onLoop(
         () ->
             session.whenOpen(
@@ -391,7 +393,7 @@ public final class BrokerBus implements MessageBus {
   }
 
   CompletableFuture<Void> answer(ReplyTo replyTo, Message answer) {
-    Reply<Void> future = newReply();
+    ReplyFuture<Void> future = newReply();
     submit(new BrokerCommand.Answer(replyTo, answer))
         .whenComplete((outcomes, failure) -> finish(future, outcomes, failure));
     return future;
@@ -399,7 +401,7 @@ public final class BrokerBus implements MessageBus {
 
   @Override
   public CompletableFuture<Void> ended() {
-    return Reply.ofEnd(environment, closing.over);
+    return ReplyFuture.ofEnd(environment, closing.over);
   }
 
   @Override

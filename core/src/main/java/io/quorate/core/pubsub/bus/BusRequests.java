@@ -4,7 +4,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.Message;
@@ -16,7 +16,7 @@ import java.util.TreeMap;
 
 /** The requests of a bus that wait for their answers. Owned by the bus's loop. */
 final class BusRequests {
-  private record Waiting(Reply<Message> future, EventLoop.Timer timer) {}
+  private record Waiting(ReplyFuture<Message> future, EventLoop.Timer timer) {}
 
   private final BrokerBus bus;
   private final EventLoop loop;
@@ -36,7 +36,7 @@ final class BusRequests {
       String topic,
       Message message,
       Duration deadline,
-      Reply<Message> future) {
+      ReplyFuture<Message> future) {
     if (byCorrelation.size() >= maxWaiting) {
       future.settle(null, new RefusedException(
           "more than " + maxWaiting + " requests are waiting"));

@@ -2,7 +2,7 @@ package io.quorate.core.pubsub.bus;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.callback.CallbackObserver;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BrokerCommand.Settlement;
 import io.quorate.core.pubsub.BrokerCommand.Verdict;
@@ -58,8 +58,8 @@ final class BusSubscription implements Subscription {
 
   private final DeliveryQueue queue = new DeliveryQueue();
 
-  private final Rewinds rewinds;
-  private final FailingMember failing;
+  private final KeyRewindTracker rewinds;
+  private final FailingSubscriberMonitor failing;
 
   /** The newest assignment of each topic of which the subscriber has not been notified. */
   private final SortedMap<String, BrokerEffect.Assign> assignments = new TreeMap<>();
@@ -81,7 +81,7 @@ final class BusSubscription implements Subscription {
   /** True as soon as the subscription is to end: then no call begins, except the last one. */
   private volatile boolean leaving;
 
-  private final SubscriberCalls calls = new SubscriberCalls();
+  private final SubscriberInvoker calls = new SubscriberInvoker();
 
   /** The last admitted delivery that had failed before; owned by the calling thread. */
   private HeldDelivery admitted;
@@ -109,9 +109,9 @@ final class BusSubscription implements Subscription {
     this.options = options;
     this.subscriber = subscriber;
     this.executor = executor;
-    this.rewinds = new Rewinds(bus, this);
+    this.rewinds = new KeyRewindTracker(bus, this);
     this.renewals = new DeliveryRenewal(bus, this, loop, options);
-    this.failing = new FailingMember(bus, this, loop);
+    this.failing = new FailingSubscriberMonitor(bus, this, loop);
     this.observer = bus.observer();
     this.title = pattern.toString();
     observer.supplied(CallbackObserver.Kind.SUBSCRIBER, title);
@@ -279,7 +279,7 @@ final class BusSubscription implements Subscription {
   }
 
   /** Any thread: submits {@code settlement} for {@code delivery}. */
-  void settle(HeldDelivery delivery, Settlement settlement, Reply<Void> future) {
+  void settle(HeldDelivery delivery, Settlement settlement, ReplyFuture<Void> future) {
     BrokerEffect.Deliver effect = delivery.effect();
     if (settlement.verdict() == Verdict.ACK || settlement.verdict() == Verdict.REJECT) {
       places.settled(effect);
@@ -403,7 +403,7 @@ final class BusSubscription implements Subscription {
   }
 
   private void bring(HeldDelivery delivery) {
-    String failure = SubscriberCalls.failureOf(() -> subscriber.onDelivery(delivery));
+    String failure = SubscriberInvoker.failureOf(() -> subscriber.onDelivery(delivery));
     if (failure != null) {
       bus.meters().countFailure();
       log.debug(
@@ -421,8 +421,8 @@ final class BusSubscription implements Subscription {
     }
   }
 
-  private void guard(String name, SubscriberCalls.Call call) {
-    String failure = SubscriberCalls.failureOf(call);
+  private void guard(String name, SubscriberInvoker.Call call) {
+    String failure = SubscriberInvoker.failureOf(call);
     if (failure != null) {
       bus.meters().countFailure();
       log.warn("subscriber threw call={} pattern={} failure={}", name, pattern, failure);
@@ -465,7 +465,7 @@ final class BusSubscription implements Subscription {
     return bus.subscriptions().has(this);
   }
 
-  <T> Reply<T> newReply() {
+  <T> ReplyFuture<T> newReply() {
     return bus.newReply();
   }
 

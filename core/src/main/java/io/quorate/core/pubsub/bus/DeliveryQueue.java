@@ -60,16 +60,17 @@ final class DeliveryQueue {
           && delivery.isWaiting()
           && delivery.effect().message().key().isPresent()
           && which.test(delivery)) {
-        keys.add(Rewinds.keyOf(delivery.effect()));
+        keys.add(KeyRewindTracker.keyOf(delivery.effect()));
       }
     }
     takeBack(
-        delivery -> which.test(delivery) || keys.contains(Rewinds.keyOf(delivery.effect())),
+        delivery ->
+            which.test(delivery) || keys.contains(KeyRewindTracker.keyOf(delivery.effect())),
         HeldDelivery::release);
   }
 
   /** Returns the deliveries of {@code key} to the broker. */
   void giveBackKey(String key) {
-    takeBack(later -> Rewinds.keyOf(later.effect()).equals(key), HeldDelivery::release);
+    takeBack(later -> KeyRewindTracker.keyOf(later.effect()).equals(key), HeldDelivery::release);
   }
 }

@@ -5,9 +5,9 @@ import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.Gap;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.TopicKind;
-import io.quorate.core.pubsub.broker.Limits;
-import io.quorate.core.pubsub.broker.Note;
-import io.quorate.core.pubsub.broker.NoteCodec;
+import io.quorate.core.pubsub.broker.BrokerLimits;
+import io.quorate.core.pubsub.broker.SubscriberNote;
+import io.quorate.core.pubsub.broker.SubscriberNoteCodec;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -40,7 +40,7 @@ final class DeliveryRenewal {
 
   private static final long MIN_LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
   private static final long LEARN_AGAIN_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
-  private static final int MAX_GIVEN_BACK = 2 * Limits.MAX_CREDITS;
+  private static final int MAX_GIVEN_BACK = 2 * BrokerLimits.MAX_CREDITS;
 
   /** The position of a message. */
   private record Place(String topic, int partition, long sequence) {
@@ -315,7 +315,7 @@ final class DeliveryRenewal {
       bus.settler()
           .settle(
               subscription.session(),
-              NoteCodec.encode(subscription.number, new Note.Renews(renews)),
+              SubscriberNoteCodec.encode(subscription.number, new SubscriberNote.Renews(renews)),
               null,
               tag -> {});
     }

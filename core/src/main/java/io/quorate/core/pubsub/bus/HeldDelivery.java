@@ -1,7 +1,7 @@
 package io.quorate.core.pubsub.bus;
 
 import io.quorate.core.IndeterminateException;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.pubsub.BrokerCommand.Settlement;
 import io.quorate.core.pubsub.BrokerCommand.Verdict;
 import io.quorate.core.pubsub.BrokerEffect;
@@ -29,7 +29,7 @@ final class HeldDelivery implements Delivery {
   }
 
   /** The subscriber's settlement. */
-  private record Said(Verdict verdict, long delayMillis, String reason, Reply<Void> future) {}
+  private record Said(Verdict verdict, long delayMillis, String reason, ReplyFuture<Void> future) {}
 
   private final BusSubscription subscription;
   private final int attempt;
@@ -203,7 +203,7 @@ final class HeldDelivery implements Delivery {
   }
 
   private CompletableFuture<Void> settle(Verdict verdict, long delayMillis, String reason) {
-    Reply<Void> future = subscription.newReply();
+    ReplyFuture<Void> future = subscription.newReply();
     if (!settle(new Said(verdict, delayMillis, reason, future))) {
       future.settle(
           null,

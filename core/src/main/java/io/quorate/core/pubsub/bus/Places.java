@@ -6,7 +6,7 @@ import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.broker.AscendingMap;
 import io.quorate.core.pubsub.broker.BrokerEffectCodec;
-import io.quorate.core.pubsub.broker.Limits;
+import io.quorate.core.pubsub.broker.BrokerLimits;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
@@ -16,7 +16,7 @@ import java.util.TreeMap;
  */
 final class Places {
   /** Refused messages that are remembered; those beyond it have long been dead letters. */
-  private static final int MAX_UNSETTLED = 2 * (Limits.MAX_CREDITS + 4_096);
+  private static final int MAX_UNSETTLED = 2 * (BrokerLimits.MAX_CREDITS + 4_096);
 
   /** One partition. */
   private static final class Spot {

@@ -3,9 +3,9 @@ package io.quorate.core.pubsub.bus;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
-import io.quorate.core.callback.Futures;
-import io.quorate.core.callback.Reply;
-import io.quorate.core.callback.Wakeup;
+import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.callback.ReplyFuture;
+import io.quorate.core.callback.LoopWakeup;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BrokerCommand.Settlement;
 import io.quorate.core.pubsub.BrokerCommand.Verdict;
@@ -13,7 +13,7 @@ import io.quorate.core.pubsub.BusOptions;
 import io.quorate.core.pubsub.FencedException;
 import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.Refusal;
-import io.quorate.core.pubsub.broker.Limits;
+import io.quorate.core.pubsub.broker.BrokerLimits;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -35,7 +35,7 @@ import java.util.function.LongConsumer;
  */
 final class Settler {
   private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
-  private static final int NO_TIMER = Limits.MAX_CREDITS;
+  private static final int NO_TIMER = BrokerLimits.MAX_CREDITS;
 
   /**
    * A settlement to send.
@@ -51,7 +51,7 @@ final class Settler {
       String session,
       long subscription,
       Settlement settlement,
-      Reply<Void> future,
+      ReplyFuture<Void> future,
       LongConsumer answered,
       int patience) {
     void fail(OperationException cause) {
@@ -67,7 +67,7 @@ final class Settler {
           && former.verdict() == Verdict.ACK
           && settlement.subscription() == former.subscription()
           && settlement.tag() == former.tag() + count
-          && count < Limits.MAX_ACKS;
+          && count < BrokerLimits.MAX_ACKS;
     }
 
     void complete(Outcome outcome, boolean repeated) {
@@ -122,7 +122,7 @@ final class Settler {
   private final int maxBatch;
   private final long delayNanos;
   private final ConcurrentLinkedQueue<Item> inbox = new ConcurrentLinkedQueue<>();
-  private final Wakeup inboxFilled;
+  private final LoopWakeup inboxFilled;
 
   /**
    * The number of settlements that wait for {@link #patient}, or at least {@link #NO_TIMER}. Until
@@ -146,11 +146,11 @@ final class Settler {
     this.loop = loop;
     this.maxBatch = options.maxBatch();
     this.delayNanos = options.acknowledgeDelay().toNanos();
-    this.inboxFilled = new Wakeup(loop, this::drain);
+    this.inboxFilled = new LoopWakeup(loop, this::drain);
   }
 
   /** Any thread. The future completes on the loop, after {@code answered} was called there. */
-  void settle(String session, Settlement settlement, Reply<Void> future, LongConsumer answered) {
+  void settle(String session, Settlement settlement, ReplyFuture<Void> future, LongConsumer answered) {
     add(new Item(session, settlement.subscription(), settlement, future, answered, 0));
   }
 
@@ -166,7 +166,7 @@ final class Settler {
   }
 
   /** Any thread. Ends a subscription after what was settled before. */
-  void unsubscribe(String session, long subscription, Reply<Void> future) {
+  void unsubscribe(String session, long subscription, ReplyFuture<Void> future) {
     add(new Item(session, subscription, null, future, tag -> {}, 0));
   }
 
@@ -325,7 +325,7 @@ final class Settler {
       }
     }
     fail("bus was closed");
-    return Futures.all(last);
+    return FutureCombinators.all(last);
   }
 
   private static void finish(List<Run> runs, List<Outcome> outcomes, Throwable failure) {

@@ -2,7 +2,7 @@ package io.quorate.core.pubsub.bus;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BusOptions;
@@ -87,7 +87,7 @@ final class TopicCatalog {
   }
 
   CompletableFuture<Void> create(String topic, TopicOptions topicOptions) {
-    Reply<Void> future = bus.newReply();
+    ReplyFuture<Void> future = bus.newReply();
     submitWhileOpen(new BrokerCommand.Create(topic, topicOptions))
         .whenComplete(
             (outcomes, failure) -> {
@@ -135,7 +135,7 @@ final class TopicCatalog {
    * Submits a command that older brokers do not support: they do not report their topics either.
    */
   private CompletableFuture<Void> since02(BrokerCommand command, String topic) {
-    Reply<Void> future = bus.newReply();
+    ReplyFuture<Void> future = bus.newReply();
     statusOf(TopicPattern.of(topic))
         .whenComplete(
             (topics, unable) -> {
@@ -188,7 +188,7 @@ final class TopicCatalog {
   CompletableFuture<Void> createGroup(String topic, String group, StartPosition start) {
     TopicPattern one = TopicPattern.of(TopicPattern.requireTopic(topic));
     SubscribeOptions member = SubscribeOptions.group(group).withStart(start).withCredits(1);
-    Reply<Void> future = bus.newReply();
+    ReplyFuture<Void> future = bus.newReply();
     statusOf(one)
         .whenComplete(
             (topics, failure) -> {
@@ -211,7 +211,7 @@ final class TopicCatalog {
       TopicPattern topic,
       SubscribeOptions member,
       Optional<TopicOptions> options,
-      Reply<Void> future) {
+      ReplyFuture<Void> future) {
     boolean memory = options.isPresent() && options.get().kind() == TopicKind.MEMORY;
     if (memory && !member.start().equals(StartPosition.LATEST)) {
       future.settle(
@@ -229,7 +229,7 @@ final class TopicCatalog {
   }
 
   CompletableFuture<Void> dropGroup(String topic, String group) {
-    Reply<Void> future = bus.newReply();
+    ReplyFuture<Void> future = bus.newReply();
     submitWhileOpen(new BrokerCommand.DropGroup(topic, group))
         .whenComplete((outcomes, failure) -> BrokerBus.finish(future, outcomes, failure));
     return future;

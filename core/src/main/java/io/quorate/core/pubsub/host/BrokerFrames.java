@@ -11,7 +11,7 @@ import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
 import io.quorate.core.pubsub.broker.Fields;
-import io.quorate.core.pubsub.broker.StatusCodec;
+import io.quorate.core.pubsub.broker.TopicStatusCodec;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -37,7 +37,7 @@ import java.util.Optional;
  *   5 Stale        the command was given up by the client, or it is answered already
  *   6 Refused      text why the command had no effect and never will
  *   7 Failed       text why nobody knows what became of the command
- *   8 Topics       of a look: topics, as {@link StatusCodec} draws them
+ *   8 Topics       of a look: topics, as {@link TopicStatusCodec} draws them
  *   9 Page         as Topics | bool whether more follow
  * </pre>
  *
@@ -181,7 +181,7 @@ final class BrokerFrames {
 
   static byte[] topics(long incarnation, List<TopicStatus> topics) {
     ByteWriter out = head(Status.TOPICS, incarnation);
-    StatusCodec.INSTANCE.write(out, topics);
+    TopicStatusCodec.INSTANCE.write(out, topics);
     return out.toByteArray();
   }
 
@@ -198,14 +198,14 @@ final class BrokerFrames {
     if (status != Status.TOPICS) {
       throw new RefusedException(in.text(MAX_TEXT_BYTES, "reason"));
     }
-    List<TopicStatus> topics = StatusCodec.INSTANCE.read(in);
+    List<TopicStatus> topics = TopicStatusCodec.INSTANCE.read(in);
     in.expectEnd();
     return topics;
   }
 
   static byte[] page(long incarnation, Page page) {
     ByteWriter out = head(Status.PAGE, incarnation);
-    StatusCodec.INSTANCE.write(out, page.topics());
+    TopicStatusCodec.INSTANCE.write(out, page.topics());
     return out.bool(page.more()).toByteArray();
   }
 
@@ -222,7 +222,7 @@ final class BrokerFrames {
     if (status != Status.PAGE) {
       throw new RefusedException(in.text(MAX_TEXT_BYTES, "reason"));
     }
-    Page page = new Page(StatusCodec.INSTANCE.read(in), in.bool());
+    Page page = new Page(TopicStatusCodec.INSTANCE.read(in), in.bool());
     in.expectEnd();
     return page;
   }

@@ -4,7 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.pubsub.Broker;
@@ -12,10 +12,10 @@ import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.BrokerHost;
 import io.quorate.core.pubsub.TopicStatus;
-import io.quorate.core.pubsub.broker.StatusCodec;
+import io.quorate.core.pubsub.broker.TopicStatusCodec;
 import io.quorate.core.remote.PeerChannel;
-import io.quorate.core.rights.Rights;
-import io.quorate.core.rights.ServesClients;
+import io.quorate.core.rights.ClientFacingHandler;
+import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.transport.Request;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -50,8 +50,8 @@ public final class BrokerService {
   }
 
   private final Broker broker;
-  private final Rights rights;
-  private final ClientSessions sessions;
+  private final PeerAuthorizer rights;
+  private final ClientSessionAuthorizer sessions;
   private final Scope scope;
   private volatile boolean closed;
   private final PeerChannel channel;
@@ -75,11 +75,11 @@ public final class BrokerService {
   public BrokerService(
       Environment environment, Broker broker, String name, Supplier<Optional<String>> trouble) {
     this.broker = broker;
-    this.rights = Rights.of(environment);
+    this.rights = PeerAuthorizer.of(environment);
     this.trouble = trouble;
     EventLoop loop = environment.eventLoop("broker-" + name);
     this.scope = new Scope(loop, environment.clock(), "broker " + name);
-    this.sessions = new ClientSessions(rights, broker, scope);
+    this.sessions = new ClientSessionAuthorizer(rights, broker, scope);
     RandomGenerator random = environment.random("broker-host-" + name);
     this.incarnation = random.nextLong(1, Long.MAX_VALUE);
     this.channel =
@@ -87,7 +87,7 @@ public final class BrokerService {
             environment,
             serviceOf(name),
             loop,
-            new ServesClients() {
+            new ClientFacingHandler() {
               @Override
               public void onRequest(Request request) {
                 requested(request);
@@ -96,7 +96,7 @@ public final class BrokerService {
   }
 
   /** The sessions of clients, which all services of this broker share. */
-  public ClientSessions sessions() {
+  public ClientSessionAuthorizer sessions() {
     return sessions;
   }
 
@@ -144,7 +144,7 @@ public final class BrokerService {
               if (failure != null) {
                 request.respond(
                     BrokerFrames.failed(
-                        incarnation, Failures.ofOperation("broker failed", failure)));
+                        incarnation, FailureInspector.ofOperation("broker failed", failure)));
                 return;
               }
               byte[] answer =
@@ -177,7 +177,7 @@ public final class BrokerService {
     long bytes = 0;
     for (TopicStatus topic : topics) {
       if (topic.topic().compareTo(after) > 0) {
-        bytes += StatusCodec.INSTANCE.encode(List.of(topic)).length;
+        bytes += TopicStatusCodec.INSTANCE.encode(List.of(topic)).length;
         if (bytes > PAGE_BYTES && !page.isEmpty()) {
           return new BrokerFrames.Page(page, true);
         }
@@ -261,7 +261,7 @@ public final class BrokerService {
                 failure == null
                     ? BrokerFrames.done(incarnation, outcomes)
                     : BrokerFrames.failed(
-                        incarnation, Failures.ofOperation("broker failed", failure)));
+                        incarnation, FailureInspector.ofOperation("broker failed", failure)));
   }
 
   private void heardFor(String session, List<BrokerEffect> effects) {

@@ -8,8 +8,8 @@ import io.quorate.core.Metrics;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.ClosingStage;
+import io.quorate.core.callback.LoopWakeup;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.callback.Wakeup;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BrokerCore;
@@ -45,7 +45,7 @@ import org.slf4j.LoggerFactory;
  * plus the downtime. A downtime of more than an hour does not count: it cannot be told from a wrong
  * clock, which would delete messages by their age.
  */
-public final class LocalBroker implements Broker, ClientSessions.Inspectable {
+public final class LocalBroker implements Broker, ClientSessionAuthorizer.Inspectable {
   /** Commands that may wait; more are refused. */
   static final int MAX_WAITING = 65_536;
 
@@ -61,7 +61,9 @@ public final class LocalBroker implements Broker, ClientSessions.Inspectable {
   /** The longest downtime that counts. */
   private static final long MAX_PAUSE_MILLIS = TimeUnit.HOURS.toMillis(1);
 
-  /** The start of the file names of {@link WallTimesFile}, and the executor for these files. */
+  /**
+   * The start of the file names of {@link WallTimeOffsetFile}, and the executor for these files.
+   */
   private static final String TIMES = "broker-times";
 
   /** Commands that are journalled together. */
@@ -79,10 +81,10 @@ public final class LocalBroker implements Broker, ClientSessions.Inspectable {
   private final Environment environment;
   private final Scope scope;
   private final BrokerCore core;
-  private final Journal journal;
+  private final BrokerJournal journal;
   private final ConcurrentLinkedQueue<Waiting> inbox = new ConcurrentLinkedQueue<>();
   private final AtomicInteger waiting = new AtomicInteger();
-  private final Wakeup inboxFilled;
+  private final LoopWakeup inboxFilled;
 
   /** Owned by the loop. */
   private final SortedMap<String, Listener> listeners = new TreeMap<>();
@@ -91,14 +93,14 @@ public final class LocalBroker implements Broker, ClientSessions.Inspectable {
   private final long startMillis;
 
   /** Null if there is no journal, and therefore no earlier start. Owned by the loop. */
-  private final WallTimes times;
+  private final WallTimeConverter times;
 
   /** The number of this start in {@link #times}. */
   private final long term;
 
-  private final GroupLags lags;
+  private final GroupLagGauges lags;
   private final Registration waitingGauge;
-  private final Admission admission;
+  private final BrokerMemoryLimiter admission;
   private final MemoryBudget.Account messages;
   private EventLoop.Timer timer;
   private long timerAtMillis = Long.MAX_VALUE;
@@ -121,13 +123,17 @@ public final class LocalBroker implements Broker, ClientSessions.Inspectable {
   private record Held(List<Waiting> commands, List<BrokerCore.Step> steps) {}
 
   private LocalBroker(
-      Environment environment, String name, BrokerCore core, Journal journal, WallTimes times) {
+      Environment environment,
+      String name,
+      BrokerCore core,
+      BrokerJournal journal,
+      WallTimeConverter times) {
     this.environment = environment;
     this.core = core;
     this.journal = journal;
     EventLoop loop = environment.eventLoop("broker-" + name);
     this.scope = new Scope(loop, environment.clock(), "broker " + name);
-    this.inboxFilled = new Wakeup(loop, this::drain);
+    this.inboxFilled = new LoopWakeup(loop, this::drain);
     this.startMonotonicNanos = environment.clock().monotonicNanos();
     this.times = times;
     this.term = times == null ? 0 : times.continueAfter(core.nowMillis());
@@ -136,11 +142,11 @@ public final class LocalBroker implements Broker, ClientSessions.Inspectable {
     metrics.describe("broker_waiting_commands", "Commands waiting for the broker.");
     metrics.gauge("broker_waiting_commands", waiting::get, "broker", name);
     this.waitingGauge = () -> metrics.remove("broker_waiting_commands", "broker", name);
-    this.lags = new GroupLags(metrics, name);
-    this.admission = new Admission(environment, "messages on their way", false);
+    this.lags = new GroupLagGauges(metrics, name);
+    this.admission = new BrokerMemoryLimiter(environment, "messages on their way", false);
     this.messages = MemoryBudget.of(environment).account("messages of topics");
     messages.set(core.heapBytes());
-    scope.every(GroupLags.INTERVAL_NANOS, () -> lags.tell(core));
+    scope.every(GroupLagGauges.INTERVAL_NANOS, () -> lags.tell(core));
     scope.execute(
         () -> {
           journal.carriedOut();
@@ -192,7 +198,7 @@ public final class LocalBroker implements Broker, ClientSessions.Inspectable {
   public CompletableFuture<List<Outcome>> submit(BrokerCommand command) {
     if (command instanceof BrokerCommand.Change change) {
       return submitNow(command)
-          .thenCompose(changed -> RetentionChange.enforce(this, change.topic(), changed));
+          .thenCompose(changed -> RetentionEnforcer.enforce(this, change.topic(), changed));
     }
     return admission.admit(command, () -> submitNow(command));
   }
@@ -254,7 +260,7 @@ public final class LocalBroker implements Broker, ClientSessions.Inspectable {
 
   /** Creates a broker without a journal. */
   public static Broker inMemory(Environment environment, String name) {
-    return new LocalBroker(environment, name, new BrokerCore(), Journal.NONE, null);
+    return new LocalBroker(environment, name, new BrokerCore(), BrokerJournal.NONE, null);
   }
 
   /** Creates a broker that recovers its state from {@code wal}. */
@@ -263,9 +269,9 @@ public final class LocalBroker implements Broker, ClientSessions.Inspectable {
     CompletableFuture<Broker> opened = new CompletableFuture<>();
     EventLoop loop = environment.eventLoop("broker-" + name);
     Executor files = environment.blockingExecutor(TIMES);
-    WallTimesFile file =
-        new WallTimesFile(environment.storage(), TIMES + "-" + name + "-" + logId, files);
-    WallTimes times = new WallTimes(environment.clock(), file::write);
+    WallTimeOffsetFile file =
+        new WallTimeOffsetFile(environment.storage(), TIMES + "-" + name + "-" + logId, files);
+    WallTimeConverter times = new WallTimeConverter(environment.clock(), file::write);
     CompletableFuture<Void> read =
         CompletableFuture.runAsync(() -> times.restore(file.read()), files);
     loop.execute(
@@ -320,7 +326,7 @@ public final class LocalBroker implements Broker, ClientSessions.Inspectable {
   }
 
   private Waiting located(Waiting waiting) {
-    return WallTimes.startsInTime(waiting.command())
+    return WallTimeConverter.startsInTime(waiting.command())
         ? new Waiting(
             times.locate((BrokerCommand.Subscribe) waiting.command(), core), waiting.future())
         : waiting;
@@ -393,10 +399,10 @@ public final class LocalBroker implements Broker, ClientSessions.Inspectable {
   }
 
   private CompletableFuture<Void> append(long now, List<Waiting> batch) {
-    if (journal == Journal.NONE) {
+    if (journal == BrokerJournal.NONE) {
       return journal.append(List.of());
     }
-    if (batch.size() == 1 && !Admission.needsSpace(batch.get(0).command())) {
+    if (batch.size() == 1 && !BrokerMemoryLimiter.needsSpace(batch.get(0).command())) {
       return journal.appendReserved(WalJournal.record(now, batch.get(0).command()));
     }
     return journal.append(

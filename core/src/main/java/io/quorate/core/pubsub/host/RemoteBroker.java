@@ -8,12 +8,12 @@ import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.InFlight;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.InFlightTable;
+import io.quorate.core.callback.LoopWakeup;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.callback.Wakeup;
 import io.quorate.core.codec.MalformedException;
-import io.quorate.core.flow.RoundTrip;
+import io.quorate.core.flow.RoundTripEstimator;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.Outcome;
@@ -54,7 +54,7 @@ public final class RemoteBroker implements Broker {
   private static final long MIN_PATIENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(800);
 
   /** A command on its way. */
-  private final class Pending extends InFlight.Operation {
+  private final class Pending extends InFlightTable.Operation {
     final BrokerCommand command;
     final CompletableFuture<List<Outcome>> future = new CompletableFuture<>();
     final Duration within;
@@ -86,14 +86,14 @@ public final class RemoteBroker implements Broker {
   private final Environment environment;
   private final Scope scope;
   private final String name;
-  private final RoundTrip roundTrip = new RoundTrip(MIN_PATIENCE_NANOS);
+  private final RoundTripEstimator roundTrip = new RoundTripEstimator(MIN_PATIENCE_NANOS);
   private final Supplier<List<NodeId>> hosts;
   private final Duration timeout;
   private final String client;
   private final PeerChannel channel;
   private final Registration registration;
-  private final InFlight<Pending> commands;
-  private final Wakeup roomFreed;
+  private final InFlightTable<Pending> commands;
+  private final LoopWakeup roomFreed;
 
   /** The commands that have no number yet; owned by the loop, as all below. */
   private final Deque<Pending> queue = new ArrayDeque<>();
@@ -142,8 +142,8 @@ public final class RemoteBroker implements Broker {
     List<NodeId> first = hosts.get();
     this.host = first.size() == 1 ? first.get(0) : first.get(random.nextInt(first.size()));
     this.commands =
-        new InFlight<>(loop, this::begin, this::end).expiring(this::nowNanos, this::expire);
-    this.roomFreed = new Wakeup(loop, this::drain);
+        new InFlightTable<>(loop, this::begin, this::end).expiring(this::nowNanos, this::expire);
+    this.roomFreed = new LoopWakeup(loop, this::drain);
     this.channel = PeerChannel.open(environment, BrokerService.serviceOf(name), loop, Handler.NONE);
     this.registration =
         ClosingStage.COMPONENTS.add(
@@ -241,7 +241,7 @@ public final class RemoteBroker implements Broker {
     return look(BrokerFrames.lookOn(pattern, after), hosts.get().size())
         .handle(
             (answer, failure) -> {
-              if (Failures.cause(failure) instanceof RefusedException && before.isEmpty()) {
+              if (FailureInspector.cause(failure) instanceof RefusedException && before.isEmpty()) {
                 // Hosts of releases up to 8c4e70f list all topics at once, if they fit.
                 return allTopics(pattern);
               }
@@ -269,7 +269,7 @@ public final class RemoteBroker implements Broker {
   }
 
   private RefusedException notTold(Throwable failure) {
-    Throwable cause = Failures.cause(failure);
+    Throwable cause = FailureInspector.cause(failure);
     return new RefusedException(explain("did not list its topics", cause), cause);
   }
 
@@ -327,7 +327,7 @@ public final class RemoteBroker implements Broker {
       // The command has already timed out.
       return;
     }
-    problem = Failures.cause(failure);
+    problem = FailureInspector.cause(failure);
     if (failure != null) {
       each.maybeTaken |= !(problem instanceof RefusedException);
       scheduleRetry();

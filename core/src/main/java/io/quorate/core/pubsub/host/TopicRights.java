@@ -4,17 +4,17 @@ import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.Refusal;
 import io.quorate.core.pubsub.TopicOptions;
-import io.quorate.core.rights.Need;
+import io.quorate.core.rights.RequiredRight;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** The rights that commands of a broker need. See also {@link ClientSessions}. */
+/** The rights that commands of a broker need. See also {@link ClientSessionAuthorizer}. */
 public final class TopicRights {
   private TopicRights() {}
 
   /** The rights for {@code command}. A command that is not named here is for members. */
-  public static List<Need> needsOf(BrokerCommand command) {
+  public static List<RequiredRight> needsOf(BrokerCommand command) {
     if (command instanceof BrokerCommand.Publish publish) {
       return toWrite(publish.topic());
     } else if (command instanceof BrokerCommand.Schedule schedule) {
@@ -35,12 +35,12 @@ public final class TopicRights {
       return List.of(toRead(describe.topic()));
     } else if (command instanceof BrokerCommand.Subscribe subscribe) {
       return subscribe.readOnly()
-          ? List.of(Need.toWrite(Need.ALL))
+          ? List.of(RequiredRight.toWrite(RequiredRight.ALL))
           : topicsOf(subscribe).map(TopicRights::toRead).toList();
     }
     return sessionOf(command).isPresent() || command instanceof BrokerCommand.Answer
         ? List.of()
-        : List.of(Need.toWrite(Need.ALL));
+        : List.of(RequiredRight.toWrite(RequiredRight.ALL));
   }
 
   /** The session in which a bus sends {@code command}; empty if it needs none. */
@@ -68,8 +68,10 @@ public final class TopicRights {
   }
 
   /** The rights without which {@code wish} is read-only. */
-  static List<Need> toConsume(BrokerCommand.Subscribe wish) {
-    return topicsOf(wish).map(topic -> Need.toConsume(topic, wish.group().orElse(""))).toList();
+  static List<RequiredRight> toConsume(BrokerCommand.Subscribe wish) {
+    return topicsOf(wish)
+        .map(topic -> RequiredRight.toConsume(topic, wish.group().orElse("")))
+        .toList();
   }
 
   /** The outcomes of a subscription without its right. A bus would retry after a failure. */
@@ -77,8 +79,8 @@ public final class TopicRights {
     return List.of(Outcome.refused(Refusal.Code.UNKNOWN, reason));
   }
 
-  static Need toRead(String topic) {
-    return Need.toRead("topic/" + topic);
+  static RequiredRight toRead(String topic) {
+    return RequiredRight.toRead("topic/" + topic);
   }
 
   /** The pattern {@code a.**} also matches the topic {@code a}. */
@@ -86,11 +88,11 @@ public final class TopicRights {
     return Stream.of(wish.pattern().value(), wish.pattern().value().replace(".**", ""));
   }
 
-  private static List<Need> toWrite(String topic) {
-    return List.of(Need.toWrite("topic/" + topic));
+  private static List<RequiredRight> toWrite(String topic) {
+    return List.of(RequiredRight.toWrite("topic/" + topic));
   }
 
-  private static List<Need> toDefine(String topic, TopicOptions options) {
+  private static List<RequiredRight> toDefine(String topic, TopicOptions options) {
     return Stream.concat(Stream.of(topic), options.redelivery().deadLetterTopic().stream())
         .flatMap(each -> toWrite(each).stream())
         .toList();

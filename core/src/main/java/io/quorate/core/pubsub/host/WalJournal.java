@@ -43,7 +43,7 @@ import org.slf4j.LoggerFactory;
  *
  * Owned by the broker's event loop.
  */
-final class WalJournal implements Journal {
+final class WalJournal implements BrokerJournal {
   /** Called as in 0.1, for who filters by it. */
   private static final Logger log = LoggerFactory.getLogger("io.quorate.core.pubsub.WalJournal");
 

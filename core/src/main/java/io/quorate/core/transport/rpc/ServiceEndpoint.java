@@ -3,7 +3,7 @@ package io.quorate.core.transport.rpc;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.rights.ServesClients;
+import io.quorate.core.rights.ClientFacingHandler;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import java.time.Duration;
@@ -17,7 +17,7 @@ import org.slf4j.LoggerFactory;
 public final class ServiceEndpoint implements Endpoint {
   private static final Logger log = LoggerFactory.getLogger(ServiceEndpoint.class);
 
-  private final Carrier carrier;
+  private final EndpointCarrier carrier;
   private final String service;
   private final int number;
   private final EventLoop loop;
@@ -32,14 +32,14 @@ public final class ServiceEndpoint implements Endpoint {
    * @param number stands for {@code service} on this node's connections
    */
   public ServiceEndpoint(
-      Carrier carrier, String service, int number, EventLoop loop, Handler handler) {
+      EndpointCarrier carrier, String service, int number, EventLoop loop, Handler handler) {
     this.carrier = carrier;
     this.service = service;
     this.number = number;
     this.loop = Objects.requireNonNull(loop, "loop");
     this.scope = new Scope(loop, carrier.clock(), service);
     this.handler = Objects.requireNonNull(handler, "handler");
-    this.servesClients = handler instanceof ServesClients;
+    this.servesClients = handler instanceof ClientFacingHandler;
   }
 
   public String service() {

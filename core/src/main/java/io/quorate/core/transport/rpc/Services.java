@@ -18,7 +18,7 @@ public final class Services {
   /** Different services that a node may open in its life. */
   public static final int MAX_SERVICES = 4_096;
 
-  private final Carrier carrier;
+  private final EndpointCarrier carrier;
 
   /** Number that stands for each service that was ever open here. */
   private final SortedMap<String, Integer> numbers = new TreeMap<>();
@@ -30,7 +30,7 @@ public final class Services {
 
   private boolean closed;
 
-  public Services(Carrier carrier) {
+  public Services(EndpointCarrier carrier) {
     this.carrier = carrier;
   }
 

@@ -37,7 +37,7 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
   private final AtomicLong undeliveredBytes = new AtomicLong();
   private volatile boolean pausedByHandlers;
   private Service[] services = {};
-  private Hello hello;
+  private HelloFrame hello;
   private boolean introduced;
   private long nonce;
   private long lastRequestId;
@@ -49,7 +49,7 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
      * proceed} is run on the connection's loop once no older connection of the peer is left. If an
      * earlier process of the peer is connected, {@link AcceptedConnection#defendAgainst} decides.
      */
-    String admit(AcceptedConnection connection, Hello hello, Runnable proceed);
+    String admit(AcceptedConnection connection, HelloFrame hello, Runnable proceed);
 
     void established(AcceptedConnection connection, NodeId peer);
 
@@ -76,7 +76,7 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
   }
 
   /** The peer's introduction; null until it has arrived. */
-  Hello hello() {
+  HelloFrame hello() {
     return hello;
   }
 
@@ -86,7 +86,7 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
   @Override
   void handshakeFrame(int kind, byte[] payload) {
     if (kind == Frame.HELLO && hello == null) {
-      hello = Hello.parse(payload);
+      hello = HelloFrame.parse(payload);
       String problem = problemWith(hello);
       if (problem.isEmpty() && hello.isVisit()) {
         introduce();
@@ -118,7 +118,7 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
     }
   }
 
-  private String problemWith(Hello hello) {
+  private String problemWith(HelloFrame hello) {
     if (hello.versionWith(shared.version()) == 0) {
       return "protocol versions "
           + hello.minVersion()
@@ -144,7 +144,7 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
       introduced = true;
       nonce = shared.random().nextLong();
       writer().magic();
-      writer().control(Frame.HELLO, Hello.CODEC.encode(shared.hello(nonce, hello.nonce())));
+      writer().control(Frame.HELLO, HelloFrame.CODEC.encode(shared.hello(nonce, hello.nonce())));
     }
   }
 
@@ -475,7 +475,7 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
 
   private String host() {
     return context().channel().remoteAddress() instanceof java.net.InetSocketAddress address
-        ? Places.addressOf(address).host()
+        ? SocketAddressConverter.addressOf(address).host()
         : "unknown";
   }
 

@@ -20,14 +20,14 @@ final class Admission extends ChannelInboundHandlerAdapter {
 
   private final TransportLimits limits;
   private final TransportMetrics metrics;
-  private final Warnings warnings;
+  private final TransportWarningLog warnings;
   private final IntSupplier reserved;
   private final Map<String, Integer> unproven = new HashMap<>();
   private int open;
 
   /** {@code reserved} returns the number of peers that may connect beyond the limit. */
   Admission(
-      TransportLimits limits, TransportMetrics metrics, Warnings warnings, IntSupplier reserved) {
+      TransportLimits limits, TransportMetrics metrics, TransportWarningLog warnings, IntSupplier reserved) {
     this.reserved = reserved;
     this.limits = limits;
     this.metrics = metrics;
@@ -53,7 +53,7 @@ final class Admission extends ChannelInboundHandlerAdapter {
   boolean admits(Channel channel) {
     InetSocketAddress remote = (InetSocketAddress) channel.remoteAddress();
     // A connection that is gone already has no address.
-    String host = remote == null ? "" : Places.addressOf(remote).host();
+    String host = remote == null ? "" : SocketAddressConverter.addressOf(remote).host();
     String limit = remote == null ? "gone" : admit(host);
     if (!limit.isEmpty()) {
       metrics.refusedConnections.increment();

@@ -1,6 +1,6 @@
 package io.quorate.core.transport.tcp;
 
-import io.quorate.core.transport.rpc.Carrier;
+import io.quorate.core.transport.rpc.EndpointCarrier;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelHandlerContext;
@@ -70,7 +70,7 @@ abstract class Connection extends ChannelInboundHandlerAdapter {
   Connection(TcpContext shared) {
     this.shared = shared;
     this.slowReadNanos = shared.clock().monotonicNanos() - MAX_READ_GAP_NANOS;
-    this.decoder = new FrameDecoder(shared.spares(), Hello.MAX_BYTES);
+    this.decoder = new FrameDecoder(shared.spares(), HelloFrame.MAX_BYTES);
   }
 
   /** The channel is there, TLS included: the dialling side begins to speak. */
@@ -182,7 +182,7 @@ abstract class Connection extends ChannelInboundHandlerAdapter {
    * Checks that the TLS certificate names the peer, and that the peer belongs to this cluster.
    * Returns the reason to refuse the peer; empty if there is none.
    */
-  final String identityProblem(Hello peer) {
+  final String identityProblem(HelloFrame peer) {
     SslHandler ssl = context.pipeline().get(SslHandler.class);
     String problem =
         ssl == null
@@ -364,7 +364,7 @@ abstract class Connection extends ChannelInboundHandlerAdapter {
     }
     if (frameProgressSeen < 0) {
       frameBeganNanos = readNanos;
-    } else if (established && readNanos - frameBeganNanos >= Carrier.SLOW_FRAME_NANOS) {
+    } else if (established && readNanos - frameBeganNanos >= EndpointCarrier.SLOW_FRAME_NANOS) {
       slowReadNanos = readNanos;
     }
     if (frameProgressSeen < 0

@@ -28,7 +28,7 @@ final class DialedConnection extends Connection {
   @Override
   void begin() {
     writer().magic();
-    writer().control(Frame.HELLO, Hello.CODEC.encode(shared.hello(nonce, 0)));
+    writer().control(Frame.HELLO, HelloFrame.CODEC.encode(shared.hello(nonce, 0)));
   }
 
   @Override
@@ -36,7 +36,7 @@ final class DialedConnection extends Connection {
     if (kind == Frame.REFUSED) {
       close(CloseReason.REFUSED_BY_PEER, text(payload));
     } else if (kind == Frame.HELLO) {
-      Hello hello = Hello.parse(payload);
+      HelloFrame hello = HelloFrame.parse(payload);
       String problem = problemWith(hello);
       if (!problem.isEmpty()) {
         close(CloseReason.HANDSHAKE_REFUSED, problem);
@@ -57,7 +57,7 @@ final class DialedConnection extends Connection {
     }
   }
 
-  private String problemWith(Hello hello) {
+  private String problemWith(HelloFrame hello) {
     String problem = hello.problemAsAnswer(shared, nonce);
     if (problem.isEmpty() && !hello.node().equals(link.peer())) {
       return "peer is node " + hello.node();

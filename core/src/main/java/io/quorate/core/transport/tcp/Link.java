@@ -3,9 +3,9 @@ package io.quorate.core.transport.tcp;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.NotListeningException;
-import io.quorate.core.callback.Wakeup;
+import io.quorate.core.callback.LoopWakeup;
 import io.quorate.core.transport.Address;
-import io.quorate.core.transport.rpc.Carrier;
+import io.quorate.core.transport.rpc.EndpointCarrier;
 import io.quorate.core.transport.rpc.OutgoingRequest;
 import io.quorate.core.transport.rpc.ServiceEndpoint;
 import io.quorate.core.transport.rpc.WriteBudget;
@@ -42,7 +42,7 @@ final class Link {
   private final WriteBudget budget;
   private final AtomicInteger inFlight = new AtomicInteger();
   private final Queue<Outbound> inbox = new ConcurrentLinkedQueue<>();
-  private final Wakeup inboxFilled;
+  private final LoopWakeup inboxFilled;
   private volatile boolean unreachable;
 
   /** True if something was refused since the peer was dialled last. */
@@ -53,7 +53,7 @@ final class Link {
   /**
    * Protocol version that the peer understands; the oldest version while there is no connection.
    */
-  private volatile int level = Carrier.LOWEST_LEVEL;
+  private volatile int level = EndpointCarrier.LOWEST_LEVEL;
 
   /** Where the peer is connected; null if nowhere. */
   private volatile SocketAddress connectedTo;
@@ -61,7 +61,7 @@ final class Link {
   /** Where the peer is being dialled; null if nowhere. */
   private volatile Address dialled;
 
-  private final Redial redial;
+  private final RedialScheduler redial;
   private final PendingRequests pending;
   private final Queue<Outbound> waiting = new ArrayDeque<>();
   private final PeerAddresses addresses;
@@ -124,9 +124,9 @@ final class Link {
     this.peer = peer;
     this.addresses = addresses;
     this.loop = loop;
-    this.inboxFilled = new Wakeup(loop, this::drain);
+    this.inboxFilled = new LoopWakeup(loop, this::drain);
     this.budget = new WriteBudget(shared.limits());
-    this.redial = new Redial(shared, loop, this::dialAgain);
+    this.redial = new RedialScheduler(shared, loop, this::dialAgain);
     this.pending = new PendingRequests(loop, shared.clock(), this::timedOut);
   }
 
@@ -140,7 +140,7 @@ final class Link {
 
   /** Returns whether there is a connection to {@code remote}, or one is being made; any thread. */
   boolean isAt(InetSocketAddress remote) {
-    return remote.equals(connectedTo) || Places.addressOf(remote).equals(dialled);
+    return remote.equals(connectedTo) || SocketAddressConverter.addressOf(remote).equals(dialled);
   }
 
   boolean isWritable() {
@@ -299,7 +299,7 @@ final class Link {
 
   private void forgetConnection() {
     connection = null;
-    level = Carrier.LOWEST_LEVEL;
+    level = EndpointCarrier.LOWEST_LEVEL;
     connectedTo = null;
     dialled = null;
   }

@@ -2,7 +2,7 @@ package io.quorate.core.transport.tcp;
 
 import io.netty.channel.SingleThreadEventLoop;
 import io.quorate.core.EventLoop;
-import io.quorate.core.argument.Bounds;
+import io.quorate.core.argument.ArgumentBounds;
 import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -123,7 +123,7 @@ public final class NettyLoop implements EventLoop {
 
   @Override
   public Timer schedule(long delayNanos, Runnable task) {
-    Bounds.requireAtLeast("delayNanos", delayNanos, 0);
+    ArgumentBounds.requireAtLeast("delayNanos", delayNanos, 0);
     Future<?> scheduled = netty.schedule(() -> run(task), delayNanos, TimeUnit.NANOSECONDS);
     return () -> scheduled.cancel(false);
   }

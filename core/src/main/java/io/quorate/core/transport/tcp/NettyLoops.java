@@ -4,8 +4,8 @@ import io.netty.channel.MultithreadEventLoopGroup;
 import io.netty.channel.SingleThreadEventLoop;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.Future;
-import io.quorate.core.callback.ApplicationClasses;
-import io.quorate.core.callback.Uninterrupted;
+import io.quorate.core.callback.ApplicationLoaderLookup;
+import io.quorate.core.callback.UninterruptibleWait;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -24,7 +24,7 @@ public final class NettyLoops implements AutoCloseable {
   private static final long SETTLE_SECONDS = 1;
   private static final long CLOSE_SECONDS = 2;
 
-  private final Channels channels;
+  private final NettyChannelKind channels;
   private final MultithreadEventLoopGroup group;
   private final List<NettyLoop> loops = new ArrayList<>();
   private final Map<String, NettyLoop> byName = new TreeMap<>();
@@ -32,7 +32,7 @@ public final class NettyLoops implements AutoCloseable {
 
   /** Makes threads on which code of the application finds its own classes. */
   private static final class LoopThreads extends DefaultThreadFactory {
-    private final ClassLoader classes = ApplicationClasses.loader();
+    private final ClassLoader classes = ApplicationLoaderLookup.loader();
 
     private LoopThreads(String name) {
       super(name, true);
@@ -52,12 +52,12 @@ public final class NettyLoops implements AutoCloseable {
    * @param nanos the monotonic clock
    */
   public NettyLoops(String threadPrefix, int count, LongSupplier nanos) {
-    this.channels = Channels.best();
+    this.channels = NettyChannelKind.best();
     this.group = channels.loops().apply(count, new LoopThreads(threadPrefix + "loop"));
     group.forEach(loop -> loops.add(new NettyLoop((SingleThreadEventLoop) loop, nanos)));
   }
 
-  public Channels kind() {
+  public NettyChannelKind kind() {
     return channels;
   }
 
@@ -89,7 +89,7 @@ public final class NettyLoops implements AutoCloseable {
     }
     CountDownLatch busy = new CountDownLatch(loops.size());
     loops.forEach(loop -> loop.execute(busy::countDown));
-    if (!Uninterrupted.await(
+    if (!UninterruptibleWait.await(
         TimeUnit.SECONDS.toNanos(SETTLE_SECONDS),
         nanos -> busy.await(nanos, TimeUnit.NANOSECONDS))) {
       log.warn("event loops still busy before close seconds={}", SETTLE_SECONDS);
@@ -107,7 +107,7 @@ public final class NettyLoops implements AutoCloseable {
     if (loops.stream().anyMatch(NettyLoop::inLoop)) {
       return;
     }
-    if (!Uninterrupted.await(
+    if (!UninterruptibleWait.await(
         TimeUnit.SECONDS.toNanos(CLOSE_SECONDS),
         nanos -> ended.await(nanos, TimeUnit.NANOSECONDS))) {
       log.warn("event loops still busy after close seconds={}", CLOSE_SECONDS);

@@ -6,7 +6,7 @@ import io.quorate.core.transport.Network;
 import io.quorate.core.transport.TransportLimits;
 import io.quorate.core.transport.TransportOptions;
 import io.quorate.core.transport.TransportTimeouts;
-import io.quorate.core.transport.rpc.Carrier;
+import io.quorate.core.transport.rpc.EndpointCarrier;
 import io.quorate.core.transport.rpc.Services;
 import java.util.random.RandomGenerator;
 
@@ -27,7 +27,7 @@ record TcpContext(
     RandomGenerator random,
     Services services,
     TransportMetrics metrics,
-    Warnings warnings,
+    TransportWarningLog warnings,
     SparePayloads spares,
     FailedVisits failedVisits,
     Network.Gate gate) {
@@ -41,13 +41,13 @@ record TcpContext(
   }
 
   /** The introduction of this node. */
-  Hello hello(long nonce, long echo) {
+  HelloFrame hello(long nonce, long echo) {
     return hello(nonce, echo, 0);
   }
 
-  Hello hello(long nonce, long echo, long features) {
-    return new Hello(
-        Carrier.LOWEST_LEVEL,
+  HelloFrame hello(long nonce, long echo, long features) {
+    return new HelloFrame(
+        EndpointCarrier.LOWEST_LEVEL,
         version,
         cluster,
         self,

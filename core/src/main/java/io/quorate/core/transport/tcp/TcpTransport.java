@@ -4,7 +4,7 @@ import io.quorate.core.Clock;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.callback.Uninterrupted;
+import io.quorate.core.callback.UninterruptibleWait;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
@@ -13,9 +13,9 @@ import io.quorate.core.transport.Security;
 import io.quorate.core.transport.Transport;
 import io.quorate.core.transport.TransportOptions;
 import io.quorate.core.transport.Wire;
-import io.quorate.core.transport.rpc.Carrier;
+import io.quorate.core.transport.rpc.EndpointCarrier;
+import io.quorate.core.transport.rpc.ListeningStatusSource;
 import io.quorate.core.transport.rpc.OutgoingRequest;
-import io.quorate.core.transport.rpc.ReportsListening;
 import io.quorate.core.transport.rpc.ServiceEndpoint;
 import io.quorate.core.transport.rpc.Services;
 import java.net.InetAddress;
@@ -40,7 +40,7 @@ import java.util.function.Consumer;
  * messages on a connection that it makes. Thread-safe.
  */
 public final class TcpTransport
-    implements Transport, Carrier, ReportsListening, AcceptedConnection.Acceptor {
+    implements Transport, EndpointCarrier, ListeningStatusSource, AcceptedConnection.Acceptor {
   private static final long CLOSE_SECONDS = 1;
 
   /** Limit for undiscovered peers with waiting requests. Requests to further peers are refused. */
@@ -66,12 +66,15 @@ public final class TcpTransport
   /** The peers that may connect beyond the limit. Only looked up. */
   private final Set<NodeId> reserved = ConcurrentHashMap.newKeySet();
 
-  private final Connector connector;
+  private final ChannelConnector connector;
 
   private boolean closed;
 
   public TcpTransport(
-      Network.Node node, TransportOptions options, NettyLoops loops, Background background) {
+      Network.Node node,
+      TransportOptions options,
+      NettyLoops loops,
+      TransportBackgroundExecutor background) {
     this(node, options, loops, background, NEWEST_LEVEL);
   }
 
@@ -80,7 +83,7 @@ public final class TcpTransport
       Network.Node node,
       TransportOptions options,
       NettyLoops loops,
-      Background background,
+      TransportBackgroundExecutor background,
       int version) {
     this.services = new Services(this);
     this.loops = loops;
@@ -97,18 +100,19 @@ public final class TcpTransport
             node.random(),
             services,
             new TransportMetrics(node.metrics()),
-            new Warnings(node.clock()),
+            new TransportWarningLog(node.clock()),
             new SparePayloads(),
             new FailedVisits(),
             node.gate());
     this.connector =
         local == null
             ? new WireConnector(shared, loops, tls, this)
-            : new Sockets(shared, loops, background, tls, local, this);
+            : new SocketConnector(shared, loops, background, tls, local, this);
   }
 
-  private static InetAddress checkedHost(TransportOptions options, Background background) {
-    InetAddress local = Sockets.hostToBind(options, background);
+  private static InetAddress checkedHost(
+      TransportOptions options, TransportBackgroundExecutor background) {
+    InetAddress local = SocketConnector.hostToBind(options, background);
     options.peers().ifPresent(peers -> checkPeers(peers, options.security()));
     return local;
   }
@@ -116,7 +120,7 @@ public final class TcpTransport
   /** Refuses peers that could never be reached, rather than trying to reach them for ever. */
   private static void checkPeers(List<Address> peers, Security security) {
     for (Address peer : peers) {
-      InetAddress host = Background.literal(peer.host());
+      InetAddress host = TransportBackgroundExecutor.literal(peer.host());
       String problem = host == null ? "" : security.dialProblem(host);
       if (!problem.isEmpty()) {
         throw new IllegalArgumentException("peer " + peer + " cannot be reached: " + problem);
@@ -212,9 +216,9 @@ public final class TcpTransport
   @Override
   public CompletableFuture<List<NodeId>> meet(Address address) {
     NettyLoop loop = loops.next();
-    Meeting meeting = new Meeting();
+    NodeIdLookup meeting = new NodeIdLookup();
     try {
-      Meeting.Visit visit = (to, outcome) -> greet(to, loop, outcome);
+      NodeIdLookup.Visit visit = (to, outcome) -> greet(to, loop, outcome);
       loop.execute(() -> connector.resolve(address, loop, places -> meeting.visit(places, visit)));
     } catch (RejectedExecutionException e) {
       // The transport has closed.
@@ -240,7 +244,7 @@ public final class TcpTransport
           .then(underWay, (node, failure) -> outcome.accept(node.orElse(null)));
       return;
     }
-    Address place = Places.addressOf(to);
+    Address place = SocketAddressConverter.addressOf(to);
     VisitingConnection visit =
         new VisitingConnection(
             shared,
@@ -406,7 +410,7 @@ public final class TcpTransport
   }
 
   private void awaitGoodbyes(CountDownLatch open) {
-    if (!Uninterrupted.await(
+    if (!UninterruptibleWait.await(
         TimeUnit.SECONDS.toNanos(CLOSE_SECONDS),
         nanos -> open.await(nanos, TimeUnit.NANOSECONDS))) {
       NettyLoops.log.debug("connections still open after close count={}", open.getCount());
@@ -414,7 +418,7 @@ public final class TcpTransport
   }
 
   @Override
-  public String admit(AcceptedConnection connection, Hello hello, Runnable proceed) {
+  public String admit(AcceptedConnection connection, HelloFrame hello, Runnable proceed) {
     AcceptedConnection former;
     synchronized (this) {
       if (closed) {
@@ -458,7 +462,7 @@ public final class TcpTransport
 
   @Override
   public void ended(AcceptedConnection connection) {
-    Hello hello = connection.hello();
+    HelloFrame hello = connection.hello();
     if (hello == null) {
       return;
     }

@@ -59,7 +59,8 @@ final class TlsContexts {
    *
    * @throws IllegalArgumentException if they cannot be used
    */
-  static TlsContexts of(TransportOptions options, Network.Node node, Background background) {
+  static TlsContexts of(
+      TransportOptions options, Network.Node node, TransportBackgroundExecutor background) {
     long handshakeMillis = options.timeouts().handshake().toMillis();
     if (!(options.security() instanceof Security.Tls tls)) {
       return new TlsContexts(null, node, handshakeMillis);

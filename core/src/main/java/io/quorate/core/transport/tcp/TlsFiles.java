@@ -42,7 +42,7 @@ public record TlsFiles(
     X509Certificate own = chain.get(0);
     requireSignatures(own, options.certificates());
     String text = Files.readString(options.privateKey(), StandardCharsets.ISO_8859_1);
-    PrivateKey key = PrivateKeys.read(text, own.getPublicKey(), options.privateKey());
+    PrivateKey key = PemKeyReader.read(text, own.getPublicKey(), options.privateKey());
     if (!isMatch(own, key)) {
       throw new IllegalArgumentException(
           "private key "

@@ -37,7 +37,7 @@ public final class UdpDatagrams implements Datagrams {
       ChannelOption.RCVBUF_ALLOCATOR;
 
   private final NettyLoops loops;
-  private final Background background;
+  private final TransportBackgroundExecutor background;
   private final Security security;
   private final Set<UdpSocket> open = ConcurrentHashMap.newKeySet();
   private volatile boolean closed;
@@ -45,7 +45,7 @@ public final class UdpDatagrams implements Datagrams {
   /** The socket that was closed last, which may still have its port; null if there is none. */
   private volatile UdpSocket closedLast;
 
-  public UdpDatagrams(NettyLoops loops, Background background, Security security) {
+  public UdpDatagrams(NettyLoops loops, TransportBackgroundExecutor background, Security security) {
     this.loops = loops;
     this.background = background;
     this.security = security;

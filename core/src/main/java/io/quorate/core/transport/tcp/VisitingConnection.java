@@ -25,7 +25,8 @@ final class VisitingConnection extends Connection {
   @Override
   void begin() {
     writer().magic();
-    writer().control(Frame.HELLO, Hello.CODEC.encode(shared.hello(nonce, 0, Hello.VISIT)));
+    writer()
+        .control(Frame.HELLO, HelloFrame.CODEC.encode(shared.hello(nonce, 0, HelloFrame.VISIT)));
   }
 
   @Override
@@ -33,7 +34,7 @@ final class VisitingConnection extends Connection {
     if (kind == Frame.REFUSED) {
       close(CloseReason.REFUSED_BY_PEER, DialedConnection.text(payload));
     } else if (kind == Frame.HELLO) {
-      Hello hello = Hello.parse(payload);
+      HelloFrame hello = HelloFrame.parse(payload);
       String problem = hello.problemAsAnswer(shared, nonce);
       problem = problem.isEmpty() ? identityProblem(hello) : problem;
       if (problem.isEmpty()) {

@@ -3,7 +3,7 @@ package io.quorate.core.transport.tcp;
 import io.netty.channel.WriteBufferWaterMark;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.quorate.core.EventLoop;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Security;
@@ -26,9 +26,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /** Makes and accepts connections on a user's {@link Wire}. Thread-safe. */
-final class WireConnector implements Connector {
+final class WireConnector implements ChannelConnector {
   /** A wire does not name the origins of connections, so all count as one host. */
-  private static final InetSocketAddress CALLER = Places.unresolved(new Address("wire", 0));
+  private static final InetSocketAddress CALLER =
+      SocketAddressConverter.unresolved(new Address("wire", 0));
 
   private final TcpContext shared;
   private final NettyLoops loops;
@@ -119,7 +120,7 @@ final class WireConnector implements Connector {
   @Override
   public void dial(
       Address to, int attempt, NettyLoop loop, DialedConnection connection, Failed failed) {
-    connect(Places.unresolved(to), loop, connection, failed);
+    connect(SocketAddressConverter.unresolved(to), loop, connection, failed);
   }
 
   @Override
@@ -144,14 +145,14 @@ final class WireConnector implements Connector {
             tls.addClient(channel.pipeline());
             register(channel, loop, connection);
           } else {
-            failed.failed(Failures.reason(failure), failure instanceof ConnectException);
+            failed.failed(FailureInspector.reason(failure), failure instanceof ConnectException);
           }
         });
   }
 
   private void open(InetSocketAddress to, CompletableFuture<WireChannel> made) {
     try {
-      ByteChannel stream = wire.connect(Places.addressOf(to));
+      ByteChannel stream = wire.connect(SocketAddressConverter.addressOf(to));
       if (!made.complete(channel(stream, to))) {
         WireChannel.release(stream);
       }
@@ -162,7 +163,8 @@ final class WireConnector implements Connector {
 
   @Override
   public void resolve(Address other, NettyLoop loop, Consumer<List<InetSocketAddress>> places) {
-    places.accept(other.equals(address) ? List.of() : List.of(Places.unresolved(other)));
+    places.accept(
+        other.equals(address) ? List.of() : List.of(SocketAddressConverter.unresolved(other)));
   }
 
   @Override

@@ -259,7 +259,7 @@ class BadInputTest {
   void item_11_a_later_version_that_still_speaks_ours_and_unknown_features_are_welcome()
       throws IOException {
     try (RawPeer peer = RawPeer.connect(address())) {
-      long unknown = ~(Hello.VISIT | Hello.CREDENTIALS);
+      long unknown = ~(HelloFrame.VISIT | HelloFrame.CREDENTIALS);
       peer.send(Wire.MAGIC, Wire.hello(1, 7, unknown, "test", "x", 1, 1 << 20, 7, 0));
       peer.send(Wire.ready(peer.readHelloNonce()), Wire.service(0, "svc"));
       peer.send(Wire.request(1, 0, 1_000_000_000_000L, bytes("echo:1")));
@@ -271,7 +271,7 @@ class BadInputTest {
   void who_only_asks_who_is_here_is_told_and_ends_no_connection_of_its_node() throws IOException {
     try (RawPeer peer = RawPeer.established(address(), "x");
         RawPeer visit = RawPeer.connect(address())) {
-      visit.send(Wire.MAGIC, Wire.hello(1, 1, Hello.VISIT, "test", "x", 1, 1 << 20, 7, 0));
+      visit.send(Wire.MAGIC, Wire.hello(1, 1, HelloFrame.VISIT, "test", "x", 1, 1 << 20, 7, 0));
       visit.readHelloNonce();
 
       peer.send(Wire.request(1, 0, 1_000_000_000_000L, bytes("echo:1")));

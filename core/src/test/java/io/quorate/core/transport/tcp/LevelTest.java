@@ -47,13 +47,13 @@ class LevelTest {
   /** A node that speaks all versions up to its own, with a service that echoes. */
   private final class Node {
     private final NettyLoops loops;
-    private final Background background;
+    private final TransportBackgroundExecutor background;
     private final TcpTransport transport;
     private final Endpoint endpoint;
 
     private Node(NodeId id, int version, Address listen) {
       loops = new NettyLoops("level-" + id + "-", 1, System::nanoTime);
-      background = new Background("level-" + id + "-background");
+      background = new TransportBackgroundExecutor("level-" + id + "-background");
       transport =
           new TcpTransport(
               new Network.Node(id, "test", 1, CLOCK, new MetricsRegistry(), new Random(1)),

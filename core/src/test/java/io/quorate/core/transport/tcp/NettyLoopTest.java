@@ -139,9 +139,10 @@ class NettyLoopTest {
     String library = "netty-transport-native-epoll";
     String classes = "netty-transport-classes-epoll";
 
-    assertThat(Channels.isMixed(Map.of(library, "4.2.13.Final", classes, "4.2.20.Final"))).isTrue();
-    assertThat(Channels.isMixed(Map.of(library, "4.2.20.Final", classes, "4.2.20.Final")))
+    assertThat(NettyChannelKind.isMixed(Map.of(library, "4.2.13.Final", classes, "4.2.20.Final")))
+        .isTrue();
+    assertThat(NettyChannelKind.isMixed(Map.of(library, "4.2.20.Final", classes, "4.2.20.Final")))
         .isFalse();
-    assertThat(Channels.isMixed(Map.of(classes, "4.2.20.Final"))).isFalse();
+    assertThat(NettyChannelKind.isMixed(Map.of(classes, "4.2.20.Final"))).isFalse();
   }
 }

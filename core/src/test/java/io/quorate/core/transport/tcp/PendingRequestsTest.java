@@ -6,7 +6,7 @@ import io.quorate.core.Clock;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.transport.Handler;
-import io.quorate.core.transport.rpc.Carrier;
+import io.quorate.core.transport.rpc.EndpointCarrier;
 import io.quorate.core.transport.rpc.OutgoingRequest;
 import io.quorate.core.transport.rpc.ServiceEndpoint;
 import java.lang.reflect.Proxy;
@@ -92,11 +92,11 @@ class PendingRequestsTest {
 
   private OutgoingRequest add(long timeoutNanos) {
     // The endpoint asks its carrier only for the clock.
-    Carrier carrier =
-        (Carrier)
+    EndpointCarrier carrier =
+        (EndpointCarrier)
             Proxy.newProxyInstance(
                 getClass().getClassLoader(),
-                new Class<?>[] {Carrier.class},
+                new Class<?>[] {EndpointCarrier.class},
                 (proxy, method, arguments) -> loop);
     ServiceEndpoint endpoint = new ServiceEndpoint(carrier, "svc", 0, loop, Handler.NONE);
     OutgoingRequest request =

@@ -9,7 +9,8 @@ class WarningReasonTest {
   void a_long_reason_keeps_its_remedy_and_cannot_forge_a_line() {
     String cause = "cause ".repeat(50);
 
-    assertThat(Warnings.quoteReason(cause + "\nremedy")).isEqualTo('"' + cause + "\\u000aremedy\"");
-    assertThat(Warnings.quoteReason("x".repeat(100_000))).hasSizeLessThan(1_100);
+    assertThat(TransportWarningLog.quoteReason(cause + "\nremedy"))
+        .isEqualTo('"' + cause + "\\u000aremedy\"");
+    assertThat(TransportWarningLog.quoteReason("x".repeat(100_000))).hasSizeLessThan(1_100);
   }
 }

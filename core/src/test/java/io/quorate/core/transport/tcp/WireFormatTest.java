@@ -25,7 +25,7 @@ class WireFormatTest {
 
   @Test
   void hello_is_as_ever() {
-    Hello hello = new Hello(1, 1, "test", A, 2, 3, 4, 5, 0);
+    HelloFrame hello = new HelloFrame(1, 1, "test", A, 2, 3, 4, 5, 0);
     String golden =
         "01010000000000000000"
             + "0474657374"
@@ -35,9 +35,9 @@ class WireFormatTest {
             + "0000000000000004"
             + "0000000000000005";
 
-    assertThat(hex(Hello.CODEC.encode(hello))).isEqualTo(golden);
-    assertThat(Hello.parse(HexFormat.of().parseHex(golden))).isEqualTo(hello);
-    assertThat(Hello.parse(HexFormat.of().parseHex(golden + "ff"))).isEqualTo(hello);
+    assertThat(hex(HelloFrame.CODEC.encode(hello))).isEqualTo(golden);
+    assertThat(HelloFrame.parse(HexFormat.of().parseHex(golden))).isEqualTo(hello);
+    assertThat(HelloFrame.parse(HexFormat.of().parseHex(golden + "ff"))).isEqualTo(hello);
   }
 
   @Test

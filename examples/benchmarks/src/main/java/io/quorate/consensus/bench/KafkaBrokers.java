@@ -31,7 +31,7 @@ final class KafkaBrokers implements AutoCloseable {
     this.directory = directory.toAbsolutePath();
     Set<Integer> free = new TreeSet<>();
     while (free.size() < 2 * COUNT) {
-      free.add(Servers.freePort());
+      free.add(InstalledServerLauncher.freePort());
     }
     ports = List.copyOf(free);
     List<Process> formatters = new ArrayList<>();

@@ -49,10 +49,11 @@ final class PostgresPeer implements AutoCloseable {
   PostgresPeer(Path directory) throws Exception {
     Path data = directory.resolve("data");
     Files.createDirectories(directory);
-    int port = Servers.freePort();
-    Servers.run(directory, List.of("initdb", "-U", "bench", "-A", "trust", "-D", data.toString()));
+    int port = InstalledServerLauncher.freePort();
+    InstalledServerLauncher.run(
+        directory, List.of("initdb", "-U", "bench", "-A", "trust", "-D", data.toString()));
     server =
-        Servers.start(
+        InstalledServerLauncher.start(
             directory,
             List.of(
                 "postgres", "-D", data.toString(), "-h", "127.0.0.1", "-p", "" + port, "-k", ""),

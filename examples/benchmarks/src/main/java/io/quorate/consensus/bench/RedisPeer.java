@@ -26,9 +26,9 @@ final class RedisPeer implements AutoCloseable {
 
   RedisPeer(Path directory) throws IOException, InterruptedException {
     Files.createDirectories(directory);
-    int port = Servers.freePort();
+    int port = InstalledServerLauncher.freePort();
     server =
-        Servers.start(
+        InstalledServerLauncher.start(
             directory,
             List.of(
                 "redis-server",

@@ -63,7 +63,7 @@ public final class ReleaseProgram implements AutoCloseable {
     this.out = out;
     good = folder.resolve("good");
     spoiled = folder.resolve("spoiled");
-    byte[] model = Displays.trainedModel(new Random(1));
+    byte[] model = SevenSegmentData.trainedModel(new Random(1));
     byte[] truncated = Arrays.copyOf(model, model.length / 2);
     write(good, "1", model);
     write(good, "2", truncated);
@@ -138,7 +138,7 @@ public final class ReleaseProgram implements AutoCloseable {
   private void call(LoadBalancer<RemoteModel> replicas, Random random) {
     while (!isOver) {
       int digit = random.nextInt(10);
-      Tensors inputs = Tensors.of("x", Tensor.row(Displays.reading(digit, random)));
+      Tensors inputs = Tensors.of("x", Tensor.row(SevenSegmentData.reading(digit, random)));
       try {
         Tensors answer =
             router
@@ -150,7 +150,7 @@ public final class ReleaseProgram implements AutoCloseable {
                             (replica, attempt) ->
                                 replica.version(version).infer(inputs, attempt.deadline())))
                 .join();
-        (Displays.digit(answer.get("y").floats()) == digit ? right : failed).increment();
+        (SevenSegmentData.digit(answer.get("y").floats()) == digit ? right : failed).increment();
       } catch (CompletionException e) {
         out.println("call failed: " + e.getCause());
         failed.increment();

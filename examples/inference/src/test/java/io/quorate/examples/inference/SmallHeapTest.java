@@ -52,7 +52,7 @@ class SmallHeapTest {
   @Test
   void a_server_with_128_mb_survives_many_large_bad_requests_at_once(@TempDir Path folder)
       throws Exception {
-    Files.write(folder.resolve("digits.onnx"), Displays.trainedModel(new Random(1)));
+    Files.write(folder.resolve("digits.onnx"), SevenSegmentData.trainedModel(new Random(1)));
     // One character beyond Latin-1 doubles the memory of a text.
     byte[] texts = request("BYTES", 16, "\"\u20ac" + "a".repeat(1_000_000) + "\"");
     Map<String, List<byte[]>> bodies = new TreeMap<>();

@@ -31,24 +31,25 @@ final class DigitsJob {
   private DigitsJob() {}
 
   /** The data; drawn by the program if {@code file} is empty. */
-  static Digits data(String file) throws IOException {
-    return file.isEmpty() ? Digits.generate(GENERATED, 1) : Digits.read(Path.of(file));
+  static DigitImages data(String file) throws IOException {
+    return file.isEmpty() ? DigitImages.generate(GENERATED, 1) : DigitImages.read(Path.of(file));
   }
 
   /** Four fifths of the data are for training. */
-  static Digits training(Digits all) {
+  static DigitImages training(DigitImages all) {
     return all.part(0, all.size() * 4 / 5);
   }
 
-  static TorchModel<Digits> model() {
+  static TorchModel<DigitImages> model() {
     return TorchModel.of(
         DigitsJob::network,
-        new Shape(BATCH, 1, Digits.SIDE, Digits.SIDE),
+        new Shape(BATCH, 1, DigitImages.SIDE, DigitImages.SIDE),
         (network, digits, arrays) ->
             TorchLoss.crossEntropy(
                 network.apply(
                     arrays.create(
-                        digits.joined(), new Shape(digits.size(), 1, Digits.SIDE, Digits.SIDE))),
+                        digits.joined(),
+                        new Shape(digits.size(), 1, DigitImages.SIDE, DigitImages.SIDE))),
                 arrays.create(digits.labels().stream().mapToInt(label -> label).toArray())));
   }
 
@@ -63,10 +64,10 @@ final class DigitsJob {
         .add(Activation::relu)
         .add(Pool.maxPool2dBlock(new Shape(2, 2), new Shape(2, 2)))
         .add(Blocks.batchFlattenBlock())
-        .add(Linear.builder().setUnits(Digits.CLASSES).build());
+        .add(Linear.builder().setUnits(DigitImages.CLASSES).build());
   }
 
-  static TrainingOptions options(TorchModel<Digits> model) {
+  static TrainingOptions options(TorchModel<DigitImages> model) {
     return TrainingOptions.of("digits", model.name("v1"), SHARDS, 42);
   }
 
@@ -74,7 +75,7 @@ final class DigitsJob {
   public static void main(String[] arguments) throws Exception {
     try (Environment node =
             Environment.real(EnvironmentOptions.of(NodeId.of(arguments[0]), "digits"));
-        TorchModel<Digits> model = model()) {
+        TorchModel<DigitImages> model = model()) {
       node.transport().setPeer(MASTER, Address.parse(arguments[1]));
       TrainingWorker.builder(
               node,

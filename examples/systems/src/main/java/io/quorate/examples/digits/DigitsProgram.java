@@ -37,7 +37,7 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "digits",
     description = "Trains a network with four processes, one of which is killed, and deploys it.",
-    subcommands = Comparison.class,
+    subcommands = DigitsComparison.class,
     mixinStandardHelpOptions = true)
 public final class DigitsProgram implements Callable<Integer> {
   private static final int WORKERS = 4;
@@ -73,21 +73,21 @@ public final class DigitsProgram implements Callable<Integer> {
   @Override
   public Integer call() throws Exception {
     out = spec.commandLine().getOut();
-    Digits all;
+    DigitImages all;
     try {
       all = DigitsJob.data(data);
     } catch (IOException e) {
       throw new ParameterException(spec.commandLine(), "--data: " + e.getMessage(), e);
     }
-    Digits training = DigitsJob.training(all);
-    Digits unseen = all.part(training.size(), all.size());
+    DigitImages training = DigitsJob.training(all);
+    DigitImages unseen = all.part(training.size(), all.size());
     if (training.size() < DigitsJob.SHARDS * DigitsJob.BATCH) {
       throw new ParameterException(
           spec.commandLine(), data + " must have at least 320 digits, has " + all.size());
     }
     try (TemporaryDirectory versions = TemporaryDirectory.create("digits");
-        TorchModel<Digits> model = DigitsJob.model()) {
-      List<Digits> calibration = calibration(training);
+        TorchModel<DigitImages> model = DigitsJob.model()) {
+      List<DigitImages> calibration = calibration(training);
       Map<String, float[]> trained = train(model, all.size());
       for (var version : trained.entrySet()) {
         model.save(version.getValue(), calibration, versions.path().resolve(version.getKey()));
@@ -100,7 +100,10 @@ public final class DigitsProgram implements Callable<Integer> {
   }
 
   private void export(
-      TorchModel<Digits> model, float[] parameters, List<Digits> calibration, Digits unseen)
+      TorchModel<DigitImages> model,
+      float[] parameters,
+      List<DigitImages> calibration,
+      DigitImages unseen)
       throws IOException {
     try (OutputStream file = Files.newOutputStream(weights);
         var network = model.open(parameters, calibration)) {
@@ -109,7 +112,8 @@ public final class DigitsProgram implements Callable<Integer> {
           IntStream.range(0, unseen.size())
               .filter(
                   i ->
-                      Measured.best(network.predict(List.of(unseen.image(i))).get(0).floats(), 0)
+                      ContestantMeasurements.best(
+                              network.predict(List.of(unseen.image(i))).get(0).floats(), 0)
                           == unseen.labels().get(i))
               .count();
       out.printf("%s recognises %d of %d unseen digits%n", weights, right, unseen.size());
@@ -117,7 +121,7 @@ public final class DigitsProgram implements Callable<Integer> {
   }
 
   /** AdamW with clipping. Biases do not decay. */
-  private static Optimizer optimizer(TorchModel<Digits> model) {
+  private static Optimizer optimizer(TorchModel<DigitImages> model) {
     AdamOptions options = AdamOptions.of(0.003, 0.05);
     ParameterGroup biases =
         ParameterGroup.of(
@@ -125,8 +129,8 @@ public final class DigitsProgram implements Callable<Integer> {
     return Optimizer.grouped(model.layout(), Optimizer.adamW(options), biases).clipped(1);
   }
 
-  static List<Digits> calibration(Digits training) {
-    List<Digits> batches = new ArrayList<>();
+  static List<DigitImages> calibration(DigitImages training) {
+    List<DigitImages> batches = new ArrayList<>();
     for (int i = 0; i < CALIBRATION_BATCHES; i++) {
       batches.add(training.part(i * DigitsJob.BATCH, (i + 1) * DigitsJob.BATCH));
     }
@@ -134,7 +138,7 @@ public final class DigitsProgram implements Callable<Integer> {
   }
 
   /** Returns the parameters of all versions. */
-  private Map<String, float[]> train(TorchModel<Digits> model, int digits) throws Exception {
+  private Map<String, float[]> train(TorchModel<DigitImages> model, int digits) throws Exception {
     out.printf("%d processes train on %,d digits: %s%n", WORKERS, digits * 4 / 5, model);
     Map<String, float[]> versions = new ConcurrentHashMap<>();
     List<Process> workers = new CopyOnWriteArrayList<>();
@@ -203,8 +207,9 @@ public final class DigitsProgram implements Callable<Integer> {
         .start();
   }
 
-  private boolean deploy(TorchModel<Digits> model, Path versions, Digits unseen) throws Exception {
-    try (Deployment deployment = new Deployment(model, versions, "v1")) {
+  private boolean deploy(TorchModel<DigitImages> model, Path versions, DigitImages unseen)
+      throws Exception {
+    try (DigitsDeployment deployment = new DigitsDeployment(model, versions, "v1")) {
       deployment.tryVersion("v2", 20);
       out.println("v2, the trained network, answers 20 % of the users of v1");
       var trial = report(deployment.ask(unseen));
@@ -217,7 +222,7 @@ public final class DigitsProgram implements Callable<Integer> {
       deployment.tryVersion("v3", 10);
       out.println("v3, which was corrupted, answers 10 % of the users");
       // A verdict needs more failures than a short outage causes, so the users call repeatedly.
-      TreeMap<String, Deployment.Tally> after;
+      TreeMap<String, DigitsDeployment.Tally> after;
       boolean rolledBack;
       int asked = 0;
       do {
@@ -226,7 +231,7 @@ public final class DigitsProgram implements Callable<Integer> {
         rolledBack = deployment.split().rolledBack().contains("v3");
       } while (!rolledBack && asked < MAX_CALLS);
       report(after);
-      int answers = after.values().stream().mapToInt(Deployment.Tally::calls).sum();
+      int answers = after.values().stream().mapToInt(DigitsDeployment.Tally::calls).sum();
       out.printf(
           "v3 %s after %d calls; %d of %d users got an answer%n",
           rolledBack ? "was rolled back" : "is still in use",
@@ -237,7 +242,8 @@ public final class DigitsProgram implements Callable<Integer> {
     }
   }
 
-  private TreeMap<String, Deployment.Tally> report(TreeMap<String, Deployment.Tally> tallies) {
+  private TreeMap<String, DigitsDeployment.Tally> report(
+      TreeMap<String, DigitsDeployment.Tally> tallies) {
     tallies.forEach(
         (version, tally) ->
             out.printf(
@@ -249,7 +255,7 @@ public final class DigitsProgram implements Callable<Integer> {
     return tallies;
   }
 
-  private static double accuracy(Deployment.Tally tally) {
+  private static double accuracy(DigitsDeployment.Tally tally) {
     return (double) tally.right() / tally.calls();
   }
 }

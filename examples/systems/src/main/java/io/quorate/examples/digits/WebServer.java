@@ -16,12 +16,12 @@ import java.util.concurrent.Executors;
 
 /** Serves a predictor on loopback with a thread for each request, as a servlet container does. */
 final class WebServer implements AutoCloseable {
-  private final Measured.Predictor predictor;
+  private final ContestantMeasurements.Predictor predictor;
   private final ExecutorService threads;
   private final HttpServer server;
   private final URL url;
 
-  WebServer(Measured.Predictor predictor, int callers) throws IOException {
+  WebServer(ContestantMeasurements.Predictor predictor, int callers) throws IOException {
     // Otherwise the JDK delays small answers, and keeps only five connections open.
     System.setProperty("sun.net.httpserver.nodelay", "true");
     System.setProperty("http.maxConnections", String.valueOf(callers));
@@ -36,7 +36,7 @@ final class WebServer implements AutoCloseable {
 
   private void answer(HttpExchange exchange) throws IOException {
     try (exchange) {
-      float[] pixels = new float[Digits.SIDE * Digits.SIDE];
+      float[] pixels = new float[DigitImages.SIDE * DigitImages.SIDE];
       ByteBuffer.wrap(exchange.getRequestBody().readAllBytes()).asFloatBuffer().get(pixels);
       int digit = predictor.digit(pixels);
       exchange.sendResponseHeaders(200, 1);

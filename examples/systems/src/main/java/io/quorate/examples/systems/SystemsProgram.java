@@ -44,13 +44,13 @@ public final class SystemsProgram implements Callable<Integer> {
     Visits visits = visits();
     PrintWriter out = spec.commandLine().getOut();
     try (TemporaryDirectory directory = TemporaryDirectory.create("systems");
-        Systems systems = systems(directory.path())) {
-      return new Play(systems, visits, out).run() ? 0 : 1;
+        BackingSystems systems = systems(directory.path())) {
+      return new OutageScenario(systems, visits, out).run() ? 0 : 1;
     }
   }
 
-  private Systems systems(Path directory) throws Exception {
-    return embedded ? new Embedded(directory) : new Servers(directory);
+  private BackingSystems systems(Path directory) throws Exception {
+    return embedded ? new EmbeddedSystems(directory) : new ExternalSystems(directory);
   }
 
   private Visits visits() {
@@ -60,10 +60,10 @@ public final class SystemsProgram implements Callable<Integer> {
     } catch (TableException e) {
       throw new ParameterException(spec.commandLine(), e.getMessage());
     }
-    if (visits.items() > Model.MAX_PAGES) {
+    if (visits.items() > RecommendationModel.MAX_PAGES) {
       throw new ParameterException(
           spec.commandLine(),
-          data + ": has " + visits.items() + " pages, at most " + Model.MAX_PAGES);
+          data + ": has " + visits.items() + " pages, at most " + RecommendationModel.MAX_PAGES);
     }
     return visits;
   }

@@ -74,7 +74,7 @@ public final class CassandraKeyValue<K, V> implements KeyValue<K, V> {
   private final Codec<K> keys;
   private final Codec<V> values;
   private final VersionClock clock;
-  private final Places places;
+  private final SessionRequestLimiter places;
   private final PreparedStatement select;
   private final PreparedStatement insert;
   private final PreparedStatement insertForATime;
@@ -97,7 +97,7 @@ public final class CassandraKeyValue<K, V> implements KeyValue<K, V> {
           "table must be KEYSPACE.TABLE of letters, digits and underscores, was \"" + table + "\"");
     }
     this.session = Objects.requireNonNull(session, "session");
-    this.places = Places.of(session);
+    this.places = SessionRequestLimiter.of(session);
     this.keys = Objects.requireNonNull(keys, "keys");
     this.values = Objects.requireNonNull(values, "values");
     Objects.requireNonNull(writer, "writer");
@@ -264,18 +264,18 @@ public final class CassandraKeyValue<K, V> implements KeyValue<K, V> {
 
   @Override
   public CompletableFuture<Void> putAll(Map<? extends K, ? extends V> entries) {
-    return Answer.of(session.getName(), KeyValue.super.putAll(entries));
+    return DriverThreadFuture.of(session.getName(), KeyValue.super.putAll(entries));
   }
 
   @Override
   public CompletableFuture<Void> putAll(
       Map<? extends K, ? extends V> entries, WriteOptions options) {
-    return Answer.of(session.getName(), KeyValue.super.putAll(entries, options));
+    return DriverThreadFuture.of(session.getName(), KeyValue.super.putAll(entries, options));
   }
 
   @Override
   public CompletableFuture<Map<K, Versioned<V>>> getAll(Collection<? extends K> wanted) {
-    return Answer.of(session.getName(), KeyValue.super.getAll(wanted));
+    return DriverThreadFuture.of(session.getName(), KeyValue.super.getAll(wanted));
   }
 
   /** Deletes at {@code QUORUM}, within the session's time-out. */
@@ -365,13 +365,13 @@ public final class CassandraKeyValue<K, V> implements KeyValue<K, V> {
   }
 
   private <T> CompletableFuture<T> typed(CompletionStage<T> outcome, boolean isWrite) {
-    CompletableFuture<T> result = new Answer<>(session.getName());
+    CompletableFuture<T> result = new DriverThreadFuture<>(session.getName());
     outcome.whenComplete(
         (value, failure) -> {
           if (failure == null) {
             result.complete(value);
           } else {
-            result.completeExceptionally(Failures.of(failure, isWrite));
+            result.completeExceptionally(DriverFailureTranslator.of(failure, isWrite));
           }
         });
     return result;

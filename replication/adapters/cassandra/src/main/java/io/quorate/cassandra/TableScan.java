@@ -109,7 +109,7 @@ final class TableScan {
     tokens
         .getTokenRanges()
         .forEach(range -> range.unwrap().forEach(whole -> left.add(new Part(whole, 0))));
-    CompletableFuture<Long> result = new Answer<>(session.getName());
+    CompletableFuture<Long> result = new DriverThreadFuture<>(session.getName());
     nextPart(result);
     return result;
   }
@@ -178,7 +178,7 @@ final class TableScan {
                 isWaiting = true;
                 IN_A_SECOND.execute(() -> nextPage(part, state, result));
               } else {
-                result.completeExceptionally(Failures.of(cause, false));
+                result.completeExceptionally(DriverFailureTranslator.of(cause, false));
               }
             });
   }

@@ -79,14 +79,15 @@ final class DeltaSnapshot {
 
   /** Reads {@code version}, or the latest one. */
   static DeltaSnapshot read(DataFolder folder, OptionalLong version) throws IOException {
-    Engine engine = DefaultEngine.create(new FolderAccess(folder));
+    Engine engine = DefaultEngine.create(new DataFolderFileSystem(folder));
     try {
-      SnapshotBuilder latest = TableManager.loadSnapshot(FolderAccess.ROOT);
+      SnapshotBuilder latest = TableManager.loadSnapshot(DataFolderFileSystem.ROOT);
       SnapshotBuilder wanted = version.isPresent() ? latest.atVersion(version.getAsLong()) : latest;
       return new DeltaSnapshot(engine, wanted.build(engine));
     } catch (RuntimeException e) {
       // The kernel reports damaged logs and unsupported features with unchecked exceptions.
-      String reason = String.valueOf(e.getMessage()).replace(FolderAccess.ROOT, folder.toString());
+      String reason =
+          String.valueOf(e.getMessage()).replace(DataFolderFileSystem.ROOT, folder.toString());
       throw new IOException("the Delta table " + folder + " cannot be read: " + reason, e);
     }
   }
@@ -140,7 +141,7 @@ final class DeltaSnapshot {
                     columnNames.getOrDefault(column, column),
                     Optional.ofNullable(value).filter(text -> !text.isEmpty())));
     files.put(
-        FolderAccess.nameOf(InternalScanFileUtils.getAddFileStatus(file).getPath()),
+        DataFolderFileSystem.nameOf(InternalScanFileUtils.getAddFileStatus(file).getPath()),
         new DataFile(
             Collections.unmodifiableMap(values),
             Optional.ofNullable(InternalScanFileUtils.getDeletionVectorDescriptorFromRow(file))));
@@ -186,7 +187,7 @@ final class DeltaSnapshot {
     try {
       return vector.isEmpty()
           ? new long[0]
-          : DeletionVectorUtils.loadNewDvAndBitmap(engine, FolderAccess.ROOT, vector.get())
+          : DeletionVectorUtils.loadNewDvAndBitmap(engine, DataFolderFileSystem.ROOT, vector.get())
               ._2
               .toArray();
     } catch (RuntimeException e) {

@@ -28,7 +28,7 @@ import org.apache.parquet.io.api.Binary;
  * lists must be decompressed, since their headers do not count rows. Only the first reader of a
  * chunk has to scan those pages.
  */
-final class ChunkReader implements Page.Chunk {
+final class ChunkReader implements DataPageDecoder.Chunk {
   private static final int HEADER_BUFFER_BYTES = 256;
 
   /** A page as it is stored; the body is empty if it was not needed. */
@@ -38,10 +38,10 @@ final class ChunkReader implements Page.Chunk {
   private record Decoded(Dictionary values, long bytes) {}
 
   private final FolderFile file;
-  private final SharedPages shared;
-  private final Leaf leaf;
+  private final SharedPageCache shared;
+  private final LeafColumn leaf;
   private final ColumnChunkMetaData chunk;
-  private final PageStarts starts;
+  private final PageOffsetIndex starts;
 
   /** The offset of the page after {@link #page}, and the number of rows that have begun. */
   private long offset;
@@ -49,21 +49,21 @@ final class ChunkReader implements Page.Chunk {
   private long rows;
 
   /** Null while they are not in memory. */
-  private Page page;
+  private DataPageDecoder page;
 
   private Stored source;
 
   private Decoded dictionary;
 
   /** Prepares to read from {@code firstRow} of the row group on. */
-  ChunkReader(Footer footer, Leaf leaf, ColumnChunkMetaData chunk, long firstRow)
+  ChunkReader(ProjectedFooter footer, LeafColumn leaf, ColumnChunkMetaData chunk, long firstRow)
       throws IOException {
     this.file = footer.file();
     this.shared = footer.pages();
     this.leaf = leaf;
     this.chunk = chunk;
     long first = chunk.getStartingPos();
-    this.starts = shared.get(first, PageStarts.class, () -> new PageStarts(first));
+    this.starts = shared.get(first, PageOffsetIndex.class, () -> new PageOffsetIndex(first));
     IndexReference index = chunk.getOffsetIndexReference();
     if (index != null && !starts.covers(firstRow)) {
       try (InputStream in = open(index.getOffset())) {
@@ -79,9 +79,9 @@ final class ChunkReader implements Page.Chunk {
   }
 
   /** Reads a row of the row group. Rows must be requested in ascending order. */
-  Cells read(long row) throws IOException {
+  LeafValueBuffer read(long row) throws IOException {
     if (page == null) {
-      PageStarts.Start nearest = starts.before(row);
+      PageOffsetIndex.Start nearest = starts.before(row);
       offset = nearest.offset();
       rows = nearest.rows();
     }
@@ -95,7 +95,7 @@ final class ChunkReader implements Page.Chunk {
       rows += page.skipRows(row - rows);
     }
     rows++;
-    Cells cells = new Cells();
+    LeafValueBuffer cells = new LeafValueBuffer();
     page.read(cells);
     // A list may continue on the next page.
     while (leaf.isList() && hasEntry(rows) && !page.beginsRow()) {
@@ -116,7 +116,7 @@ final class ChunkReader implements Page.Chunk {
         rows += rowsOf(stored.header);
       } else if (isData(stored.header)) {
         source = stored;
-        page = new Page(leaf, stored.header, stored.body, this);
+        page = new DataPageDecoder(leaf, stored.header, stored.body, this);
       }
       offset = stored.end;
     }
@@ -222,7 +222,9 @@ final class ChunkReader implements Page.Chunk {
     byte[] bytes = unpack(stored.body, 0, stored.header.getUncompressed_page_size());
     DictionaryPage whole =
         new DictionaryPage(
-            BytesInput.from(bytes), header.getNum_values(), Page.of(header.getEncoding()));
+            BytesInput.from(bytes),
+            header.getNum_values(),
+            DataPageDecoder.of(header.getEncoding()));
     Dictionary values = whole.getEncoding().initDictionary(leaf.column(), whole);
     // Each binary value is an object of its own.
     return leaf.isBinary()

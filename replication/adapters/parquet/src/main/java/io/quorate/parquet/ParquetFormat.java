@@ -25,10 +25,10 @@ public final class ParquetFormat<E> implements IndexedFormat<E> {
   private final Parser<ParquetRow, E> parser;
 
   /** The units of the folder that was read last; empty again when files are counted. */
-  private volatile Optional<TimeUnits> units = Optional.empty();
+  private volatile Optional<FolderTimeUnitResolver> units = Optional.empty();
 
   /** The footers that open readers share. Each footer refers to its own key. */
-  private final Map<FolderFile, WeakReference<Footer>> footers =
+  private final Map<FolderFile, WeakReference<ProjectedFooter>> footers =
       Collections.synchronizedMap(new WeakHashMap<>());
 
   private ParquetFormat(List<String> columns, Parser<ParquetRow, E> parser) {
@@ -56,7 +56,7 @@ public final class ParquetFormat<E> implements IndexedFormat<E> {
   public Summary summarize(DataFolder folder, String file) throws IOException {
     units = Optional.empty();
     footers.remove(new FolderFile(folder, file));
-    Footer footer = Footer.read(new FolderFile(folder, file), columns);
+    ProjectedFooter footer = ProjectedFooter.read(new FolderFile(folder, file), columns);
     // Spark writes files without rows, whose types cannot matter.
     Map<String, String> kinds =
         footer.rows() == 0 ? Map.of() : footer.columns().kinds(footer::isAllNull);
@@ -64,8 +64,8 @@ public final class ParquetFormat<E> implements IndexedFormat<E> {
         footer.rows(),
         footer.checksum(),
         kinds,
-        SortedColumns.of(footer),
-        Optional.of(SortedColumns.overlaps(footer)));
+        SortedColumnEstimator.of(footer),
+        Optional.of(SortedColumnEstimator.overlaps(footer)));
   }
 
   @Override
@@ -87,18 +87,20 @@ public final class ParquetFormat<E> implements IndexedFormat<E> {
     if (first < 0) {
       throw new IllegalArgumentException("first must be at least 0, was " + first);
     }
-    TimeUnits known =
-        units.filter(last -> last.isOf(folder)).orElseGet(() -> new TimeUnits(folder, columns));
+    FolderTimeUnitResolver known =
+        units
+            .filter(last -> last.isOf(folder))
+            .orElseGet(() -> new FolderTimeUnitResolver(folder, columns));
     units = Optional.of(known);
-    Footer footer = footerOf(new FolderFile(folder, file));
+    ProjectedFooter footer = footerOf(new FolderFile(folder, file));
     return new RowReader<>(footer, known.checkOf(file), parser, first);
   }
 
-  private Footer footerOf(FolderFile file) throws IOException {
-    WeakReference<Footer> shared = footers.get(file);
-    Footer footer = shared == null ? null : shared.get();
+  private ProjectedFooter footerOf(FolderFile file) throws IOException {
+    WeakReference<ProjectedFooter> shared = footers.get(file);
+    ProjectedFooter footer = shared == null ? null : shared.get();
     if (footer == null || footer.fileBytes() != file.getLength()) {
-      footer = Footer.read(file, columns);
+      footer = ProjectedFooter.read(file, columns);
       footers.remove(file);
       footers.put(file, new WeakReference<>(footer));
     }

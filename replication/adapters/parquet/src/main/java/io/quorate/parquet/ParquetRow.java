@@ -1,6 +1,6 @@
 package io.quorate.parquet;
 
-import io.quorate.parquet.Leaf.Kind;
+import io.quorate.parquet.LeafColumn.Kind;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.time.DateTimeException;
@@ -64,17 +64,18 @@ public final class ParquetRow {
     }
   }
 
-  private final Columns columns;
+  private final ColumnProjection columns;
 
   /** By the index of their leaf. */
-  private final Cells[] cells;
+  private final LeafValueBuffer[] cells;
 
-  private final TimeUnits.Check units;
+  private final FolderTimeUnitResolver.Check units;
 
   /** The size of the dense arrays that were made from sparse vectors. */
   private long expandedBytes;
 
-  ParquetRow(Columns columns, Cells[] cells, TimeUnits.Check units) {
+  ParquetRow(
+      ColumnProjection columns, LeafValueBuffer[] cells, FolderTimeUnitResolver.Check units) {
     this.columns = columns;
     this.cells = cells;
     this.units = units;
@@ -85,8 +86,8 @@ public final class ParquetRow {
     if (columns.isPartition(column)) {
       return columns.partition(column).isEmpty();
     }
-    Columns.Field field = field(column);
-    Leaf leaf = field.leaves().get(0);
+    ColumnProjection.Field field = field(column);
+    LeafColumn leaf = field.leaves().get(0);
     // The fields of a map or of a list of structs are null only if the whole collection is.
     return of(leaf).firstLevel
             < Math.min(field.level(), Long.numberOfTrailingZeros(leaf.emptyLevels()))
@@ -101,7 +102,7 @@ public final class ParquetRow {
     if (columns.isPartition(column)) {
       return partition(column, Wanted.NUMBER, ParquetRow::parseNumber);
     }
-    Leaf leaf = single(column, Wanted.NUMBER);
+    LeafColumn leaf = single(column, Wanted.NUMBER);
     return numberAt(column, leaf, 0);
   }
 
@@ -119,7 +120,7 @@ public final class ParquetRow {
     if (columns.isPartition(column)) {
       return partition(column, Wanted.INTEGER, ParquetRow::parseInteger);
     }
-    Leaf leaf = single(column, Wanted.INTEGER);
+    LeafColumn leaf = single(column, Wanted.INTEGER);
     return integerAt(column, leaf, 0);
   }
 
@@ -137,12 +138,12 @@ public final class ParquetRow {
           : new IllegalArgumentException(
               "partition column " + column + " must be a duration: use text");
     }
-    Leaf leaf = single(column, Wanted.INTEGER);
+    LeafColumn leaf = single(column, Wanted.INTEGER);
     return Duration.of(
         of(leaf).bits(0), leaf.duration().orElseThrow(() -> mismatch(column, "a duration", leaf)));
   }
 
-  private double numberAt(String column, Leaf leaf, int index) {
+  private double numberAt(String column, LeafColumn leaf, int index) {
     double value = leaf.number(of(leaf), index);
     if (leaf.duration().isEmpty()) {
       return value;
@@ -152,7 +153,7 @@ public final class ParquetRow {
     return own >= common ? value * ((double) own / common) : value / ((double) common / own);
   }
 
-  private long integerAt(String column, Leaf leaf, int index) {
+  private long integerAt(String column, LeafColumn leaf, int index) {
     long value = leaf.integer(of(leaf), index);
     if (leaf.duration().isEmpty()) {
       return value;
@@ -176,7 +177,7 @@ public final class ParquetRow {
           Wanted.INSTANT,
           text -> OffsetDateTime.parse(text.replace(' ', 'T'), PARTITION_TIME).toInstant());
     }
-    Leaf leaf = single(column, Wanted.INSTANT);
+    LeafColumn leaf = single(column, Wanted.INSTANT);
     return leaf.instant(of(leaf), 0);
   }
 
@@ -206,7 +207,7 @@ public final class ParquetRow {
     if (field(column).vector()) {
       return vector(column);
     }
-    Leaf leaf = leaf(column, Wanted.NUMBER);
+    LeafColumn leaf = leaf(column, Wanted.NUMBER);
     float[] values = new float[of(leaf).length()];
     int stored = 0;
     for (int i = 0; i < values.length; i++) {
@@ -220,7 +221,7 @@ public final class ParquetRow {
     if (columns.isPartition(column)) {
       return new long[] {integer(column)};
     }
-    Leaf leaf = leaf(column, Wanted.INTEGER);
+    LeafColumn leaf = leaf(column, Wanted.INTEGER);
     requireNoGaps(column, leaf, "floats");
     long[] values = new long[of(leaf).count()];
     Arrays.setAll(values, i -> integerAt(column, leaf, i));
@@ -232,7 +233,7 @@ public final class ParquetRow {
     if (columns.isPartition(column)) {
       return List.of(text(column));
     }
-    Leaf leaf = leaf(column, Wanted.TEXT);
+    LeafColumn leaf = leaf(column, Wanted.TEXT);
     requireNoGaps(column, leaf, "optionalTexts");
     List<String> values = new ArrayList<>();
     for (int i = 0; i < of(leaf).count(); i++) {
@@ -250,7 +251,7 @@ public final class ParquetRow {
     if (columns.isPartition(column)) {
       return List.of(Optional.of(text(column)));
     }
-    Leaf leaf = leaf(column, Wanted.TEXT);
+    LeafColumn leaf = leaf(column, Wanted.TEXT);
     List<Optional<String>> values = new ArrayList<>();
     int stored = 0;
     for (int i = 0; i < of(leaf).length(); i++) {
@@ -259,13 +260,13 @@ public final class ParquetRow {
     return values;
   }
 
-  private void requireNoGaps(String column, Leaf leaf, String accessor) {
+  private void requireNoGaps(String column, LeafColumn leaf, String accessor) {
     if (of(leaf).length() > of(leaf).count()) {
       throw new IllegalArgumentException("column " + column + " contains a null: use " + accessor);
     }
   }
 
-  private String text(String column, Leaf leaf, int index) {
+  private String text(String column, LeafColumn leaf, int index) {
     try {
       return leaf.text(of(leaf), index);
     } catch (CharacterCodingException e) {
@@ -325,11 +326,11 @@ public final class ParquetRow {
     return DATE.matcher(text).matches() ? parseInteger(text) : Double.parseDouble(text);
   }
 
-  private Cells of(Leaf leaf) {
+  private LeafValueBuffer of(LeafColumn leaf) {
     return cells[leaf.index()];
   }
 
-  private Columns.Field field(String column) {
+  private ColumnProjection.Field field(String column) {
     return columns
         .find(column)
         .orElseThrow(
@@ -338,16 +339,16 @@ public final class ParquetRow {
                     "column " + column + " is not among those of the format"));
   }
 
-  private Leaf single(String column, Wanted wanted) {
-    Leaf leaf = onlyLeaf(column);
+  private LeafColumn single(String column, Wanted wanted) {
+    LeafColumn leaf = onlyLeaf(column);
     if (leaf.isList()) {
       throw mismatch(column, "a single value", leaf);
     }
     return leaf(column, wanted);
   }
 
-  private Leaf onlyLeaf(String column) {
-    Columns.Field field = field(column);
+  private LeafColumn onlyLeaf(String column) {
+    ColumnProjection.Field field = field(column);
     if (field.leaves().size() > 1) {
       String remedy = field.vector() ? "use floats, or read" : "read";
       throw new IllegalArgumentException(
@@ -358,8 +359,8 @@ public final class ParquetRow {
   }
 
   /** The leaf of {@code column}, whose values in this row convert to {@code wanted}. */
-  private Leaf leaf(String column, Wanted wanted) {
-    Leaf leaf = onlyLeaf(column);
+  private LeafColumn leaf(String column, Wanted wanted) {
+    LeafColumn leaf = onlyLeaf(column);
     boolean fits =
         wanted.kinds.contains(leaf.kind()) && (wanted != Wanted.BYTES || leaf.isBinary());
     if (!fits && leaf.kind() != Kind.NULL && !of(leaf).hasNull) {
@@ -379,7 +380,7 @@ public final class ParquetRow {
         "column " + column + " is null, or contains a null list: check isNull, or fill the gaps");
   }
 
-  private static IllegalArgumentException mismatch(String column, String wanted, Leaf leaf) {
+  private static IllegalArgumentException mismatch(String column, String wanted, LeafColumn leaf) {
     String remedy =
         switch (leaf.kind()) {
           case INTEGER, DATE, TIME -> leaf.isList() ? "use integers" : "use integer";
@@ -395,7 +396,7 @@ public final class ParquetRow {
   /** The approximate size of the values in memory. */
   long size() {
     long bytes = expandedBytes;
-    for (Cells own : cells) {
+    for (LeafValueBuffer own : cells) {
       bytes += own.bytes();
     }
     return bytes;

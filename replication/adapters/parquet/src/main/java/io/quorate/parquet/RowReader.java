@@ -14,8 +14,8 @@ import org.apache.parquet.hadoop.metadata.ColumnChunkMetaData;
 
 /** Reads the rows of one file, page by page. The file is open only while a page is read. */
 final class RowReader<E> implements IndexedFormat.Reader<E> {
-  private final Footer footer;
-  private final TimeUnits.Check units;
+  private final ProjectedFooter footer;
+  private final FolderTimeUnitResolver.Check units;
   private final ExampleFormat.Parser<ParquetRow, E> parser;
 
   /** The index of the next row to return, and the size of the rows returned so far. */
@@ -34,8 +34,8 @@ final class RowReader<E> implements IndexedFormat.Reader<E> {
   private final List<Registration> retained = new ArrayList<>();
 
   RowReader(
-      Footer footer,
-      TimeUnits.Check units,
+      ProjectedFooter footer,
+      FolderTimeUnitResolver.Check units,
       ExampleFormat.Parser<ParquetRow, E> parser,
       long first) {
     this.footer = footer;
@@ -50,7 +50,7 @@ final class RowReader<E> implements IndexedFormat.Reader<E> {
     if (stored >= groupEnd && !advance(stored)) {
       return Optional.empty();
     }
-    Cells[] cells = new Cells[chunks.size()];
+    LeafValueBuffer[] cells = new LeafValueBuffer[chunks.size()];
     for (int i = 0; i < cells.length; i++) {
       try {
         cells[i] = chunks.get(i).read(stored - groupStart);
@@ -76,7 +76,7 @@ final class RowReader<E> implements IndexedFormat.Reader<E> {
   /** Moves to a stored row in a later row group; returns false at the end of the file. */
   private boolean advance(long stored) throws IOException {
     while (group < footer.groups().size()) {
-      Footer.RowGroup rows = footer.groups().get(group++);
+      ProjectedFooter.RowGroup rows = footer.groups().get(group++);
       groupStart = groupEnd;
       groupEnd += rows.count();
       if (stored < groupEnd) {
@@ -86,7 +86,7 @@ final class RowReader<E> implements IndexedFormat.Reader<E> {
         for (Map.Entry<Long, Long> range : rows.ranges().entrySet()) {
           retained.add(file.folder().retain(file.name(), range.getKey(), range.getValue()));
         }
-        for (Leaf leaf : footer.columns().leaves()) {
+        for (LeafColumn leaf : footer.columns().leaves()) {
           ColumnChunkMetaData chunk = rows.chunks().get(leaf.index());
           chunks.add(new ChunkReader(footer, leaf, chunk, stored - groupStart));
         }

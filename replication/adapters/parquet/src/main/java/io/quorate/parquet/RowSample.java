@@ -34,7 +34,7 @@ final class RowSample {
   private record Value(double number, ByteBuffer bytes) {
     static final Value NULL = new Value(Double.NEGATIVE_INFINITY, ByteBuffer.allocate(0));
 
-    static Value of(Leaf leaf, Cells cells) {
+    static Value of(LeafColumn leaf, LeafValueBuffer cells) {
       if (cells.count() == 0) {
         return NULL;
       }
@@ -56,8 +56,8 @@ final class RowSample {
   }
 
   /** Consecutive rows of a row group. */
-  private record Rows(Footer footer, long first, long count) {
-    List<Value> read(Leaf leaf, ColumnChunkMetaData chunk) throws IOException {
+  private record Rows(ProjectedFooter footer, long first, long count) {
+    List<Value> read(LeafColumn leaf, ColumnChunkMetaData chunk) throws IOException {
       ChunkReader reader = new ChunkReader(footer, leaf, chunk, first);
       List<Value> values = new ArrayList<>();
       for (long row = first; row < first + count; row++) {
@@ -78,7 +78,7 @@ final class RowSample {
     RowSample sample = new RowSample();
     for (int block = 0; block < BLOCKS; block++) {
       FolderFile file = new FolderFile(folder, files.get((int) at(block, files.size() - 1)));
-      if (!sample.add(Footer.read(file, chosen), block)) {
+      if (!sample.add(ProjectedFooter.read(file, chosen), block)) {
         return false;
       }
     }
@@ -91,7 +91,7 @@ final class RowSample {
   }
 
   /** Returns false if the file cannot supply the block, or as soon as a column shows an order. */
-  private boolean add(Footer footer, int block) throws IOException {
+  private boolean add(ProjectedFooter footer, int block) throws IOException {
     int[] large =
         IntStream.range(0, footer.groups().size())
             .filter(index -> footer.groups().get(index).count() >= MIN_BLOCK_ROWS)
@@ -100,14 +100,14 @@ final class RowSample {
       return false;
     }
     int number = large[(int) at(block, large.length - 1)];
-    Footer.RowGroup group = footer.groups().get(number);
+    ProjectedFooter.RowGroup group = footer.groups().get(number);
     long count = Math.min(BLOCK_ROWS, group.count());
     Rows rows = new Rows(footer, at(block, group.count() - count), count);
     return add(rows, footer.columns().leaves(), group) && addUnread(rows, number);
   }
 
   private boolean addUnread(Rows rows, int number) throws IOException {
-    List<Leaf> leaves = new ArrayList<>();
+    List<LeafColumn> leaves = new ArrayList<>();
     List<ColumnChunkMetaData> chunks = new ArrayList<>();
     List<ColumnPath> read =
         rows.footer.groups().get(number).chunks().stream()
@@ -123,17 +123,18 @@ final class RowSample {
         if (!read.contains(chunk.getPath())
             && column.getMaxRepetitionLevel() == 0
             && chunk.getTotalUncompressedSize() <= MAX_VALUE_BYTES * chunk.getValueCount()) {
-          leaves.add(new Leaf(leaves.size(), column, 0));
+          leaves.add(new LeafColumn(leaves.size(), column, 0));
           chunks.add(chunk);
         }
       }
     }
     long count = rows.footer.groups().get(number).count();
     return leaves.size() <= MAX_UNREAD_COLUMNS
-        && add(rows, leaves, new Footer.RowGroup(count, chunks));
+        && add(rows, leaves, new ProjectedFooter.RowGroup(count, chunks));
   }
 
-  private boolean add(Rows rows, List<Leaf> leaves, Footer.RowGroup group) throws IOException {
+  private boolean add(Rows rows, List<LeafColumn> leaves, ProjectedFooter.RowGroup group)
+      throws IOException {
     FolderFile file = rows.footer.file();
     List<Registration> retained = new ArrayList<>();
     try {
@@ -141,12 +142,12 @@ final class RowSample {
       for (Map.Entry<Long, Long> range : group.ranges().entrySet()) {
         retained.add(file.folder().retain(file.name(), range.getKey(), range.getValue()));
       }
-      for (Leaf leaf : leaves) {
+      for (LeafColumn leaf : leaves) {
         ColumnChunkMetaData chunk = group.chunks().get(leaf.index());
         List<List<Value>> blocks =
             columns.computeIfAbsent(chunk.getPath(), path -> new ArrayList<>());
         blocks.add(rows.read(leaf, chunk));
-        if (!RankOrder.isRandom(blocks, Value::compare)) {
+        if (!RankRandomnessCheck.isRandom(blocks, Value::compare)) {
           return false;
         }
       }

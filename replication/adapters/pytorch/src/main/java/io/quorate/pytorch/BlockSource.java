@@ -66,7 +66,7 @@ final class BlockSource implements NetworkSource {
   @Override
   public Block create(NDManager manager) {
     Block block = create();
-    Lane.scriptsIn(block).forEach(script -> takeOver(script, manager));
+    NetworkInstance.scriptsIn(block).forEach(script -> takeOver(script, manager));
     if (!block.isInitialized()) {
       try {
         block.initialize(manager, DataType.FLOAT32, input);
@@ -99,10 +99,10 @@ final class BlockSource implements NetworkSource {
   @Override
   public Block read(NDManager manager, Path file) throws IOException, MalformedModelException {
     // Blocks may create constants when they are initialised, and the file lacks these.
-    Block block = Randomness.seeded(0, () -> create(manager));
+    Block block = TorchRandomSeeder.seeded(0, () -> create(manager));
     List<NDArray> initial = arraysOf(block);
     Map<PtSymbolBlock, Long> modules = new IdentityHashMap<>();
-    Lane.scriptsIn(block).forEach(script -> modules.put(script, script.getHandle()));
+    NetworkInstance.scriptsIn(block).forEach(script -> modules.put(script, script.getHandle()));
     Loading loading = new Loading(block, manager);
     try (Model model = TorchEngine.instance().newModel(NAME, manager.getDevice());
         InputStream in = Files.newInputStream(file)) {

@@ -85,7 +85,7 @@ final class ScriptArchive implements AutoCloseable {
       attributes.forEach(
           (name, value) -> {
             if (names.contains('"' + name + '"')
-                && value instanceof Pickle.Call call
+                && value instanceof PickleReader.Call call
                 && "torch._utils._rebuild_tensor_v2".equals(call.function)) {
               tensors.put(name, items(call.arguments));
             }
@@ -123,7 +123,7 @@ final class ScriptArchive implements AutoCloseable {
       }
     }
     Node root =
-        node("", Pickle.read(read(folder + "data.pkl")), 0)
+        node("", PickleReader.read(read(folder + "data.pkl")), 0)
             .orElseThrow(() -> new IOException("data.pkl contains no module"));
     visit(root, root.is("training"), false);
   }
@@ -171,11 +171,11 @@ final class ScriptArchive implements AutoCloseable {
   }
 
   private static List<Object> items(Object value) {
-    return value instanceof Pickle.Items items ? items.values : List.of();
+    return value instanceof PickleReader.Items items ? items.values : List.of();
   }
 
   private Optional<Node> node(String path, Object value, int depth) throws IOException {
-    if (!(value instanceof Pickle.Call call
+    if (!(value instanceof PickleReader.Call call
         && call.function instanceof String type
         && classes.containsKey(type))) {
       return Optional.empty();
@@ -188,7 +188,7 @@ final class ScriptArchive implements AutoCloseable {
     int trainingOffset = -1;
     List<Object> state = items(call.state);
     for (int i = 0; i + 1 < state.size(); i += 2) {
-      if (state.get(i) instanceof Pickle.Key key) {
+      if (state.get(i) instanceof PickleReader.Key key) {
         attributes.put(key.text(), state.get(i + 1));
         trainingOffset = key.text().equals("training") ? key.offset() : trainingOffset;
         node(path + key.text() + ".", state.get(i + 1), depth + 1).ifPresent(children::add);
@@ -219,7 +219,7 @@ final class ScriptArchive implements AutoCloseable {
         int[] places =
             places(((Long) arguments.get(1)).intValue(), shape, numbers(arguments.get(3)));
         ByteBuffer bytes =
-            ByteBuffer.wrap(read(folder + "data/" + ((Pickle.Key) storage.get(2)).text()))
+            ByteBuffer.wrap(read(folder + "data/" + ((PickleReader.Key) storage.get(2)).text()))
                 .order(ByteOrder.LITTLE_ENDIAN);
         if (storage.get(1).equals("torch.FloatStorage")) {
           float[] values = new float[places.length];
@@ -279,7 +279,7 @@ final class ScriptArchive implements AutoCloseable {
         List<Object> storage = items(arguments.get(0));
         String name = node.path + tensor.getKey();
         if (storage.get(1).equals("torch.FloatStorage") && weights.contains(name)) {
-          String entry = folder + "data/" + ((Pickle.Key) storage.get(2)).text();
+          String entry = folder + "data/" + ((PickleReader.Key) storage.get(2)).text();
           if (!changed.containsKey(entry)) {
             changed.put(entry, ByteBuffer.wrap(read(entry)).order(ByteOrder.LITTLE_ENDIAN));
           }

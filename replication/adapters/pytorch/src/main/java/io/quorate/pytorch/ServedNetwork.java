@@ -15,12 +15,12 @@ import java.util.stream.IntStream;
 
 /** A trained network that computes the rows of several requests together. */
 final class ServedNetwork implements Model<Tensor, Tensor> {
-  private final Lane lane;
+  private final NetworkInstance lane;
 
   /** The shape of inputs. The first dimension, and those of -1, may have any size. */
   private final long[] shape;
 
-  ServedNetwork(Lane lane, Shape input) {
+  ServedNetwork(NetworkInstance lane, Shape input) {
     this.lane = lane;
     this.shape = input.getShape();
   }

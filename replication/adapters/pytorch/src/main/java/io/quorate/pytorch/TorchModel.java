@@ -46,8 +46,8 @@ public final class TorchModel<B> implements AutoCloseable {
 
   private final Shape input;
   private final Objective<B> objective;
-  private final Lanes lanes;
-  private final Randomness randomness = new Randomness();
+  private final NetworkInstancePool lanes;
+  private final TorchRandomSeeder randomness = new TorchRandomSeeder();
   private final int size;
   private final ParameterLayout tensors;
 
@@ -56,14 +56,14 @@ public final class TorchModel<B> implements AutoCloseable {
 
   private final String identity;
 
-  private TorchModel(Lanes lanes, Shape input, Objective<B> objective) {
+  private TorchModel(NetworkInstancePool lanes, Shape input, Objective<B> objective) {
     this.lanes = lanes;
     this.input = Objects.requireNonNull(input, "input");
     this.objective = Objects.requireNonNull(objective, "objective");
-    Lane first = lanes.take();
+    NetworkInstance first = lanes.take();
     size = first.size();
-    layout = Digests.of(first);
-    identity = lanes.ties() ? Digests.of(layout, first.tensors().frozenValues()) : layout;
+    layout = ModelNameDigest.of(first);
+    identity = lanes.ties() ? ModelNameDigest.of(layout, first.tensors().frozenValues()) : layout;
     tensors = first.tensors().layout();
     lanes.putBack(first);
   }
@@ -80,7 +80,8 @@ public final class TorchModel<B> implements AutoCloseable {
    */
   public static <B> TorchModel<B> of(
       Supplier<? extends Block> network, Shape input, Objective<B> objective) {
-    return new TorchModel<>(new Lanes(new BlockSource(network, sample(input))), input, objective);
+    return new TorchModel<>(
+        new NetworkInstancePool(new BlockSource(network, sample(input))), input, objective);
   }
 
   /**
@@ -93,7 +94,7 @@ public final class TorchModel<B> implements AutoCloseable {
    * @throws IllegalArgumentException if the file cannot be read, or has no parameters to train
    */
   public static <B> TorchModel<B> load(Path script, Shape input, Objective<B> objective) {
-    return new TorchModel<>(new Lanes(new ScriptSource(script)), input, objective);
+    return new TorchModel<>(new NetworkInstancePool(new ScriptSource(script)), input, objective);
   }
 
   /**
@@ -154,7 +155,7 @@ public final class TorchModel<B> implements AutoCloseable {
    * @param calibration as for {@link #open(float[], List)}
    */
   public Weights weights(float[] parameters, List<B> calibration) {
-    try (Lane lane = trained(parameters, calibration)) {
+    try (NetworkInstance lane = trained(parameters, calibration)) {
       return lane.tensors().export();
     }
   }
@@ -207,13 +208,14 @@ public final class TorchModel<B> implements AutoCloseable {
     }
     float[] gradient = new float[size];
     Shape batch = sample(input);
-    try (Lane lane = lanes.create(0)) {
+    try (NetworkInstance lane = lanes.create(0)) {
       lane.compute(
           true,
           (network, arrays) -> {
             NDArray values = arrays.create(pattern(batch.size()), batch);
             NDArray sum = arrays.zeros(new Shape());
-            for (NDArray output : Randomness.seeded(0, () -> applyToNumbers(network, values))) {
+            for (NDArray output :
+                TorchRandomSeeder.seeded(0, () -> applyToNumbers(network, values))) {
               sum =
                   sum.add(
                       arrays.create(pattern(output.size()), output.getShape()).mul(output).sum());
@@ -222,7 +224,7 @@ public final class TorchModel<B> implements AutoCloseable {
             return gradient;
           });
     }
-    return name(version) + "-" + Digests.of(gradient, Autograd.threads());
+    return name(version) + "-" + ModelNameDigest.of(gradient, Autograd.threads());
   }
 
   /** A shape for trials. Batch normalisation needs two examples, and -1 stands for any number. */
@@ -265,7 +267,7 @@ public final class TorchModel<B> implements AutoCloseable {
 
   /** The initial parameters, drawn by the initializers of the network; equal for equal seeds. */
   public float[] initial(long seed) {
-    try (Lane lane = lanes.create(seed)) {
+    try (NetworkInstance lane = lanes.create(seed)) {
       return lane.values();
     }
   }
@@ -288,7 +290,7 @@ public final class TorchModel<B> implements AutoCloseable {
     if (isEmpty(batch)) {
       return Loss.NONE;
     }
-    Lane lane = lanes.take();
+    NetworkInstance lane = lanes.take();
     try {
       lane.set(parameters);
       return lane.compute(
@@ -337,9 +339,10 @@ public final class TorchModel<B> implements AutoCloseable {
     return serve(lanes.tied().restore(Objects.requireNonNull(weights, "weights")));
   }
 
-  private Model<Tensor, Tensor> serve(Lane lane) {
+  private Model<Tensor, Tensor> serve(NetworkInstance lane) {
     Optional<float[]> first = trial(lane, 1);
-    if (first.isPresent() && !Calibration.isClose(first.get(), trial(lane, 2).orElseThrow())) {
+    if (first.isPresent()
+        && !BatchNormCalibration.isClose(first.get(), trial(lane, 2).orElseThrow())) {
       lane.close();
       throw new IllegalArgumentException(
           "the network gives different answers to the same input. If it was traced in training"
@@ -349,14 +352,14 @@ public final class TorchModel<B> implements AutoCloseable {
   }
 
   /** The answer to a fixed input; empty if the network does not take that input. */
-  private Optional<float[]> trial(Lane lane, long seed) {
+  private Optional<float[]> trial(NetworkInstance lane, long seed) {
     Shape batch = sample(input);
     return lane.compute(
         false,
         (network, arrays) -> {
           NDArray values = arrays.create(pattern(batch.size()), batch);
           try {
-            NDList outputs = Randomness.seeded(seed, () -> applyToNumbers(network, values));
+            NDList outputs = TorchRandomSeeder.seeded(seed, () -> applyToNumbers(network, values));
             return Optional.of(outputs.head().toType(DataType.FLOAT32, false).toFloatArray());
           } catch (RuntimeException e) {
             // Networks may refuse made-up numbers. Real requests report their own failures.
@@ -371,8 +374,8 @@ public final class TorchModel<B> implements AutoCloseable {
    * @throws IllegalArgumentException if the file cannot be read, or contains another network
    */
   public Model<Tensor, Tensor> open(Path file) {
-    Lane lane = lanes.read(manager -> read(manager, file));
-    if (!Digests.of(lane).equals(layout)) {
+    NetworkInstance lane = lanes.read(manager -> read(manager, file));
+    if (!ModelNameDigest.of(lane).equals(layout)) {
       lane.close();
       throw new IllegalArgumentException("file " + file + " contains another network");
     }
@@ -395,7 +398,7 @@ public final class TorchModel<B> implements AutoCloseable {
    * @param calibration as for {@link #open(float[], List)}
    */
   public void save(float[] parameters, List<B> calibration, Path file) throws IOException {
-    try (Lane lane = trained(parameters, calibration)) {
+    try (NetworkInstance lane = trained(parameters, calibration)) {
       Path parent = file.toAbsolutePath().getParent();
       if (!Files.isDirectory(parent)) {
         throw new NoSuchFileException(file.toString(), null, "its directory does not exist");
@@ -425,13 +428,13 @@ public final class TorchModel<B> implements AutoCloseable {
   }
 
   /** A network of its own with these parameters. */
-  private Lane trained(float[] parameters, List<B> calibration) {
-    Lane lane = lanes.create(0);
+  private NetworkInstance trained(float[] parameters, List<B> calibration) {
+    NetworkInstance lane = lanes.create(0);
     try {
       lane.set(parameters);
       List<B> batches = calibration.stream().filter(batch -> !isEmpty(batch)).toList();
       // Each batch has its own seed, so that dropout does not always drop the same inputs.
-      Calibration.run(
+      BatchNormCalibration.run(
           lane.tensors(),
           IntStream.range(0, batches.size()).boxed().toList(),
           index ->

@@ -65,7 +65,8 @@ class GradientTest {
             lanes.submit(
                 () -> {
                   Quadrants batch = Quadrants.generate(own / 2, 32);
-                  return Digests.of(Gradients.of(model, parameters, batch, own).sum(), 1) + own;
+                  return ModelNameDigest.of(Gradients.of(model, parameters, batch, own).sum(), 1)
+                      + own;
                 }));
       }
       List<String> results = new ArrayList<>();

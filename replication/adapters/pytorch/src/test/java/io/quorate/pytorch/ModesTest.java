@@ -187,7 +187,7 @@ class ModesTest {
       byte[] bytes = good.clone();
       bytes[random.nextInt(bytes.length)] = (byte) random.nextInt();
       try {
-        Pickle.read(bytes);
+        PickleReader.read(bytes);
       } catch (IOException e) {
         refused++;
       }

@@ -129,7 +129,7 @@ public final class S3Archive implements CheckpointArchive {
 
   private IOException writeFailure(String what, SdkException cause) {
     IOException failure = failure(what, cause);
-    return cause instanceof S3Exception refused && Refusals.isFull(refused)
+    return cause instanceof S3Exception refused && S3FailureClassifier.isFull(refused)
         ? full(failure.getMessage(), cause)
         : failure;
   }
@@ -183,7 +183,7 @@ public final class S3Archive implements CheckpointArchive {
                   .map(page -> requireListing(page, tokens))
                   .toList());
     } catch (SdkException e) {
-      if (Refusals.isMissingKey(e)) {
+      if (S3FailureClassifier.isMissingKey(e)) {
         throw failure("list " + prefix, e, "check that the endpoint does not contain the bucket");
       }
       throw failure("list " + prefix, e);
@@ -225,8 +225,8 @@ public final class S3Archive implements CheckpointArchive {
     int pieceBytes = (int) Math.max(1, Math.min(PIECE_BYTES, shard.bytes()));
     // Pieces are uploaded in order: after the first missing one there are no others.
     boolean[] mayBeThere = {true};
-    PieceOutput out =
-        new PieceOutput(
+    PieceUploadStream out =
+        new PieceUploadStream(
             pieceBytes,
             (index, piece, length) -> {
               String key = pieceKey(id, shard, index);
@@ -267,13 +267,13 @@ public final class S3Archive implements CheckpointArchive {
       send(() -> client.putObject(put -> put.bucket(bucket).key(key), body));
       return Optional.empty();
     } catch (SdkException e) {
-      if (Refusals.isCutOff(e) || Refusals.isTooLarge(e)) {
+      if (S3FailureClassifier.isCutOff(e) || S3FailureClassifier.isTooLarge(e)) {
         throw failure(
             "put " + piece,
             e,
             "if this repeats, check the server's free space, and that any proxy accepts 33 MiB");
       }
-      if (e instanceof S3Exception refused && Refusals.lacksItsReason(refused)) {
+      if (e instanceof S3Exception refused && S3FailureClassifier.lacksItsReason(refused)) {
         return Optional.of(refused);
       }
       throw writeFailure("put " + piece, e);
@@ -293,7 +293,7 @@ public final class S3Archive implements CheckpointArchive {
                   client.headObject(
                       head -> head.bucket(bucket).key(key).checksumMode(ChecksumMode.ENABLED)));
       return Long.valueOf(length).equals(found.contentLength())
-          && Checksums.match(found, piece, length)
+          && S3ChecksumVerifier.match(found, piece, length)
           && found.lastModified() != null
           && found.lastModified().isAfter(serverTime(found).minus(FRESH));
     } catch (SdkException e) {

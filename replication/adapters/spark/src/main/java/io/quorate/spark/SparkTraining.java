@@ -83,7 +83,7 @@ public final class SparkTraining {
                 + ", expected "
                 + job.options().job());
       }
-      DriverCheck.serve(node);
+      DriverReachabilityCheck.serve(node);
       Address address = local ? node.transport().address() : node.transport().advertised();
       return train(running.report(), new WorkerRdd<>(data.rdd(), job, node.self(), address, steps));
     } catch (CancellationException e) {

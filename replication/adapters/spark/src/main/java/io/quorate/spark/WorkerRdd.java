@@ -107,9 +107,10 @@ final class WorkerRdd<E> extends RDD<Integer> {
     try (Environment node = Environment.real(options)) {
       node.transport().setPeer(leader, Address.parse(masterAddress));
       long seconds = SparkEnv.get().conf().getTimeAsSeconds("spark.network.timeout", "120s");
-      DriverCheck.await(node, leader, Duration.ofSeconds(seconds), context::isInterrupted);
-      Partitions<E> partitions =
-          new Partitions<>(job.options().seed(), job.batchSize(), stepsPerEpoch);
+      DriverReachabilityCheck.await(
+          node, leader, Duration.ofSeconds(seconds), context::isInterrupted);
+      PartitionBatchSource<E> partitions =
+          new PartitionBatchSource<>(job.options().seed(), job.batchSize(), stepsPerEpoch);
       try (TrainingWorker worker =
           TrainingWorker.builder(node, job.options(), within(context, job.gradient()), partitions)
               .parameters(job.parameters())

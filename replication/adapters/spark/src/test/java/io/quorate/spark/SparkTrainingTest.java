@@ -133,8 +133,8 @@ class SparkTrainingTest {
   private static float[] withoutSpark(List<List<double[]>> partitions) throws Exception {
     Job<double[]> job = new Regression();
     int largest = partitions.stream().mapToInt(List::size).max().orElseThrow();
-    Partitions<double[]> batches =
-        new Partitions<>(job.options().seed(), BATCH, (largest + BATCH - 1) / BATCH);
+    PartitionBatchSource<double[]> batches =
+        new PartitionBatchSource<>(job.options().seed(), BATCH, (largest + BATCH - 1) / BATCH);
     NodeId master = NodeId.of("master");
     try (Environment first = Environment.real(EnvironmentOptions.of(master, "plain"));
         Environment second = Environment.real(EnvironmentOptions.of(NodeId.of("w"), "plain"));
@@ -426,16 +426,16 @@ class SparkTrainingTest {
     NodeId id = NodeId.of("driver");
     try (Environment driver = Environment.real(EnvironmentOptions.of(id, "another"));
         Environment task = Environment.real(EnvironmentOptions.of(NodeId.of("task"), "job"))) {
-      DriverCheck.serve(driver);
+      DriverReachabilityCheck.serve(driver);
       task.transport().setPeer(id, driver.transport().address());
-      assertThatThrownBy(() -> DriverCheck.await(task, id, Duration.ZERO, () -> false))
+      assertThatThrownBy(() -> DriverReachabilityCheck.await(task, id, Duration.ZERO, () -> false))
           .hasMessageContaining("cannot reach the driver");
     }
   }
 
   @Test
   void a_batch_may_be_larger_than_any_partition() throws Exception {
-    Partitions<Integer> batches = new Partitions<>(1, Integer.MAX_VALUE, 1);
+    PartitionBatchSource<Integer> batches = new PartitionBatchSource<>(1, Integer.MAX_VALUE, 1);
     CompletableFuture<List<Integer>> batch =
         CompletableFuture.supplyAsync(() -> batches.batch(0, 0, 0, 1));
     batches.serve(index -> List.of(1, 2), batch::isDone);

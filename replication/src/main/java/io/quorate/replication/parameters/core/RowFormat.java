@@ -19,26 +19,26 @@ public final class RowFormat {
   /** The length of a record. */
   public final int floats;
 
-  private final RowRule rule;
+  private final RowUpdateRule rule;
   private final long seed;
 
   RowFormat(ParameterTable table, long seed) {
     this.table = table;
     this.width = table.width();
-    this.rule = (RowRule) table.optimizer();
+    this.rule = (RowUpdateRule) table.optimizer();
     this.floats = width + rule.stateFloats(width) + 2;
     CRC32C name = new CRC32C();
     name.update(table.name().getBytes(StandardCharsets.US_ASCII));
-    this.seed = Mix.of(seed, name.getValue());
+    this.seed = RowHashMixer.of(seed, name.getValue());
   }
 
   /** Writes the values of a key without a row. */
   public void initial(long key, float[] out, int at) {
     float scale = table.initialScale();
-    long own = Mix.of(seed, key);
+    long own = RowHashMixer.of(seed, key);
     for (int i = 0; i < width; i++) {
       // 23 bits, uniform from -1 to 1, both exclusive.
-      float even = ((Mix.of(own + i) >>> 41) * 2 + 1) * 0x1p-23f - 1;
+      float even = ((RowHashMixer.of(own + i) >>> 41) * 2 + 1) * 0x1p-23f - 1;
       out[at + i] = scale * even + 0f;
     }
   }

@@ -1,5 +1,5 @@
 /**
- * The pure core: {@link io.quorate.replication.parameters.core.LeaderCore} assigns rows to nodes.
- * Also the shared settings of a job's nodes, and their messages. Not exported.
+ * The pure core: {@link io.quorate.replication.parameters.core.SlotLeaderCore} assigns rows to
+ * nodes. Also the shared settings of a job's nodes, and their messages. Not exported.
  */
 package io.quorate.replication.parameters.core;

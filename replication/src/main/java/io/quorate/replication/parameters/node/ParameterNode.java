@@ -8,12 +8,12 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.admin.Admin;
-import io.quorate.core.argument.Bounds;
+import io.quorate.core.argument.ArgumentBounds;
 import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.Futures;
-import io.quorate.core.callback.Repetition;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
@@ -24,7 +24,7 @@ import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.replication.callback.LeaderLookup;
 import io.quorate.replication.checkpoint.CheckpointStore;
-import io.quorate.replication.cluster.Background;
+import io.quorate.replication.cluster.BackgroundFailureLogger;
 import io.quorate.replication.parameters.Lookup;
 import io.quorate.replication.parameters.ParameterOptions;
 import io.quorate.replication.parameters.ParameterStore;
@@ -32,9 +32,9 @@ import io.quorate.replication.parameters.ParameterTable;
 import io.quorate.replication.parameters.ReaderOptions;
 import io.quorate.replication.parameters.RowUsage;
 import io.quorate.replication.parameters.core.CutId;
-import io.quorate.replication.parameters.core.Job;
-import io.quorate.replication.parameters.core.LeaderCore;
-import io.quorate.replication.parameters.core.Routes;
+import io.quorate.replication.parameters.core.ParameterJobSettings;
+import io.quorate.replication.parameters.core.SlotLeaderCore;
+import io.quorate.replication.parameters.core.SlotRoutingTable;
 import io.quorate.replication.parameters.rows.RowServer;
 import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.TrainingOptions;
@@ -74,19 +74,19 @@ public final class ParameterNode {
   private final StoreClaims.Claim claim;
   private final AtomicBoolean namesReleased = new AtomicBoolean();
   private final ParameterOptions options;
-  private final Job job;
+  private final ParameterJobSettings job;
   private final Scope loop;
-  private final Exchange exchange;
+  private final ParameterMessenger exchange;
   private final PlanLookup plans;
   private final RowClient client;
-  private final Optional<RowHost> host;
+  private final Optional<RowServerDriver> host;
   private final TableOperations operations;
   private final List<Registration> registrations = new CopyOnWriteArrayList<>();
 
   /** Empty unless the tables were opened on a cluster. */
-  private final Optional<AgreedLeader> agreed;
+  private final Optional<AgreedTableLeader> agreed;
 
-  private final List<Leader> leaders = new ArrayList<>();
+  private final List<SlotLeaderDriver> leaders = new ArrayList<>();
   private final Map<Integer, Callable<InputStream>> imports = new ConcurrentSkipListMap<>();
   private final List<MessageBus> announcements = new CopyOnWriteArrayList<>();
 
@@ -105,10 +105,10 @@ public final class ParameterNode {
     this.environment = environment;
     this.training = training;
     this.options = options;
-    this.job = new Job(training, options.tables(), options.slots());
+    this.job = new ParameterJobSettings(training, options.tables(), options.slots());
     EventLoop events = environment.eventLoop("parameters");
     this.loop = new Scope(events, environment.clock(), "parameter store");
-    this.exchange = new Exchange(environment, job, events);
+    this.exchange = new ParameterMessenger(environment, job, events);
     LeaderLookup lookup =
         new LeaderLookup(
             loop, environment.blockingExecutor("parameters-leader-" + job.name), leader);
@@ -118,7 +118,7 @@ public final class ParameterNode {
         options.memoryBytes() == 0
             ? Optional.empty()
             : Optional.of(
-                new RowHost(
+                new RowServerDriver(
                     environment,
                     job,
                     loop,
@@ -128,13 +128,16 @@ public final class ParameterNode {
                     options.memoryBytes()));
     this.operations = new TableOperations(environment, job.name, events, loop, plans, host);
     this.agreed =
-        Optional.of(leader).filter(AgreedLeader.class::isInstance).map(AgreedLeader.class::cast);
+        Optional.of(leader)
+            .filter(AgreedTableLeader.class::isInstance)
+            .map(AgreedTableLeader.class::cast);
   }
 
   /** Opens this node's part on a cluster; waits for the disk. */
   public static ParameterNode open(
       ClusterNode cluster, TrainingOptions training, ParameterOptions options) {
-    AgreedLeader leader = new AgreedLeader(cluster.agreed("tables-leader." + training.job()));
+    AgreedTableLeader leader =
+        new AgreedTableLeader(cluster.agreed("tables-leader." + training.job()));
     ParameterNode node = open(cluster.environment(), training, options, leader);
     if (node.claim.isForMaintenance()) {
       node.closeWhenLed(cluster);
@@ -153,13 +156,13 @@ public final class ParameterNode {
     AgreedValue<byte[]> leader = cluster.agreed("tables-leader." + job.name);
     Supplier<CompletableFuture<Long>> version =
         () ->
-            loop.repeat(leader::read, Repetition.pausing(PLAN_NANOS, 50 * PLAN_NANOS))
+            loop.repeat(leader::read, StepRetryRule.pausing(PLAN_NANOS, 50 * PLAN_NANOS))
                 .thenApply(found -> found.map(AgreedValue.Version::version).orElse(0L));
     CompletableFuture<Long> first = version.get();
     registrations.add(
         leader.watch(
             unconfirmed ->
-                Background.watch(
+                BackgroundFailureLogger.watch(
                     loop,
                     "read the leader",
                     first
@@ -219,10 +222,10 @@ public final class ParameterNode {
   }
 
   private CheckpointStore lead(long term, CheckpointStore checkpoints, boolean trains) {
-    Bounds.requireRange("term", term, 0, MAX_TERM);
+    ArgumentBounds.requireRange("term", term, 0, MAX_TERM);
     agreed.ifPresent(its -> its.announce(loop, term, environment.self(), trains));
-    LeaderCore core =
-        new LeaderCore(
+    SlotLeaderCore core =
+        new SlotLeaderCore(
             term,
             // Leaves room for all tickets of a leader that was started a millisecond earlier.
             environment.clock().wallMillis() << 20,
@@ -231,8 +234,8 @@ public final class ParameterNode {
             options.servers(),
             training.limits().checkpointEvery(),
             options.silence().toNanos());
-    Leader leader =
-        new Leader(
+    SlotLeaderDriver leader =
+        new SlotLeaderDriver(
             environment,
             job,
             loop,
@@ -243,11 +246,11 @@ public final class ParameterNode {
             this::announce);
     loop.execute(
         () -> {
-          leaders.forEach(Leader::close);
+          leaders.forEach(SlotLeaderDriver::close);
           leaders.add(leader);
           exchange.lead(leader);
         });
-    return new JointCheckpoints(
+    return new JointCheckpointStore(
         checkpoints,
         leader,
         loop,
@@ -261,7 +264,7 @@ public final class ParameterNode {
   }
 
   /** Imports one table after the other, except those that already have rows. */
-  private CompletableFuture<Void> importAll(Leader leader, long step) {
+  private CompletableFuture<Void> importAll(SlotLeaderDriver leader, long step) {
     CompletableFuture<Void> all = CompletableFuture.completedFuture(null);
     for (Map.Entry<Integer, Callable<InputStream>> next : imports.entrySet()) {
       int table = next.getKey();
@@ -302,7 +305,7 @@ public final class ParameterNode {
   }
 
   private void export(int table, OutputStream out, CompletableFuture<Long> result) {
-    Optional<Leader> leader = leader();
+    Optional<SlotLeaderDriver> leader = leader();
     if (leader.isEmpty()) {
       result.completeExceptionally(
           new RefusedException(
@@ -320,7 +323,7 @@ public final class ParameterNode {
         .whenComplete(
             (rows, failure) -> {
               loop.execute(() -> leader.get().release(cut));
-              Futures.settle(result, rows, failure);
+              FutureCombinators.settle(result, rows, failure);
             });
   }
 
@@ -331,7 +334,7 @@ public final class ParameterNode {
   }
 
   private <T> CompletableFuture<T> call(Supplier<CompletableFuture<T>> work) {
-    return Reply.of(environment, loop.call(work));
+    return ReplyFuture.of(environment, loop.call(work));
   }
 
   /** Publishes each new version to {@code bus} while this node leads. */
@@ -357,14 +360,15 @@ public final class ParameterNode {
   }
 
   /** Creates a reader on this node. */
-  public VersionReader reader(ReaderOptions readerOptions) {
-    VersionReader reader = new VersionReader(environment, job, loop, client, plans, readerOptions);
+  public RowVersionReader reader(ReaderOptions readerOptions) {
+    RowVersionReader reader =
+        new RowVersionReader(environment, job, loop, client, plans, readerOptions);
     loop.execute(reader::poll);
     return reader;
   }
 
   /** The settings that all nodes of the job share. */
-  public Job job() {
+  public ParameterJobSettings job() {
     return job;
   }
 
@@ -387,7 +391,7 @@ public final class ParameterNode {
   }
 
   private void look(int table, long[] keys, long deadlineNanos, CompletableFuture<Lookup> result) {
-    Routes routes = plans.routes();
+    SlotRoutingTable routes = plans.routes();
     CutId cut = newest();
     boolean late = environment.clock().monotonicNanos() - deadlineNanos >= 0;
     if (late) {
@@ -420,11 +424,11 @@ public final class ParameterNode {
 
   /** The newest version; the leading node knows it first. */
   private CutId newest() {
-    return leader().map(Leader::newest).orElseGet(() -> plans.routes().plan.published());
+    return leader().map(SlotLeaderDriver::newest).orElseGet(() -> plans.routes().plan.published());
   }
 
   /** The leader on this node, if this node leads now. */
-  private Optional<Leader> leader() {
+  private Optional<SlotLeaderDriver> leader() {
     return leaders.isEmpty()
         ? Optional.empty()
         : Optional.of(leaders.get(leaders.size() - 1)).filter(last -> !last.isClosed());
@@ -432,13 +436,15 @@ public final class ParameterNode {
 
   /** The recent memory and disk usage of this node's rows. Also available as metrics. */
   public RowUsage usage() {
-    return host.map(RowHost::usage).orElse(RowHost.NO_ROWS);
+    return host.map(RowServerDriver::usage).orElse(RowServerDriver.NO_ROWS);
   }
 
   /** Moves this node's rows to others; completes when they have them. */
   public CompletableFuture<Void> leave() {
     return call(
-        () -> host.map(RowHost::leave).orElseGet(() -> CompletableFuture.completedFuture(null)));
+        () ->
+            host.map(RowServerDriver::leave)
+                .orElseGet(() -> CompletableFuture.completedFuture(null)));
   }
 
   /** Completes once all rows are placed. Thread-safe. */
@@ -465,7 +471,7 @@ public final class ParameterNode {
 
   /** Completes after {@link #close}. Thread-safe. */
   public CompletableFuture<Void> ended() {
-    return Reply.ofEnd(environment, ended);
+    return ReplyFuture.ofEnd(environment, ended);
   }
 
   /**
@@ -481,8 +487,8 @@ public final class ParameterNode {
           if (loop.isClosed()) {
             return;
           }
-          leaders.forEach(Leader::close);
-          host.ifPresent(RowHost::close);
+          leaders.forEach(SlotLeaderDriver::close);
+          host.ifPresent(RowServerDriver::close);
           releaseNames();
           loop.close();
           host.ifPresentOrElse(

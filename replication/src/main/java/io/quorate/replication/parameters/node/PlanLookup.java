@@ -3,12 +3,12 @@ package io.quorate.replication.parameters.node;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.replication.callback.LeaderLookup;
-import io.quorate.replication.parameters.core.Answer;
-import io.quorate.replication.parameters.core.Job;
-import io.quorate.replication.parameters.core.Plan;
-import io.quorate.replication.parameters.core.Question;
-import io.quorate.replication.parameters.core.Routes;
-import io.quorate.replication.parameters.core.Status;
+import io.quorate.replication.parameters.core.ParameterJobSettings;
+import io.quorate.replication.parameters.core.ParameterRequest;
+import io.quorate.replication.parameters.core.ParameterResponse;
+import io.quorate.replication.parameters.core.RowServerStatus;
+import io.quorate.replication.parameters.core.SlotAssignmentPlan;
+import io.quorate.replication.parameters.core.SlotRoutingTable;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
@@ -25,28 +25,29 @@ final class PlanLookup {
   /** The shortest interval between requests. */
   private static final long PAUSE_NANOS = 10_000_000;
 
-  private final Job job;
+  private final ParameterJobSettings job;
   private final EventLoop loop;
-  private final Exchange exchange;
+  private final ParameterMessenger exchange;
   private final LeaderLookup leader;
-  private Routes routes;
+  private SlotRoutingTable routes;
 
   /**
    * The reason why the leader refuses this node, such as different options; empty if it does not.
    */
   private String refusal = "";
 
-  private Optional<CompletableFuture<Routes>> asking = Optional.empty();
+  private Optional<CompletableFuture<SlotRoutingTable>> asking = Optional.empty();
 
-  PlanLookup(Job job, EventLoop loop, Exchange exchange, LeaderLookup leader) {
+  PlanLookup(
+      ParameterJobSettings job, EventLoop loop, ParameterMessenger exchange, LeaderLookup leader) {
     this.job = job;
     this.loop = loop;
     this.exchange = exchange;
     this.leader = leader;
-    this.routes = new Routes(Plan.NONE, job);
+    this.routes = new SlotRoutingTable(SlotAssignmentPlan.NONE, job);
   }
 
-  Routes routes() {
+  SlotRoutingTable routes() {
     return routes;
   }
 
@@ -63,14 +64,14 @@ final class PlanLookup {
   }
 
   /** Requests the plan after a pause. Never fails, since callers that need a new plan ask again. */
-  CompletableFuture<Routes> refresh() {
+  CompletableFuture<SlotRoutingTable> refresh() {
     if (asking.isEmpty()) {
-      CompletableFuture<Routes> answer = new CompletableFuture<>();
+      CompletableFuture<SlotRoutingTable> answer = new CompletableFuture<>();
       asking = Optional.of(answer);
       loop.schedule(
           PAUSE_NANOS,
           () ->
-              hello(Status.ASKING)
+              hello(RowServerStatus.ASKING)
                   .whenComplete(
                       (plan, failure) -> {
                         asking = Optional.empty();
@@ -81,33 +82,37 @@ final class PlanLookup {
   }
 
   /** Reports this node's status to the leader; returns the plan. */
-  CompletableFuture<Plan> hello(Status status) {
-    Question hello = new Question.Hello(job.description(), status);
+  CompletableFuture<SlotAssignmentPlan> hello(RowServerStatus status) {
+    ParameterRequest hello = new ParameterRequest.Hello(job.description(), status);
     return leader
         .ask()
         .thenCompose(
             node ->
                 node.map(known -> exchange.ask(known, hello))
                     .orElseGet(
-                        () -> CompletableFuture.completedFuture(new Answer.Later("no leader"))))
+                        () ->
+                            CompletableFuture.completedFuture(
+                                new ParameterResponse.Later("no leader"))))
         .thenApply(this::follow);
   }
 
-  private Plan follow(Answer answer) {
-    if (answer instanceof Answer.Refused refused && !refused.reason().equals(refusal)) {
+  private SlotAssignmentPlan follow(ParameterResponse answer) {
+    if (answer instanceof ParameterResponse.Refused refused && !refused.reason().equals(refusal)) {
       refusal = refused.reason();
       log.warn("leader refused this node job={} reason={}", job.name, refusal);
     }
-    if (answer instanceof Answer.Planned planned) {
+    if (answer instanceof ParameterResponse.Planned planned) {
       refusal = "";
-      Plan plan = planned.plan();
+      SlotAssignmentPlan plan = planned.plan();
       if (plan.term() >= routes.plan.term()) {
-        routes = new Routes(plan, job);
+        routes = new SlotRoutingTable(plan, job);
       }
       return plan;
     }
     throw new IllegalStateException(
-        answer instanceof Answer.Refused refused ? refused.reason() : "the leader has no plan");
+        answer instanceof ParameterResponse.Refused refused
+            ? refused.reason()
+            : "the leader has no plan");
   }
 
   /** The leader, if known. */

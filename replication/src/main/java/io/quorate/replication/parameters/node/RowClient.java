@@ -2,12 +2,12 @@ package io.quorate.replication.parameters.node;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.replication.parameters.core.Answer;
 import io.quorate.replication.parameters.core.CutId;
-import io.quorate.replication.parameters.core.Job;
-import io.quorate.replication.parameters.core.Plan;
-import io.quorate.replication.parameters.core.Question;
-import io.quorate.replication.parameters.core.Routes;
+import io.quorate.replication.parameters.core.ParameterJobSettings;
+import io.quorate.replication.parameters.core.ParameterRequest;
+import io.quorate.replication.parameters.core.ParameterResponse;
+import io.quorate.replication.parameters.core.SlotAssignmentPlan;
+import io.quorate.replication.parameters.core.SlotRoutingTable;
 import io.quorate.replication.training.TrainingException;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -28,12 +28,13 @@ public final class RowClient {
   /** Limit for one message: small enough to share a connection. */
   private static final int MESSAGE_BYTES = 512 << 10;
 
-  private final Job job;
+  private final ParameterJobSettings job;
   private final EventLoop loop;
-  private final Exchange exchange;
+  private final ParameterMessenger exchange;
   private final PlanLookup plans;
 
-  RowClient(Job job, EventLoop loop, Exchange exchange, PlanLookup plans) {
+  RowClient(
+      ParameterJobSettings job, EventLoop loop, ParameterMessenger exchange, PlanLookup plans) {
     this.job = job;
     this.loop = loop;
     this.exchange = exchange;
@@ -59,7 +60,7 @@ public final class RowClient {
       this.cancelled = cancelled;
     }
 
-    private boolean isOf(Plan plan) {
+    private boolean isOf(SlotAssignmentPlan plan) {
       term = term < 0 ? plan.term() : term;
       return term == plan.term();
     }
@@ -95,7 +96,7 @@ public final class RowClient {
     }
 
     private void attemptNow(int[] part) {
-      Plan plan = plans.routes().plan;
+      SlotAssignmentPlan plan = plans.routes().plan;
       if (computation().filter(its -> !its.isOf(plan)).isPresent()) {
         over();
       } else if (left == 0) {
@@ -153,8 +154,8 @@ public final class RowClient {
             }
 
             @Override
-            Question question(long[] keys) {
-              return new Question.Fetch(work.term, work.step, table, keys);
+            ParameterRequest question(long[] keys) {
+              return new ParameterRequest.Fetch(work.term, work.step, table, keys);
             }
           };
       all[t] = read.done;
@@ -169,8 +170,8 @@ public final class RowClient {
     Read read =
         new Read(table, keys, values, given) {
           @Override
-          Question question(long[] some) {
-            return new Question.Look(cut, table, some);
+          ParameterRequest question(long[] some) {
+            return new ParameterRequest.Look(cut, table, some);
           }
         };
     loop.execute(() -> read.begin(IntStream.range(0, keys.length).toArray()));
@@ -192,13 +193,13 @@ public final class RowClient {
     Read read =
         new Read(table, keys, new float[0], given) {
           @Override
-          Question question(long[] some) {
-            return new Question.Renew(from, to, table, some);
+          ParameterRequest question(long[] some) {
+            return new ParameterRequest.Renew(from, to, table, some);
           }
 
           @Override
-          boolean accept(Answer answer, int[] places) {
-            if (!(answer instanceof Answer.Renewed renewed)) {
+          boolean accept(ParameterResponse answer, int[] places) {
+            if (!(answer instanceof ParameterResponse.Renewed renewed)) {
               return false;
             }
             int at = 0;
@@ -228,11 +229,11 @@ public final class RowClient {
       this.values = values;
     }
 
-    abstract Question question(long[] keys);
+    abstract ParameterRequest question(long[] keys);
 
     /** Stores the answer for the keys at {@code places}; false if it contains no rows. */
-    boolean accept(Answer answer, int[] places) {
-      if (!(answer instanceof Answer.Values found)) {
+    boolean accept(ParameterResponse answer, int[] places) {
+      if (!(answer instanceof ParameterResponse.Values found)) {
         return false;
       }
       for (int i = 0; i < places.length; i++) {
@@ -243,7 +244,7 @@ public final class RowClient {
 
     @Override
     void attempt(int[] part) {
-      Routes routes = plans.routes();
+      SlotRoutingTable routes = plans.routes();
       if (!routes.isOpen()) {
         again(part);
         return;
@@ -260,7 +261,7 @@ public final class RowClient {
       }
     }
 
-    private int[][] bySource(int[] part, Routes routes) {
+    private int[][] bySource(int[] part, SlotRoutingTable routes) {
       int[] sources = new int[part.length];
       int[] counts = new int[routes.sources().size() + 1];
       for (int i = 0; i < part.length; i++) {
@@ -284,9 +285,9 @@ public final class RowClient {
               (answer, failure) -> {
                 if (accept(answer, places)) {
                   completed(places.length);
-                } else if (answer instanceof Answer.Refused refused) {
+                } else if (answer instanceof ParameterResponse.Refused refused) {
                   refused(refused.reason());
-                } else if (answer instanceof Answer.Over) {
+                } else if (answer instanceof ParameterResponse.Over) {
                   over();
                 } else {
                   again(places);
@@ -299,7 +300,8 @@ public final class RowClient {
    * Submits the gradients of a shard; completes once all owners of all slots have them. Owners of
    * slots without a gradient are notified as well.
    */
-  public CompletableFuture<Void> add(SlotGradients gradients, Computation work, double weight) {
+  public CompletableFuture<Void> add(
+      SlotGradientEncoder gradients, Computation work, double weight) {
     Add add = new Add(gradients, work, weight);
     loop.execute(() -> add.begin(IntStream.range(0, job.slots).toArray()));
     return add.done;
@@ -307,7 +309,7 @@ public final class RowClient {
 
   /** Submits gradients; its parts are slots. */
   private final class Add extends Task {
-    private final SlotGradients gradients;
+    private final SlotGradientEncoder gradients;
     private final Computation work;
     private final double weight;
 
@@ -318,7 +320,7 @@ public final class RowClient {
 
     private final int[] open = new int[job.slots];
 
-    Add(SlotGradients gradients, Computation work, double weight) {
+    Add(SlotGradientEncoder gradients, Computation work, double weight) {
       super(work.cancelled);
       this.gradients = gradients;
       this.work = work;
@@ -332,7 +334,7 @@ public final class RowClient {
 
     @Override
     void attempt(int[] part) {
-      Routes routes = plans.routes();
+      SlotRoutingTable routes = plans.routes();
       if (!routes.isOpen()) {
         again(part);
         return;
@@ -354,15 +356,15 @@ public final class RowClient {
           });
     }
 
-    private void send(Routes routes, NodeId node, List<Integer> slots) {
+    private void send(SlotRoutingTable routes, NodeId node, List<Integer> slots) {
       int[] now = slots.stream().mapToInt(slot -> attempts[slot]).toArray();
-      Question question =
+      ParameterRequest question =
           gradients.question(work.term, routes.epoch, work.step, work.shard, weight, slots);
       exchange
           .ask(node, question)
           .whenComplete(
               (answer, failure) -> {
-                if (answer instanceof Answer.Refused refused) {
+                if (answer instanceof ParameterResponse.Refused refused) {
                   refused(refused.reason());
                   return;
                 }
@@ -373,7 +375,7 @@ public final class RowClient {
                     // Another attempt is running.
                     continue;
                   }
-                  if (!(answer instanceof Answer.Taken)) {
+                  if (!(answer instanceof ParameterResponse.Taken)) {
                     attempts[slot]++;
                     once.add(slot);
                   } else if (--open[slot] == 0) {

@@ -3,11 +3,11 @@ package io.quorate.replication.parameters.node;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
-import io.quorate.replication.parameters.core.Answer;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.replication.parameters.core.CutId;
-import io.quorate.replication.parameters.core.Job;
-import io.quorate.replication.parameters.core.Question;
+import io.quorate.replication.parameters.core.ParameterJobSettings;
+import io.quorate.replication.parameters.core.ParameterRequest;
+import io.quorate.replication.parameters.core.ParameterResponse;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.Optional;
@@ -22,27 +22,27 @@ final class RowExport {
   /** Attempts for one page, each after a new plan, since its rows may be moving. */
   private static final int ATTEMPTS = 1_000;
 
-  private final Job job;
+  private final ParameterJobSettings job;
   private final int table;
   private final CutId cut;
   private final EventLoop loop;
-  private final Exchange exchange;
+  private final ParameterMessenger exchange;
   private final PlanLookup plans;
   private final Executor thread;
   private final OutputStream out;
   private final CompletableFuture<Long> done = new CompletableFuture<>();
-  private RowLines.Output lines;
+  private RowCsvCodec.Output lines;
   private int slot;
   private long from = Long.MIN_VALUE;
   private long rows;
   private int failures;
 
   RowExport(
-      Job job,
+      ParameterJobSettings job,
       int table,
       CutId cut,
       EventLoop loop,
-      Exchange exchange,
+      ParameterMessenger exchange,
       PlanLookup plans,
       Executor thread,
       OutputStream out) {
@@ -58,7 +58,7 @@ final class RowExport {
 
   /** Starts the export; completes with the number of rows. */
   CompletableFuture<Long> begin() {
-    write(() -> lines = new RowLines.Output(out, job.table(table).width));
+    write(() -> lines = new RowCsvCodec.Output(out, job.table(table).width));
     return done;
   }
 
@@ -82,17 +82,20 @@ final class RowExport {
       return;
     }
     exchange
-        .ask(source.get(), new Question.Scan(cut, table, slot, from))
+        .ask(source.get(), new ParameterRequest.Scan(cut, table, slot, from))
         .whenComplete(
             (answer, failure) -> {
-              if (answer instanceof Answer.Scanned page) {
+              if (answer instanceof ParameterResponse.Scanned page) {
                 failures = 0;
                 write(() -> lines.write(page.keys(), page.values()));
                 rows += page.keys().length;
                 slot += page.last() ? 1 : 0;
                 from = page.last() ? Long.MIN_VALUE : page.next();
               } else {
-                again(source.get() + ": " + (failure == null ? answer : Failures.cause(failure)));
+                again(
+                    source.get()
+                        + ": "
+                        + (failure == null ? answer : FailureInspector.cause(failure)));
               }
             });
   }

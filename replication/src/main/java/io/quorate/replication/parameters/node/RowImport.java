@@ -2,12 +2,12 @@ package io.quorate.replication.parameters.node;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Futures;
-import io.quorate.replication.parameters.core.Answer;
-import io.quorate.replication.parameters.core.Job;
-import io.quorate.replication.parameters.core.Question;
-import io.quorate.replication.parameters.core.Routes;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.FutureCombinators;
+import io.quorate.replication.parameters.core.ParameterJobSettings;
+import io.quorate.replication.parameters.core.ParameterRequest;
+import io.quorate.replication.parameters.core.ParameterResponse;
+import io.quorate.replication.parameters.core.SlotRoutingTable;
 import io.quorate.replication.training.TrainingException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -32,16 +32,16 @@ final class RowImport {
   /** Attempts for one batch, each after a new plan. */
   private static final int ATTEMPTS = 1_000;
 
-  private final Job job;
+  private final ParameterJobSettings job;
   private final int table;
   private final long step;
   private final Callable<InputStream> source;
   private final EventLoop loop;
-  private final Exchange exchange;
+  private final ParameterMessenger exchange;
   private final PlanLookup plans;
   private final Executor thread;
   private final CompletableFuture<Long> done = new CompletableFuture<>();
-  private RowLines.Input input;
+  private RowCsvCodec.Input input;
   private long epoch;
   private long rows;
   private int failures;
@@ -53,12 +53,12 @@ final class RowImport {
    * @param source opens the rows, more than once if they have to be read again
    */
   RowImport(
-      Job job,
+      ParameterJobSettings job,
       int table,
       long step,
       Callable<InputStream> source,
       EventLoop loop,
-      Exchange exchange,
+      ParameterMessenger exchange,
       PlanLookup plans,
       Executor thread) {
     this.job = job;
@@ -90,9 +90,9 @@ final class RowImport {
         () -> {
           try {
             if (first) {
-              input = new RowLines.Input(source.call(), width);
+              input = new RowCsvCodec.Input(source.call(), width);
             }
-            RowLines.Batch batch =
+            RowCsvCodec.Batch batch =
                 input.next(Math.max(1, BATCH_BYTES / (Long.BYTES + Float.BYTES * width)));
             if (batch.keys().length == 0) {
               input.close();
@@ -103,7 +103,11 @@ final class RowImport {
             close();
             done.completeExceptionally(
                 new TrainingException(
-                    "rows of table " + job.table(table).table.name() + ": " + Failures.text(e), e));
+                    "rows of table "
+                        + job.table(table).table.name()
+                        + ": "
+                        + FailureInspector.text(e),
+                    e));
           }
         });
   }
@@ -119,12 +123,12 @@ final class RowImport {
     }
   }
 
-  private void hand(RowLines.Batch batch) {
+  private void hand(RowCsvCodec.Batch batch) {
     if (batch.keys().length == 0) {
       plans.refresh().thenAccept(this::end);
       return;
     }
-    Routes routes = plans.routes();
+    SlotRoutingTable routes = plans.routes();
     if (!routes.isOpen()) {
       again(batch, "the rows are not settled");
       return;
@@ -143,10 +147,10 @@ final class RowImport {
                     .ask(node, question(routes, batch, places))
                     .handle(
                         (answer, failure) ->
-                            answer instanceof Answer.Taken
+                            answer instanceof ParameterResponse.Taken
                                 ? ""
                                 : node + ": " + (failure == null ? answer : failure))));
-    Futures.all(all)
+    FutureCombinators.all(all)
         .thenRun(
             () -> {
               List<String> problems =
@@ -164,17 +168,18 @@ final class RowImport {
             });
   }
 
-  private Question question(Routes routes, RowLines.Batch batch, List<Integer> places) {
+  private ParameterRequest question(
+      SlotRoutingTable routes, RowCsvCodec.Batch batch, List<Integer> places) {
     int width = job.table(table).width;
     long[] keys = places.stream().mapToLong(i -> batch.keys()[i]).toArray();
     float[] values = new float[keys.length * width];
     IntStream.range(0, keys.length)
         .forEach(
             i -> System.arraycopy(batch.values(), places.get(i) * width, values, i * width, width));
-    return new Question.Put(routes.plan.term(), Math.max(0, step - 1), table, keys, values);
+    return new ParameterRequest.Put(routes.plan.term(), Math.max(0, step - 1), table, keys, values);
   }
 
-  private void again(RowLines.Batch batch, String reason) {
+  private void again(RowCsvCodec.Batch batch, String reason) {
     String problem = plans.routes().plan.problem();
     if (++failures == ATTEMPTS || !problem.isEmpty()) {
       thread.execute(this::close);
@@ -189,7 +194,7 @@ final class RowImport {
     }
   }
 
-  private void end(Routes now) {
+  private void end(SlotRoutingTable now) {
     if (!now.plan.problem().isEmpty()) {
       done.completeExceptionally(new TrainingException(now.plan.problem()));
     } else if (now.epoch == epoch && now.isOpen()) {

@@ -8,15 +8,15 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.Handoff;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.cluster.Reconfiguration;
-import io.quorate.replication.cluster.HandOver;
-import io.quorate.replication.cluster.NodeLists;
+import io.quorate.replication.cluster.DecommissionProtocol;
 import io.quorate.replication.cluster.StoreComponent;
+import io.quorate.replication.cluster.StoreNodeListCodec;
 import java.io.InputStream;
 import java.util.Collection;
 import java.util.List;
@@ -31,16 +31,16 @@ import java.util.function.BooleanSupplier;
  * called by any thread; the state belongs to the event loop.
  */
 final class TableOperations implements Operable {
-  private static final Repetition POLLING = Repetition.pausing(100_000_000L, 100_000_000L);
+  private static final StepRetryRule POLLING = StepRetryRule.pausing(100_000_000L, 100_000_000L);
   private static final long PATIENCE_NANOS = 600_000_000_000L;
 
   private final NodeId self;
   private final Scope scope;
   private final PlanLookup plans;
-  private final Optional<RowHost> host;
-  private final Optional<CutHandOver> cuts;
+  private final Optional<RowServerDriver> host;
+  private final Optional<CutHandoff> cuts;
   private final Optional<TableRecovery> recovery;
-  private final HandOver handOver;
+  private final DecommissionProtocol handOver;
 
   /** The list of the cluster; empty for tables that were opened without one. */
   private volatile List<NodeId> listed = List.of();
@@ -54,14 +54,15 @@ final class TableOperations implements Operable {
       EventLoop loop,
       Scope scope,
       PlanLookup plans,
-      Optional<RowHost> host) {
+      Optional<RowServerDriver> host) {
     this.self = environment.self();
     this.scope = scope;
     this.plans = plans;
     this.host = host;
     this.recovery = host.map(rows -> new TableRecovery(environment, job, scope, rows));
-    this.cuts = host.map(rows -> new CutHandOver(environment, job, loop, scope, rows));
-    this.handOver = new HandOver(environment, "tables-handover." + job, loop, this::finish);
+    this.cuts = host.map(rows -> new CutHandoff(environment, job, loop, scope, rows));
+    this.handOver =
+        new DecommissionProtocol(environment, "tables-handover." + job, loop, this::finish);
   }
 
   /** The tables as their cluster drives them. */
@@ -80,7 +81,7 @@ final class TableOperations implements Operable {
   }
 
   void follow(List<ListedNode> nodes) {
-    listed = NodeLists.idsOf(nodes);
+    listed = StoreNodeListCodec.idsOf(nodes);
   }
 
   @Override
@@ -91,7 +92,9 @@ final class TableOperations implements Operable {
                 Report.of("members", members())
                     .with("ready", isReady())
                     .with("leader", plans.leader())
-                    .with("rows", host.map(RowHost::usage).orElse(RowHost.NO_ROWS).rows())));
+                    .with(
+                        "rows",
+                        host.map(RowServerDriver::usage).orElse(RowServerDriver.NO_ROWS).rows())));
   }
 
   private Collection<NodeId> members() {
@@ -108,7 +111,7 @@ final class TableOperations implements Operable {
   }
 
   private boolean isReady() {
-    hasData = hasData || host.map(RowHost::isSettled).orElse(true);
+    hasData = hasData || host.map(RowServerDriver::isSettled).orElse(true);
     return hasData;
   }
 
@@ -117,7 +120,7 @@ final class TableOperations implements Operable {
   }
 
   private CompletableFuture<Void> await(
-      BooleanSupplier condition, String problem, Repetition rule) {
+      BooleanSupplier condition, String problem, StepRetryRule rule) {
     return scope.repeat(
         () ->
             condition.getAsBoolean()
@@ -130,7 +133,7 @@ final class TableOperations implements Operable {
     return scope.call(
         () -> {
           handOver.beginFrom(former);
-          return handOver.await(NodeLists.idsOf(nodes));
+          return handOver.await(StoreNodeListCodec.idsOf(nodes));
         });
   }
 
@@ -149,7 +152,7 @@ final class TableOperations implements Operable {
 
   void close() {
     handOver.close();
-    cuts.ifPresent(CutHandOver::close);
+    cuts.ifPresent(CutHandoff::close);
   }
 
   @Override

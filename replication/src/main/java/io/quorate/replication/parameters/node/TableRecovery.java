@@ -4,9 +4,9 @@ import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.AsyncStepLoops;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.callback.Steps;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
@@ -48,7 +48,7 @@ final class TableRecovery implements Recoverable {
 
   private final Storage storage;
   private final Scope scope;
-  private final RowHost host;
+  private final RowServerDriver host;
   private final String job;
   private final Environment environment;
 
@@ -58,7 +58,7 @@ final class TableRecovery implements Recoverable {
   /** A cut with its files, the oldest first. */
   private record Cut(CutId id, BitSet slots, List<String> paths) {}
 
-  TableRecovery(Environment environment, String job, Scope scope, RowHost host) {
+  TableRecovery(Environment environment, String job, Scope scope, RowServerDriver host) {
     this.environment = environment;
     this.storage = environment.storage();
     this.job = job;
@@ -195,9 +195,9 @@ final class TableRecovery implements Recoverable {
         blocking(() -> read(new DataInputStream(in), name, paths))
             .thenCompose(
                 cuts ->
-                    Steps.each(scope, cuts, cut -> merge(cut, name))
+                    AsyncStepLoops.each(scope, cuts, cut -> merge(cut, name))
                         .thenApply(done -> (long) cuts.size()));
-    return Futures.endingOnFailure(merged, tidy)
+    return FutureCombinators.endingOnFailure(merged, tidy)
         .thenCompose(count -> tidy.get().thenApply(done -> count));
   }
 

@@ -26,16 +26,16 @@ import java.util.zip.Checksum;
  */
 public final class CutMerge {
   private final Storage storage;
-  private final CutFiles files;
+  private final CutFileStore files;
   private final SlotFormat format;
   private final CutId id;
-  private final List<CutFiles.Cut> own;
+  private final List<CutFileStore.Cut> own;
   private final String path;
 
   /** Null until {@link #write} has ended. */
-  private volatile CutFiles.Cut merged;
+  private volatile CutFileStore.Cut merged;
 
-  CutMerge(Storage storage, CutFiles files, SlotFormat format, CutId id, String path) {
+  CutMerge(Storage storage, CutFileStore files, SlotFormat format, CutId id, String path) {
     this.storage = storage;
     this.files = files;
     this.format = format;
@@ -51,8 +51,8 @@ public final class CutMerge {
    * @param wanted the slots to take from these files
    */
   public void write(List<String> foreign, BitSet wanted) throws IOException {
-    List<CutFiles.Cut> theirs = foreign.stream().map(its -> files.verified(id, its)).toList();
-    CutFiles.Cut last = theirs.get(theirs.size() - 1);
+    List<CutFileStore.Cut> theirs = foreign.stream().map(its -> files.verified(id, its)).toList();
+    CutFileStore.Cut last = theirs.get(theirs.size() - 1);
     BitSet kept = own.isEmpty() ? new BitSet() : own.get(own.size() - 1).slots();
     BitSet taken = (BitSet) wanted.clone();
     taken.andNot(kept);
@@ -64,11 +64,11 @@ public final class CutMerge {
       FileOutput output = new FileOutput(file);
       Checksum crc = new CRC32C();
       DataOutputStream out = new DataOutputStream(new CheckedOutputStream(output, crc));
-      CutFiles.writeHeader(out, last.layout(), Optional.empty(), last.placement());
-      for (CutFiles.Cut cut : own) {
+      CutFileStore.writeHeader(out, last.layout(), Optional.empty(), last.placement());
+      for (CutFileStore.Cut cut : own) {
         copy(files.verified(cut.id(), cut.path()), kept, out);
       }
-      for (CutFiles.Cut cut : theirs) {
+      for (CutFileStore.Cut cut : theirs) {
         copy(cut, taken, out);
       }
       out.writeByte(0);
@@ -79,10 +79,10 @@ public final class CutMerge {
     merged = files.verified(id, path);
   }
 
-  private void copy(CutFiles.Cut cut, BitSet slots, DataOutputStream out) throws IOException {
+  private void copy(CutFileStore.Cut cut, BitSet slots, DataOutputStream out) throws IOException {
     try (StorageFile file = storage.openToRead(cut.path())) {
       ByteArrayOutputStream header = new ByteArrayOutputStream();
-      CutFiles.writeHeader(
+      CutFileStore.writeHeader(
           new DataOutputStream(header), cut.layout(), cut.before(), cut.placement());
       Copying copying = new Copying(new StorageInput(file, header.size()));
       DataInputStream in = new DataInputStream(copying);

@@ -1,9 +1,9 @@
 package io.quorate.replication.parameters.rows;
 
 import io.quorate.core.storage.StorageException;
-import io.quorate.replication.parameters.core.Answer;
 import io.quorate.replication.parameters.core.CutId;
-import io.quorate.replication.parameters.core.Job;
+import io.quorate.replication.parameters.core.ParameterJobSettings;
+import io.quorate.replication.parameters.core.ParameterResponse;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -21,22 +21,22 @@ final class CutSaver {
   private static final Logger log =
       LoggerFactory.getLogger("io.quorate.replication.parameters.CutSaver");
 
-  private final Job job;
-  private final CutFiles files;
+  private final ParameterJobSettings job;
+  private final CutFileStore files;
   private final Executor rows;
   private final Executor disk;
 
   /** The cut that was saved or restored last. A slot may have passed other cuts since. */
   private Optional<CutId> last = Optional.empty();
 
-  private Optional<CutFiles.Writer> writer = Optional.empty();
+  private Optional<CutFileStore.Writer> writer = Optional.empty();
 
   /** Cuts that are being written to disk, and the reasons why others could not be saved. */
   private final Set<CutId> forced = new TreeSet<>();
 
   private final Map<CutId, String> unsaved = new TreeMap<>();
 
-  CutSaver(Job job, CutFiles files, Executor rows, Executor disk) {
+  CutSaver(ParameterJobSettings job, CutFileStore files, Executor rows, Executor disk) {
     this.job = job;
     this.files = files;
     this.rows = rows;
@@ -50,13 +50,13 @@ final class CutSaver {
 
   /** Discards the state, since all rows are dropped. */
   void reset() {
-    writer.ifPresent(CutFiles.Writer::abandon);
+    writer.ifPresent(CutFileStore.Writer::abandon);
     writer = Optional.empty();
     last = Optional.empty();
   }
 
   /** Saves {@code slot} at cut {@code id}, unless it was saved before. */
-  void add(Slot slot, CutId id, byte[] placement) {
+  void add(RowSlot slot, CutId id, byte[] placement) {
     if (slot.tables[0].has(id)) {
       return;
     }
@@ -85,26 +85,26 @@ final class CutSaver {
    * The cut to which a file that begins with {@code slot} can refer. Empty if the slot has passed
    * another cut last, or if the changes outweigh the rows.
    */
-  private Optional<CutId> before(Slot slot) {
+  private Optional<CutId> before(RowSlot slot) {
     return last.filter(slot.tables[0]::isNewest).filter(files::isBase);
   }
 
   /** The answer for a completed cut; empty if it is not complete. */
-  Optional<Answer> finished(CutId id) {
+  Optional<ParameterResponse> finished(CutId id) {
     if (!files.slots(id).isEmpty()) {
-      return Optional.of(new Answer.Written(files.slots(id)));
+      return Optional.of(new ParameterResponse.Written(files.slots(id)));
     }
     return forced.contains(id)
-        ? Optional.of(new Answer.Later("cut " + id + " is being saved"))
+        ? Optional.of(new ParameterResponse.Later("cut " + id + " is being saved"))
         : Optional.empty();
   }
 
   /** Completes the cut, and returns its state. */
-  Answer finish(CutId id) {
+  ParameterResponse finish(CutId id) {
     finish();
     return unsaved.containsKey(id)
-        ? new Answer.Refused(unsaved.get(id))
-        : finished(id).orElseGet(() -> new Answer.Written(files.slots(id)));
+        ? new ParameterResponse.Refused(unsaved.get(id))
+        : finished(id).orElseGet(() -> new ParameterResponse.Written(files.slots(id)));
   }
 
   /** Passes the cut to the disk's thread, so that requests for rows need not wait. */
@@ -112,7 +112,7 @@ final class CutSaver {
     if (writer.isEmpty()) {
       return;
     }
-    CutFiles.Writer whole = writer.get();
+    CutFileStore.Writer whole = writer.get();
     writer = Optional.empty();
     last = Optional.of(whole.id());
     try {
@@ -135,13 +135,13 @@ final class CutSaver {
         });
   }
 
-  private void forced(CutFiles.Writer whole, Optional<StorageException> problem) {
+  private void forced(CutFileStore.Writer whole, Optional<StorageException> problem) {
     forced.remove(whole.id());
     problem.ifPresentOrElse(e -> giveUp(whole, e), whole::publish);
   }
 
   /** Training continues without this cut; the next one has all rows. */
-  private void giveUp(CutFiles.Writer given, StorageException problem) {
+  private void giveUp(CutFileStore.Writer given, StorageException problem) {
     given.abandon();
     writer = writer.filter(now -> now != given);
     failed(given.id(), problem);

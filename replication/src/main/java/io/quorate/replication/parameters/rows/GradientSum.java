@@ -1,8 +1,8 @@
 package io.quorate.replication.parameters.rows;
 
 import io.quorate.core.codec.ByteReader;
-import io.quorate.replication.parameters.core.Floats;
-import io.quorate.replication.parameters.core.Job;
+import io.quorate.replication.parameters.core.ParameterJobSettings;
+import io.quorate.replication.parameters.core.RowFloatCodec;
 import java.nio.FloatBuffer;
 import java.util.Arrays;
 
@@ -11,7 +11,7 @@ import java.util.Arrays;
  * by one thread.
  */
 final class GradientSum {
-  private final KeyIndex places = new KeyIndex(new Memory(Long.MAX_VALUE));
+  private final RowKeyIndex places = new RowKeyIndex(new RowMemoryBudget(Long.MAX_VALUE));
   private long[] keys = {};
   private float[] sums = {};
 
@@ -24,16 +24,21 @@ final class GradientSum {
    * Sums up the gradients of {@code contributions} for one table, and applies the sums to its rows.
    */
   void apply(
-      Contribution[] contributions, int table, Job job, SlotRows rows, float scale, long step) {
+      SlotContribution[] contributions,
+      int table,
+      ParameterJobSettings job,
+      VersionedSlotTable rows,
+      float scale,
+      long step) {
     places.reset();
     count = 0;
-    for (Contribution one : contributions) {
+    for (SlotContribution one : contributions) {
       add(one, table, job, rows.format.width);
     }
     rows.apply(keys, count, sums, scale, step);
   }
 
-  private void add(Contribution one, int table, Job job, int width) {
+  private void add(SlotContribution one, int table, ParameterJobSettings job, int width) {
     ByteReader in = new ByteReader(one.content(), one.from(), one.length());
     for (int t = 0; t < table; t++) {
       in.skip(in.varint(Integer.MAX_VALUE, "gradients") * bytes(job, t));
@@ -43,7 +48,7 @@ final class GradientSum {
     int keysAt = in.skip(rows * Long.BYTES);
     ByteReader ids = new ByteReader(in.array(), keysAt, rows * Long.BYTES);
     int floats = rows * width;
-    FloatBuffer values = Floats.in(in.array(), in.skip(floats * Float.BYTES), floats);
+    FloatBuffer values = RowFloatCodec.in(in.array(), in.skip(floats * Float.BYTES), floats);
     for (int i = 0; i < rows; i++) {
       long key = ids.int64();
       int place = places.putIfAbsent(key, count);
@@ -60,7 +65,7 @@ final class GradientSum {
     }
   }
 
-  private static int bytes(Job job, int table) {
+  private static int bytes(ParameterJobSettings job, int table) {
     return Long.BYTES + Float.BYTES * job.table(table).width;
   }
 

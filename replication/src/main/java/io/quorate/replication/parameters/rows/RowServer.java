@@ -5,12 +5,12 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.storage.Storage;
 import io.quorate.partitioning.Partitioner;
 import io.quorate.replication.parameters.RowUsage;
-import io.quorate.replication.parameters.core.Answer;
 import io.quorate.replication.parameters.core.CutId;
-import io.quorate.replication.parameters.core.Job;
-import io.quorate.replication.parameters.core.Plan;
-import io.quorate.replication.parameters.core.Question;
-import io.quorate.replication.parameters.core.Status;
+import io.quorate.replication.parameters.core.ParameterJobSettings;
+import io.quorate.replication.parameters.core.ParameterRequest;
+import io.quorate.replication.parameters.core.ParameterResponse;
+import io.quorate.replication.parameters.core.RowServerStatus;
+import io.quorate.replication.parameters.core.SlotAssignmentPlan;
 import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -30,22 +30,22 @@ import java.util.concurrent.Executor;
 public final class RowServer {
   private static final String ROOM = "rows-";
 
-  private final Job job;
+  private final ParameterJobSettings job;
   private final Storage storage;
   private final String directory;
   private final long memoryBytes;
   private final Runnable between;
   private final SlotFormat format;
-  private final SlotCopies copies;
-  private final CutFiles files;
+  private final SlotCopySource copies;
+  private final CutFileStore files;
   private final CutSaver saver;
   private final GradientSum sum = new GradientSum();
-  private final Slot[] slots;
-  private final RowReads reads;
-  private final RowScans scans;
-  private final Records[] records;
-  private Memory memory;
-  private Plan plan = Plan.NONE;
+  private final RowSlot[] slots;
+  private final SlotRowReader reads;
+  private final SlotRowScanner scans;
+  private final RowRecordPool[] records;
+  private RowMemoryBudget memory;
+  private SlotAssignmentPlan plan = SlotAssignmentPlan.NONE;
   private long epoch;
   private BitSet owned = new BitSet();
   private boolean leaving;
@@ -63,7 +63,7 @@ public final class RowServer {
    * @param between called from time to time during long work, to handle urgent requests
    */
   public RowServer(
-      Job job,
+      ParameterJobSettings job,
       Storage storage,
       String directory,
       long memoryBytes,
@@ -72,17 +72,17 @@ public final class RowServer {
       Runnable between) {
     this.job = job;
     this.storage = storage;
-    this.directory = CutFiles.directoryOf(directory, job);
+    this.directory = CutFileStore.directoryOf(directory, job);
     this.memoryBytes = memoryBytes;
     this.between = between;
     this.format = new SlotFormat(job);
-    this.copies = new SlotCopies(format);
-    this.slots = new Slot[job.slots];
-    this.reads = new RowReads(job, slots);
-    this.scans = new RowScans(job, slots);
+    this.copies = new SlotCopySource(format);
+    this.slots = new RowSlot[job.slots];
+    this.reads = new SlotRowReader(job, slots);
+    this.scans = new SlotRowScanner(job, slots);
     this.early = new long[job.slots];
-    this.records = new Records[job.tables()];
-    this.files = new CutFiles(storage, directory, job);
+    this.records = new RowRecordPool[job.tables()];
+    this.files = new CutFileStore(storage, directory, job);
     this.saver = new CutSaver(job, files, rows, disk);
     deleteRoom(directory);
     deleteRoom(this.directory);
@@ -99,123 +99,123 @@ public final class RowServer {
   }
 
   private void begin() {
-    memory = new Memory(memoryBytes);
+    memory = new RowMemoryBudget(memoryBytes);
     for (int t = 0; t < records.length; t++) {
       String path = directory + "/" + ROOM + t;
-      records[t] = new Records(storage, path, job.table(t).floats, memory);
+      records[t] = new RowRecordPool(storage, path, job.table(t).floats, memory);
     }
   }
 
-  public Answer answer(Question question, NodeId from) {
-    if (question instanceof Question.Fetch fetch) {
+  public ParameterResponse answer(ParameterRequest question, NodeId from) {
+    if (question instanceof ParameterRequest.Fetch fetch) {
       return fetch(fetch);
-    } else if (question instanceof Question.Add add) {
+    } else if (question instanceof ParameterRequest.Add add) {
       return add(add);
-    } else if (question instanceof Question.Copy copy) {
+    } else if (question instanceof ParameterRequest.Copy copy) {
       return copy(copy, from);
-    } else if (question instanceof Question.Cut cut) {
+    } else if (question instanceof ParameterRequest.Cut cut) {
       boolean follows = cut.ticket() == plan.ticket() && cut.epoch() == epoch;
-      return follows ? cut(cut.cut()) : new Answer.Later("the plan has changed");
-    } else if (question instanceof Question.Look look) {
+      return follows ? cut(cut.cut()) : new ParameterResponse.Later("the plan has changed");
+    } else if (question instanceof ParameterRequest.Look look) {
       return reads.look(look);
-    } else if (question instanceof Question.Renew renew) {
+    } else if (question instanceof ParameterRequest.Renew renew) {
       return reads.renew(renew);
-    } else if (question instanceof Question.Describe describe) {
+    } else if (question instanceof ParameterRequest.Describe describe) {
       return files.describe(describe.cut());
-    } else if (question instanceof Question.Scan scan) {
+    } else if (question instanceof ParameterRequest.Scan scan) {
       return scans.answer(scan);
-    } else if (question instanceof Question.Put put) {
+    } else if (question instanceof ParameterRequest.Put put) {
       return put(put);
     }
-    return new Answer.Refused("a server does not take this question");
+    return new ParameterResponse.Refused("a server does not take this question");
   }
 
-  private Answer put(Question.Put put) {
+  private ParameterResponse put(ParameterRequest.Put put) {
     if (put.term() != plan.term()) {
-      return new Answer.Later("the rows are of term " + plan.term());
+      return new ParameterResponse.Later("the rows are of term " + plan.term());
     }
     for (long key : put.keys()) {
-      Slot slot = slots[job.slotOf(key)];
+      RowSlot slot = slots[job.slotOf(key)];
       if (slot == null || !slot.isComplete()) {
-        return new Answer.Later("slot " + job.slotOf(key) + " is not here");
+        return new ParameterResponse.Later("slot " + job.slotOf(key) + " is not here");
       }
     }
     for (int i = 0; i < put.keys().length; i++) {
       long key = put.keys()[i];
-      SlotRows rows = slots[job.slotOf(key)].tables[put.table()];
+      VersionedSlotTable rows = slots[job.slotOf(key)].tables[put.table()];
       rows.put(key, put.values(), i * rows.format.width, put.step());
     }
-    return new Answer.Taken();
+    return new ParameterResponse.Taken();
   }
 
-  private Answer fetch(Question.Fetch fetch) {
+  private ParameterResponse fetch(ParameterRequest.Fetch fetch) {
     if (fetch.term() != plan.term()) {
-      return new Answer.Later("the rows are of term " + plan.term());
+      return new ParameterResponse.Later("the rows are of term " + plan.term());
     }
     return reads.fetch(fetch, slot -> obstacle(slot, fetch.step()), between);
   }
 
-  private Optional<Answer> obstacle(Slot slot, long step) {
+  private Optional<ParameterResponse> obstacle(RowSlot slot, long step) {
     if (job.lockStep && slot.step() > step) {
-      return Optional.of(new Answer.Over());
+      return Optional.of(new ParameterResponse.Over());
     }
     return isReady(slot, step)
         ? Optional.empty()
-        : Optional.of(new Answer.Later("rows for step " + step + " are not ready"));
+        : Optional.of(new ParameterResponse.Later("rows for step " + step + " are not ready"));
   }
 
   /**
    * Returns whether the rows can be read for {@code step}, now or after pending steps are applied.
    */
-  private boolean isReady(Slot slot, long step) {
+  private boolean isReady(RowSlot slot, long step) {
     if (job.lockStep) {
       return slot.step() == step || advance(slot, step);
     }
     return job.bound == Long.MAX_VALUE || slot.lowestClock() >= step - job.bound;
   }
 
-  private boolean advance(Slot slot, long step) {
+  private boolean advance(RowSlot slot, long step) {
     boolean there = slot.advanceTo(step, this::cutIfDue);
     between.run();
     return there;
   }
 
-  private Answer add(Question.Add add) {
+  private ParameterResponse add(ParameterRequest.Add add) {
     if (add.term() != plan.term()) {
-      return new Answer.Later("the rows are of term " + plan.term());
+      return new ParameterResponse.Later("the rows are of term " + plan.term());
     }
     ByteReader in = add.slots();
-    Answer answer = new Answer.Taken();
+    ParameterResponse answer = new ParameterResponse.Taken();
     for (int left = in.count(1, "slots"); left > 0; left--) {
       int number = in.varint(job.slots - 1, "slot");
-      Contribution contribution = Contribution.read(in, add.weight(), job);
-      Slot slot = slots[number];
+      SlotContribution contribution = SlotContribution.read(in, add.weight(), job);
+      RowSlot slot = slots[number];
       if (slot == null || slot.isFenced(add.epoch()) || !hasRoom(slot, add, contribution)) {
-        answer = new Answer.Later("slot " + number + " does not take it");
+        answer = new ParameterResponse.Later("slot " + number + " does not take it");
         continue;
       }
       if (job.lockStep && slot.isComplete()) {
         // A shard that takes this step has seen the end of the previous ones.
         advance(slot, add.step());
       }
-      Slot.Outcome outcome = slot.take(add.shard(), add.step(), contribution);
-      if (outcome == Slot.Outcome.DIFFERS) {
-        return new Answer.Refused(
+      RowSlot.Outcome outcome = slot.take(add.shard(), add.step(), contribution);
+      if (outcome == RowSlot.Outcome.DIFFERS) {
+        return new ParameterResponse.Refused(
             "shard "
                 + add.shard()
                 + " gave two results in step "
                 + add.step()
                 + ": the gradient function is not pure");
-      } else if (outcome == Slot.Outcome.MISSED) {
+      } else if (outcome == RowSlot.Outcome.MISSED) {
         forget(number);
-        answer = new Answer.Later("slot " + number + " has missed something");
+        answer = new ParameterResponse.Later("slot " + number + " has missed something");
       }
     }
     in.expectEnd();
     return answer;
   }
 
-  private boolean hasRoom(Slot slot, Question.Add add, Contribution contribution) {
+  private boolean hasRoom(RowSlot slot, ParameterRequest.Add add, SlotContribution contribution) {
     if (slot.isComplete() || slot.hasWaiting(add.shard(), add.step())) {
       return true;
     }
@@ -233,11 +233,11 @@ public final class RowServer {
     early[slot] = 0;
   }
 
-  private Answer copy(Question.Copy copy, NodeId asker) {
+  private ParameterResponse copy(ParameterRequest.Copy copy, NodeId asker) {
     if (copy.from() == 0) {
-      Slot slot = slots[copy.slot()];
+      RowSlot slot = slots[copy.slot()];
       if (copy.term() != plan.term() || slot == null || !slot.isComplete()) {
-        return new Answer.Later("slot " + copy.slot() + " is not here");
+        return new ParameterResponse.Later("slot " + copy.slot() + " is not here");
       }
       // A contribution sent under an older placement would not reach the new owner.
       slot.fence(copy.epoch());
@@ -253,7 +253,7 @@ public final class RowServer {
     }
     try (DataInputStream in = new DataInputStream(new ByteArrayInputStream(content))) {
       int number = format.readNumber(in);
-      Slot slot = slots[number];
+      RowSlot slot = slots[number];
       if (slot != null && !slot.isComplete()) {
         if (format.readCopy(in, slot)) {
           forgetEarly(number);
@@ -273,16 +273,16 @@ public final class RowServer {
     forgetEarly(number);
   }
 
-  private Slot newSlot(int number) {
-    SlotRows[] tables = new SlotRows[records.length];
+  private RowSlot newSlot(int number) {
+    VersionedSlotTable[] tables = new VersionedSlotTable[records.length];
     for (int t = 0; t < tables.length; t++) {
-      tables[t] = new SlotRows(job.table(t), records[t], memory);
+      tables[t] = new VersionedSlotTable(job.table(t), records[t], memory);
     }
-    return new Slot(number, job, tables, sum);
+    return new RowSlot(number, job, tables, sum);
   }
 
   /** Follows the leader's plan, as far as possible on this node. */
-  public void adopt(Plan next, NodeId self) {
+  public void adopt(SlotAssignmentPlan next, NodeId self) {
     if (next.term() < plan.term() || next.ticket() == 0) {
       return;
     }
@@ -327,7 +327,7 @@ public final class RowServer {
         slots[s].retire();
       }
     }
-    for (Slot slot : slots) {
+    for (RowSlot slot : slots) {
       for (int t = 0; slot != null && t < records.length; t++) {
         slot.tables[t].forgetBefore(next.previous());
       }
@@ -337,7 +337,7 @@ public final class RowServer {
 
   /** Drops all rows after a failure; the leader will treat this node as a new one. */
   public void giveUp() {
-    plan = Plan.NONE;
+    plan = SlotAssignmentPlan.NONE;
     owned = new BitSet();
     reset();
   }
@@ -349,7 +349,7 @@ public final class RowServer {
     earlyBytes = 0;
     Arrays.fill(early, 0);
     Arrays.fill(slots, null);
-    for (Records table : records) {
+    for (RowRecordPool table : records) {
       table.close();
     }
     begin();
@@ -378,22 +378,22 @@ public final class RowServer {
   }
 
   /** In lock step, before a step: saves the rows if a cut is due. */
-  private void cutIfDue(Slot slot) {
+  private void cutIfDue(RowSlot slot) {
     long step = slot.step();
     if (step % plan.cutEvery() == 0 && step != plan.base().step()) {
       saver.add(slot, new CutId(plan.term(), step, 0), plan.placement());
     }
   }
 
-  private Answer cut(CutId id) {
-    Optional<Answer> finished = saver.finished(id);
+  private ParameterResponse cut(CutId id) {
+    Optional<ParameterResponse> finished = saver.finished(id);
     if (finished.isPresent()) {
       return finished.get();
     }
     if (id.term() != plan.term()) {
-      return new Answer.Refused("the rows are of term " + plan.term());
+      return new ParameterResponse.Refused("the rows are of term " + plan.term());
     }
-    for (Slot slot : slots) {
+    for (RowSlot slot : slots) {
       boolean has =
           slot == null
               || !slot.isComplete()
@@ -401,7 +401,7 @@ public final class RowServer {
               || job.lockStep && slot.step() > id.step();
       if (!has) {
         if (job.lockStep && !advance(slot, id.step())) {
-          return new Answer.Later("rows after step " + id.step() + " are not ready");
+          return new ParameterResponse.Later("rows after step " + id.step() + " are not ready");
         }
         saver.add(slot, id, plan.placement());
         between.run();
@@ -417,9 +417,9 @@ public final class RowServer {
   /** The files of each cut that a checkpoint may name, the oldest file first. */
   public SortedMap<CutId, List<String>> filesOfCuts() {
     SortedMap<CutId, List<String>> paths = new TreeMap<>();
-    for (CutFiles.Cut cut : files.all()) {
+    for (CutFileStore.Cut cut : files.all()) {
       if (plan.kept().contains(cut.id()) || cut.id().compareTo(plan.published()) >= 0) {
-        paths.put(cut.id(), files.chain(cut.id()).stream().map(CutFiles.Cut::path).toList());
+        paths.put(cut.id(), files.chain(cut.id()).stream().map(CutFileStore.Cut::path).toList());
       }
     }
     return paths;
@@ -453,7 +453,7 @@ public final class RowServer {
 
   BitSet complete() {
     BitSet complete = new BitSet();
-    for (Slot slot : slots) {
+    for (RowSlot slot : slots) {
       if (slot != null && slot.isComplete()) {
         complete.set(slot.number);
       }
@@ -461,21 +461,21 @@ public final class RowServer {
     return complete;
   }
 
-  public Status status() {
+  public RowServerStatus status() {
     Map<CutId, BitSet> cuts = new TreeMap<>();
     files.all().forEach(cut -> cuts.put(cut.id(), cut.slots()));
     byte[] placement =
         plan.placement().length > 0
             ? plan.placement()
-            : files.newest().map(CutFiles.Cut::placement).orElseGet(() -> new byte[0]);
-    return new Status(
+            : files.newest().map(CutFileStore.Cut::placement).orElseGet(() -> new byte[0]);
+    return new RowServerStatus(
         true, leaving, plan.term(), plan.ticket(), epoch, complete(), cuts, placement);
   }
 
   public RowUsage usage() {
     long rows = 0;
     long bytes = 0;
-    for (Slot slot : slots) {
+    for (RowSlot slot : slots) {
       for (int t = 0; slot != null && t < records.length; t++) {
         rows += slot.tables[t].size();
         bytes += (long) Float.BYTES * job.table(t).floats * slot.tables[t].size();
@@ -487,7 +487,7 @@ public final class RowServer {
   /** The slots to copy, each with the node to copy from. */
   public Map<Integer, NodeId> missing(NodeId self) {
     Map<Integer, NodeId> missing = new TreeMap<>();
-    for (Slot slot : slots) {
+    for (RowSlot slot : slots) {
       if (slot != null && !slot.isComplete() && !plan.sources().isEmpty()) {
         plan.sources()
             .get(slot.number)
@@ -503,7 +503,7 @@ public final class RowServer {
   }
 
   /** The directory below {@code shared} that holds all files of {@code job}. */
-  public static String directoryOf(String shared, Job job) {
-    return CutFiles.directoryOf(shared, job);
+  public static String directoryOf(String shared, ParameterJobSettings job) {
+    return CutFileStore.directoryOf(shared, job);
   }
 }

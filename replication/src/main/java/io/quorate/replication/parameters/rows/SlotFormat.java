@@ -2,7 +2,7 @@ package io.quorate.replication.parameters.rows;
 
 import io.quorate.core.codec.MalformedException;
 import io.quorate.replication.parameters.core.CutId;
-import io.quorate.replication.parameters.core.Job;
+import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.RowLayout;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
@@ -33,9 +33,9 @@ import java.util.TreeMap;
  * </pre>
  */
 final class SlotFormat {
-  private final Job job;
+  private final ParameterJobSettings job;
 
-  SlotFormat(Job job) {
+  SlotFormat(ParameterJobSettings job) {
     this.job = job;
   }
 
@@ -44,18 +44,18 @@ final class SlotFormat {
    *
    * @param whole whether to write all rows
    */
-  void write(DataOutputStream out, Slot slot, boolean whole) throws IOException {
+  void write(DataOutputStream out, RowSlot slot, boolean whole) throws IOException {
     write(out, slot, whole, false);
   }
 
   /** Writes {@code slot} for another node, including earlier versions and pending contributions. */
-  void writeCopy(DataOutputStream out, Slot slot) throws IOException {
+  void writeCopy(DataOutputStream out, RowSlot slot) throws IOException {
     write(out, slot, true, true);
     writeCuts(out, slot);
     writeWaiting(out, slot);
   }
 
-  private void write(DataOutputStream out, Slot slot, boolean whole, boolean waiting)
+  private void write(DataOutputStream out, RowSlot slot, boolean whole, boolean waiting)
       throws IOException {
     out.writeInt(slot.number);
     out.writeByte(whole ? 1 : 0);
@@ -64,7 +64,7 @@ final class SlotFormat {
       // In lock step, a reader without the pending contributions computes them again.
       out.writeLong(job.lockStep && !waiting ? slot.step() : clock);
     }
-    for (SlotRows rows : slot.tables) {
+    for (VersionedSlotTable rows : slot.tables) {
       if (whole) {
         rows.sweep(slot.step());
       }
@@ -72,14 +72,14 @@ final class SlotFormat {
     }
   }
 
-  private static void writeCuts(DataOutputStream out, Slot slot) throws IOException {
+  private static void writeCuts(DataOutputStream out, RowSlot slot) throws IOException {
     List<CutId> cuts = slot.tables[0].cuts();
     out.writeInt(cuts.size());
     for (CutId cut : cuts) {
       out.writeLong(cut.term());
       out.writeLong(cut.step());
       out.writeInt(cut.again());
-      for (SlotRows rows : slot.tables) {
+      for (VersionedSlotTable rows : slot.tables) {
         float[] record = new float[rows.format.floats];
         ByteBuffer bytes = ByteBuffer.allocate(Float.BYTES * record.length);
         long[] keys = rows.changedAfter(cut);
@@ -98,17 +98,17 @@ final class SlotFormat {
     }
   }
 
-  private void writeWaiting(DataOutputStream out, Slot slot) throws IOException {
+  private void writeWaiting(DataOutputStream out, RowSlot slot) throws IOException {
     int count = 0;
-    for (Contribution[] all : slot.waiting().values()) {
-      for (Contribution one : all) {
+    for (SlotContribution[] all : slot.waiting().values()) {
+      for (SlotContribution one : all) {
         count += one == null ? 0 : 1;
       }
     }
     out.writeInt(count);
-    for (Map.Entry<Long, Contribution[]> step : slot.waiting().entrySet()) {
+    for (Map.Entry<Long, SlotContribution[]> step : slot.waiting().entrySet()) {
       for (int shard = 0; shard < job.shards; shard++) {
-        Contribution one = step.getValue()[shard];
+        SlotContribution one = step.getValue()[shard];
         if (one != null) {
           out.writeLong(step.getKey());
           out.writeInt(shard);
@@ -120,7 +120,7 @@ final class SlotFormat {
     }
   }
 
-  private static void writeRows(DataOutputStream out, SlotRows rows, long[] keys)
+  private static void writeRows(DataOutputStream out, VersionedSlotTable rows, long[] keys)
       throws IOException {
     int floats = rows.format.floats;
     float[] record = new float[floats];
@@ -157,7 +157,7 @@ final class SlotFormat {
    * @param cutStep the number of completed steps, from which shards continue if their number has
    *     changed
    */
-  void read(DataInputStream in, Slot slot, RowLayout layout, long cutStep) throws IOException {
+  void read(DataInputStream in, RowSlot slot, RowLayout layout, long cutStep) throws IOException {
     long[] saved = new long[layout.shards()];
     long step = readState(in, slot, layout, saved);
     long[] clocks = new long[job.shards];
@@ -173,13 +173,13 @@ final class SlotFormat {
    *
    * @return whether the slot accepted the copy
    */
-  boolean readCopy(DataInputStream in, Slot slot) throws IOException {
+  boolean readCopy(DataInputStream in, RowSlot slot) throws IOException {
     long[] clocks = new long[job.shards];
     final long step = readState(in, slot, job.layout(), clocks);
     int cuts = in.readInt();
     for (int i = 0; i < cuts; i++) {
       CutId cut = new CutId(in.readLong(), in.readLong(), in.readInt());
-      for (SlotRows rows : slot.tables) {
+      for (VersionedSlotTable rows : slot.tables) {
         rows.cut(cut);
         int count = in.readInt();
         for (int k = 0; k < count; k++) {
@@ -189,7 +189,7 @@ final class SlotFormat {
         }
       }
     }
-    return slot.complete(step, clocks, readWaiting(in)) == Slot.Outcome.TAKEN;
+    return slot.complete(step, clocks, readWaiting(in)) == RowSlot.Outcome.TAKEN;
   }
 
   private static float[] floats(DataInputStream in, int count) throws IOException {
@@ -199,11 +199,11 @@ final class SlotFormat {
   }
 
   /** Reads the step of the slot, and fills in the clocks. */
-  private long readState(DataInputStream in, Slot slot, RowLayout layout, long[] clocks)
+  private long readState(DataInputStream in, RowSlot slot, RowLayout layout, long[] clocks)
       throws IOException {
     boolean whole = in.readByte() == 1;
     if (whole) {
-      for (SlotRows rows : slot.tables) {
+      for (VersionedSlotTable rows : slot.tables) {
         rows.clear();
       }
     }
@@ -222,21 +222,21 @@ final class SlotFormat {
     return step;
   }
 
-  private TreeMap<Long, Contribution[]> readWaiting(DataInputStream in) throws IOException {
-    TreeMap<Long, Contribution[]> waiting = new TreeMap<>();
+  private TreeMap<Long, SlotContribution[]> readWaiting(DataInputStream in) throws IOException {
+    TreeMap<Long, SlotContribution[]> waiting = new TreeMap<>();
     int count = in.readInt();
     for (int i = 0; i < count; i++) {
       long step = in.readLong();
       int shard = in.readInt();
       double weight = in.readDouble();
       byte[] content = in.readNBytes(in.readInt());
-      waiting.computeIfAbsent(step, key -> new Contribution[job.shards])[shard] =
-          new Contribution(weight, content, 0, content.length);
+      waiting.computeIfAbsent(step, key -> new SlotContribution[job.shards])[shard] =
+          new SlotContribution(weight, content, 0, content.length);
     }
     return waiting;
   }
 
-  private static void readRows(DataInputStream in, SlotRows rows) throws IOException {
+  private static void readRows(DataInputStream in, VersionedSlotTable rows) throws IOException {
     int floats = rows.format.floats;
     float[] record = new float[floats];
     byte[] bytes = new byte[Long.BYTES + Float.BYTES * floats];

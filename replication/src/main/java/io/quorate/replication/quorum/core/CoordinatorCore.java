@@ -94,20 +94,20 @@ public final class CoordinatorCore {
   }
 
   private final TagClock clock;
-  private final Versions versions;
+  private final WriteVersionGenerator versions;
   private final Planner planner;
   private final Effects effects;
-  private final Peers peers;
+  private final ReplicaLatencyTracker peers;
   private final Map<Long, Operation> operations = new LinkedHashMap<>();
   private long epoch;
   private int lingering;
 
   public CoordinatorCore(TagClock clock, Planner planner, Effects effects) {
     this.clock = clock;
-    this.versions = new Versions(clock);
+    this.versions = new WriteVersionGenerator(clock);
     this.planner = planner;
     this.effects = effects;
-    this.peers = new Peers(clock.self());
+    this.peers = new ReplicaLatencyTracker(clock.self());
   }
 
   /** Operations that have not ended. */
@@ -416,7 +416,7 @@ public final class CoordinatorCore {
   }
 
   private void beginWrite(Operation operation, long nowNanos) {
-    Room room = Room.of(operation);
+    ReplicaCapacityCheck room = ReplicaCapacityCheck.of(operation);
     if (room.isTooLittleFor(operation.plan)) {
       end(operation, new Outcome.Refused(room.problem(operation.plan)));
       return;

@@ -183,12 +183,12 @@ public final class Operation {
    * The wait before the next resend. Round trips extend it to at most a third of the operation's
    * time-out, so that a few late answers in the past cannot prevent a resend.
    */
-  long resendNanos(Peers peers) {
+  long resendNanos(ReplicaLatencyTracker peers) {
     long awaited =
         phase == Phase.ASK ? asked & ~answered | owingValue : plan.all() & ~(holders | refused);
     long nanos =
         Math.min(peers.timeoutNanos(plan.replicas(), awaited), (deadlineNanos - startNanos) / 3);
-    return Math.max(nanos, Peers.MIN_RESEND_NANOS << Math.min(resends, MAX_DOUBLINGS));
+    return Math.max(nanos, ReplicaLatencyTracker.MIN_RESEND_NANOS << Math.min(resends, MAX_DOUBLINGS));
   }
 
   /** The replica holds {@link #cell}. */

@@ -14,9 +14,9 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /** A state of the placement, as replicas, their repair and coordinators see it. */
-public record PlacementTopology(PlacementState state, Moves moves) implements Topology {
+public record PlacementTopology(PlacementState state, KeyMoveSet moves) implements Topology {
   public PlacementTopology(PlacementState state) {
-    this(state, Moves.of(state));
+    this(state, KeyMoveSet.of(state));
   }
 
   /** A fixed placement, with its own epoch. */
@@ -34,13 +34,13 @@ public record PlacementTopology(PlacementState state, Moves moves) implements To
   public boolean missesKeysBefore(PlacementState later, NodeId self) {
     boolean isNext = later.epoch() == state.epoch() + 1;
     if (isNext && state.missesMoveBefore(later)) {
-      return Moves.between(state.current(), later.current()).bringKeysTo(self);
+      return KeyMoveSet.between(state.current(), later.current()).bringKeysTo(self);
     }
     boolean oneChange =
         !state.isMoving() && later.epoch() == state.epoch() + (later.isMoving() ? 3 : 2);
     return state.missesMoveBefore(later)
         && !(oneChange
-            && !Moves.of(state.moveTo(later.current())).receivers().contains(self)
+            && !KeyMoveSet.of(state.moveTo(later.current())).receivers().contains(self)
             && later.current().nodes().contains(self));
   }
 
@@ -64,8 +64,8 @@ public record PlacementTopology(PlacementState state, Moves moves) implements To
     Map<NodeId, String> zones = new TreeMap<>(stated.zones());
     stated.unknown().forEach(node -> zones.put(node, Plan.UNKNOWN_ZONE));
     Stream.concat(Stream.of(state.current()), state.next().stream())
-        .filter(Partitioned.class::isInstance)
-        .flatMap(its -> ((Partitioned) its).partitioner().members().stream())
+        .filter(PartitionerBackedPlacement.class::isInstance)
+        .flatMap(its -> ((PartitionerBackedPlacement) its).partitioner().members().stream())
         .filter(member -> !member.zone().isEmpty())
         .forEach(member -> zones.put(member.node(), member.zone()));
     zones.putAll(known);
@@ -99,11 +99,11 @@ public record PlacementTopology(PlacementState state, Moves moves) implements To
 
   @Override
   public List<List<NodeId>> sourcesWith(NodeId node) {
-    if (!Ranges.areIn(state.current())) {
+    if (!ReplicaRangeReader.areIn(state.current())) {
       return state.current().sets().stream().filter(set -> set.contains(node)).toList();
     }
     Set<List<NodeId>> sets = new LinkedHashSet<>();
-    Ranges ranges = new Ranges(state.current());
+    ReplicaRangeReader ranges = new ReplicaRangeReader(state.current());
     long hash = 0;
     do {
       long last = ranges.read(hash);
@@ -125,9 +125,9 @@ public record PlacementTopology(PlacementState state, Moves moves) implements To
     Set<NodeId> givers = new TreeSet<>();
     // Without common ranges, the targets of a move are only the nodes that its keys may go to.
     boolean scatters =
-        state.next().filter(Partitioned.class::isInstance).isPresent()
-            && !Ranges.areInBoth(state.current(), state.next().get());
-    for (Moves.Move move : moves.moves()) {
+        state.next().filter(PartitionerBackedPlacement.class::isInstance).isPresent()
+            && !ReplicaRangeReader.areInBoth(state.current(), state.next().get());
+    for (KeyMoveSet.Move move : moves.moves()) {
       if (move.targets().contains(node)) {
         move.sources().stream()
             .filter(source -> scatters || !move.targets().contains(source))

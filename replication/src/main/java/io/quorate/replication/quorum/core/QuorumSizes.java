@@ -1,7 +1,7 @@
 package io.quorate.replication.quorum.core;
 
 import io.quorate.replication.quorum.QuorumOptions;
-import io.quorate.replication.replica.Quorums;
+import io.quorate.replication.replica.SyncQuorumRule;
 
 /**
  * The sizes of quorums, depending on the number of replicas of a key.
@@ -10,7 +10,7 @@ import io.quorate.replication.replica.Quorums;
  * @param writeReplicas the number of replicas that store a write at {@code QUORUM}; 0 for a
  *     majority
  */
-public record QuorumSizes(int readReplicas, int writeReplicas) implements Quorums {
+public record QuorumSizes(int readReplicas, int writeReplicas) implements SyncQuorumRule {
   public static QuorumSizes of(QuorumOptions options) {
     return new QuorumSizes(options.readReplicas(), options.writeReplicas());
   }

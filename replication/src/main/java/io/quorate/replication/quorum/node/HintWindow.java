@@ -1,7 +1,7 @@
 package io.quorate.replication.quorum.node;
 
-import io.quorate.core.flow.RoundTrip;
-import io.quorate.core.flow.Window;
+import io.quorate.core.flow.CongestionWindow;
+import io.quorate.core.flow.RoundTripEstimator;
 import io.quorate.replication.Tag;
 import io.quorate.replication.calls.DiskCredit;
 import io.quorate.replication.local.Key;
@@ -25,7 +25,7 @@ import java.util.function.Supplier;
 final class HintWindow {
   private static final long MIN_TIMEOUT_NANOS = 1_000_000_000;
 
-  private final Supplier<Window> windows;
+  private final Supplier<CongestionWindow> windows;
   private final LongSupplier operations;
   private final Map<Key, Delivery> byKey = new LinkedHashMap<>();
   private final Map<Long, Delivery> byOperation = new LinkedHashMap<>();
@@ -34,11 +34,11 @@ final class HintWindow {
   private final Set<Delivery> flying = new LinkedHashSet<>();
 
   /** The pieces on the link, by the operation number of their receipt. */
-  private final Map<Long, Window.Piece> pieces = new LinkedHashMap<>();
+  private final Map<Long, CongestionWindow.Piece> pieces = new LinkedHashMap<>();
 
-  private Window window;
+  private CongestionWindow window;
   private DiskCredit credit;
-  private RoundTrip roundTrip = new RoundTrip(MIN_TIMEOUT_NANOS);
+  private RoundTripEstimator roundTrip = new RoundTripEstimator(MIN_TIMEOUT_NANOS);
 
   /** One version of a key. All its copies have the same operation number. */
   static final class Delivery {
@@ -62,7 +62,7 @@ final class HintWindow {
   }
 
   /** Creates an empty window that takes unused operation numbers from {@code operations}. */
-  HintWindow(Supplier<Window> windows, LongSupplier operations) {
+  HintWindow(Supplier<CongestionWindow> windows, LongSupplier operations) {
     this.windows = windows;
     this.window = windows.get();
     this.credit = new DiskCredit(window);
@@ -111,7 +111,7 @@ final class HintWindow {
 
   /** Records a receipt; returns false if no piece awaits one with this number. */
   boolean received(long operation, long nowNanos) {
-    Window.Piece piece = pieces.remove(operation);
+    CongestionWindow.Piece piece = pieces.remove(operation);
     if (piece != null) {
       window.answered(piece, nowNanos);
     }
@@ -175,7 +175,7 @@ final class HintWindow {
 
   /** Empties the window and ends the back-off: the replica may be about to open its store. */
   void reconnected() {
-    roundTrip = new RoundTrip(MIN_TIMEOUT_NANOS);
+    roundTrip = new RoundTripEstimator(MIN_TIMEOUT_NANOS);
     releaseAll();
     // Losses while the replica was down say nothing about the link.
     window = windows.get();
@@ -188,7 +188,7 @@ final class HintWindow {
     List.copyOf(flying).forEach(this::release);
   }
 
-  private void losePieces(Predicate<Window.Piece> isLost) {
+  private void losePieces(Predicate<CongestionWindow.Piece> isLost) {
     pieces.values().stream().filter(isLost).forEach(window::lost);
     pieces.values().removeIf(isLost);
   }

@@ -7,19 +7,19 @@ import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Handler;
 import io.quorate.replication.Tag;
-import io.quorate.replication.calls.Admission;
-import io.quorate.replication.calls.Calls;
-import io.quorate.replication.calls.Endings;
+import io.quorate.replication.calls.ClosingStoreTracker;
+import io.quorate.replication.calls.PeerZoneExchange;
+import io.quorate.replication.calls.StoreAdmissionLimiter;
+import io.quorate.replication.calls.StoreCallRunner;
 import io.quorate.replication.calls.StoreName;
-import io.quorate.replication.calls.Zones;
 import io.quorate.replication.clock.TagClock;
-import io.quorate.replication.cluster.Opener;
+import io.quorate.replication.cluster.BackgroundStoreOpener;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.quorum.Consistency;
@@ -29,17 +29,17 @@ import io.quorate.replication.quorum.ReplicaStatus;
 import io.quorate.replication.quorum.core.CoordinatorCore;
 import io.quorate.replication.quorum.core.Operation;
 import io.quorate.replication.quorum.core.PlacementTopology;
-import io.quorate.replication.quorum.core.Plans;
 import io.quorate.replication.quorum.core.QuorumFrames;
 import io.quorate.replication.quorum.core.QuorumMessage;
+import io.quorate.replication.quorum.core.QuorumPlanner;
 import io.quorate.replication.quorum.core.QuorumSizes;
 import io.quorate.replication.quorum.core.StatedZones;
-import io.quorate.replication.quorum.node.Submissions.Submission;
+import io.quorate.replication.quorum.node.QuorumSubmissionQueue.Submission;
 import io.quorate.replication.replica.CellTable;
 import io.quorate.replication.replica.Identity;
-import io.quorate.replication.replica.LeftOut;
 import io.quorate.replication.replica.Repair;
-import io.quorate.replication.scan.Pages;
+import io.quorate.replication.replica.SkippedValueReporter;
+import io.quorate.replication.scan.KeyPageSource;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -59,7 +59,7 @@ import org.slf4j.LoggerFactory;
  * Drives one node's coordinator and replica: accepts operations from any thread, delivers messages,
  * and schedules ticks. All state belongs to the event loop.
  */
-final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node {
+final class QuorumNode implements CoordinatorCore.Effects, Handler, BackgroundStoreOpener.Node {
   private static final Logger log =
       LoggerFactory.getLogger("io.quorate.replication.quorum.QuorumNode");
   private static final long TICK_NANOS = 5_000_000;
@@ -82,9 +82,9 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   private final CellTable table;
   private final Replica replica;
   private final Repair repair;
-  private final Hints hints;
+  private final HintSender hints;
   private final CoordinatorCore coordinator;
-  private final Frames frames;
+  private final QuorumFrameBatcher frames;
   private final Identity identity;
   private final Map<Long, Submission> waiting = new HashMap<>();
   private final Set<Key> repairing = new HashSet<>();
@@ -92,17 +92,17 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   /** Answers of this node's replica to its own coordinator, in order. */
   private final Deque<QuorumMessage.Reply> ownAnswers = new ArrayDeque<>();
 
-  private final Submissions submissions;
-  private final RequestQueues queues;
+  private final QuorumSubmissionQueue submissions;
+  private final ReplicaRequestScheduler queues;
 
   /** The labels of this store's metrics. */
   private final String[] labels;
 
-  private final Calls calls;
-  private final QuorumPages pages;
-  private final Zones zones;
-  private final ZoneMemory zoneMemory;
-  private final SilentReplicas silences;
+  private final StoreCallRunner calls;
+  private final QuorumPageReader pages;
+  private final PeerZoneExchange zones;
+  private final PersistentZoneMap zoneMemory;
+  private final UnreachableReplicaProbe silences;
   private final ClockComparison comparison;
   private final Registration environmentEnd;
 
@@ -110,9 +110,9 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   private final CompletableFuture<Void> outcome = new CompletableFuture<>();
 
   /** Empty if the placement is fixed. */
-  private final Optional<Placing> placing;
+  private final Optional<PlacementSubsystem> placing;
 
-  private final Optional<NodeChanges> nodeChanges;
+  private final Optional<QuorumReconfigurer> nodeChanges;
 
   /** Even and positive. */
   private long nextOperation = 2;
@@ -152,24 +152,27 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
     this.identity = identity;
     this.clock = identity.clock();
     this.table = table;
-    Plans plans = new Plans(this::topology, this::statedZones, options, self);
+    QuorumPlanner plans = new QuorumPlanner(this::topology, this::statedZones, options, self);
     this.coordinator = new CoordinatorCore(clock, plans, this);
     this.generation = generation;
     StoreName name = new StoreName(options.name(), generation);
     this.labels = name.labels();
     this.submissions =
-        new Submissions(environment, loop, options.limits().maxOperations(), this::drain);
-    this.calls = new Calls(environment, loop, "the store", options.limits().maxOperations());
+        new QuorumSubmissionQueue(environment, loop, options.limits().maxOperations(), this::drain);
+    this.calls =
+        new StoreCallRunner(environment, loop, "the store", options.limits().maxOperations());
     this.frames =
-        new Frames(
+        new QuorumFrameBatcher(
             environment,
             loop,
             name,
             identity.epoch(),
-            new LeftOut(environment.metrics(), name.service(Frames.SERVICE)),
+            new SkippedValueReporter(
+                environment.metrics(), name.service(QuorumFrameBatcher.SERVICE)),
             this);
-    this.queues = new RequestQueues(environment, scope, frames::request, coordinator::awaits);
-    this.hints = new Hints(hintLog, this, scope, environment);
+    this.queues =
+        new ReplicaRequestScheduler(environment, scope, frames::request, coordinator::awaits);
+    this.hints = new HintSender(hintLog, this, scope, environment);
     this.repair =
         new Repair(
             environment,
@@ -179,16 +182,16 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
             new Repair.Options(
                 name.service("quorum-repair"),
                 Optional.of(name.service("quorum-roots")),
-                Calls.nanosOf(options.repairInterval()),
-                Calls.millisOf(options.maxDrift()),
+                StoreCallRunner.nanosOf(options.repairInterval()),
+                StoreCallRunner.millisOf(options.maxDrift()),
                 options.moves().bytesPerSecond(),
                 QuorumSizes.of(options)),
             identity);
     repair.neighbours(plans::isNeighbour);
     this.replica = new Replica(table, clock, new Standing(), this::repairDamaged);
-    this.zones = new Zones(environment, name.service("quorum-zones"), loop);
+    this.zones = new PeerZoneExchange(environment, name.service("quorum-zones"), loop);
     this.zoneMemory =
-        new ZoneMemory(
+        new PersistentZoneMap(
             environment,
             scope,
             zones,
@@ -196,11 +199,11 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
             keptZones,
             () -> topology().nodes());
     this.nodeChanges =
-        register.map(its -> new NodeChanges(environment, loop, name, this, table, hintLog));
+        register.map(its -> new QuorumReconfigurer(environment, loop, name, this, table, hintLog));
     this.placing =
         register.map(
             its ->
-                new Placing(
+                new PlacementSubsystem(
                     environment,
                     loop,
                     table,
@@ -211,10 +214,11 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
                     name,
                     zones,
                     this::replan));
-    new ZoneWatch(scope, self, zones, () -> topology().state(), placing.map(Placing::changes))
+    new ZonePlacementMonitor(
+            scope, self, zones, () -> topology().state(), placing.map(PlacementSubsystem::changes))
         .begin();
-    this.pages = new QuorumPages(environment, loop, name, this, table, options);
-    this.silences = new SilentReplicas(environment.clock(), pages::ping);
+    this.pages = new QuorumPageReader(environment, loop, name, this, table, options);
+    this.silences = new UnreachableReplicaProbe(environment.clock(), pages::ping);
     this.comparison =
         new ClockComparison(clock, scope, this::topology, frames::request, this::newOperation);
     Metrics metrics = environment.metrics();
@@ -240,16 +244,16 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
    *
    * @throws IllegalStateException if it is fixed
    */
-  Placing placing() {
+  PlacementSubsystem placing() {
     return placing.orElseThrow(
         () -> new IllegalStateException("the store was opened with a fixed placement"));
   }
 
-  NodeChanges nodeChanges() {
+  QuorumReconfigurer nodeChanges() {
     return nodeChanges.orElseThrow();
   }
 
-  Zones zones() {
+  PeerZoneExchange zones() {
     return zones;
   }
 
@@ -276,7 +280,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
     hints.placementChanged();
     queues.retain(topology().state().nodes());
     zoneMemory.placementChanged();
-    nodeChanges.ifPresent(NodeChanges::placementChanged);
+    nodeChanges.ifPresent(QuorumReconfigurer::placementChanged);
     coordinator.replan(topology().epoch(), scope.nowNanos());
     settle();
   }
@@ -308,12 +312,12 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   }
 
   /** User operations other than those on a single key. */
-  Calls calls() {
+  StoreCallRunner calls() {
     return calls;
   }
 
   /** The pages of one scan. */
-  Pages pages(boolean complete, Consumer<NodeId> unread) {
+  KeyPageSource pages(boolean complete, Consumer<NodeId> unread) {
     return pages.pages(complete, unread);
   }
 
@@ -459,7 +463,8 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   public void send(NodeId to, QuorumMessage.Request request) {
     if (to.equals(self)) {
       replica.handle(request, this::answerOwn);
-    } else if (request instanceof QuorumMessage.Write write && !Hints.isHint(write.operation())) {
+    } else if (request instanceof QuorumMessage.Write write
+        && !HintSender.isHint(write.operation())) {
       queues.write(to, write);
     } else if (request instanceof QuorumMessage.Read read && read.withValue()) {
       queues.read(to, read);
@@ -472,7 +477,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   @Override
   public boolean isOverloaded(NodeId replica, long operation) {
     Submission submission = waiting.get(operation);
-    if (submission.entry() != Admission.Entry.BEYOND_LIMIT || submission.inBulk()) {
+    if (submission.entry() != StoreAdmissionLimiter.Entry.BEYOND_LIMIT || submission.inBulk()) {
       return false;
     }
     long delayNanos = delayNanos(replica, submission);
@@ -506,7 +511,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   }
 
   private void answerOwn(QuorumMessage.Reply reply) {
-    if (Hints.isHint(reply.operation())) {
+    if (HintSender.isHint(reply.operation())) {
       hints.answered(self, reply);
       return;
     }
@@ -575,7 +580,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
             });
       } else if (frame.incarnation() == identity.epoch()) {
         QuorumMessage.Reply reply = (QuorumMessage.Reply) message;
-        if (Hints.isHint(reply.operation())) {
+        if (HintSender.isHint(reply.operation())) {
           hints.answered(from, reply);
         } else if (comparison.awaits(reply)) {
           comparison.answered(from, reply);
@@ -591,7 +596,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
 
   /** The size of the cell of a hint; 0 for any other request. */
   private static int hintBytes(QuorumMessage.Request request) {
-    return request instanceof QuorumMessage.Write write && Hints.isHint(write.operation())
+    return request instanceof QuorumMessage.Write write && HintSender.isHint(write.operation())
         ? write.key().bytes().length + write.cell().value().length
         : 0;
   }
@@ -630,8 +635,8 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   public CompletableFuture<Void> shutdown() {
     submissions.close();
     CompletableFuture<Void> done = new CompletableFuture<>();
-    Endings.of(environment).begun(done);
-    Futures.pipe(done, outcome);
+    ClosingStoreTracker.of(environment).begun(done);
+    FutureCombinators.pipe(done, outcome);
     Runnable begin =
         () -> {
           beginShutdown();
@@ -654,7 +659,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
     if (shutdown == null) {
       shutdown = new CompletableFuture<>();
       drain();
-      placing.ifPresent(Placing::close);
+      placing.ifPresent(PlacementSubsystem::close);
       scope.schedule(DRAIN_NANOS, this::end);
       endIfIdle();
     }
@@ -681,7 +686,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
     repair.close();
     pages.close();
     zones.close();
-    nodeChanges.ifPresent(NodeChanges::close);
+    nodeChanges.ifPresent(QuorumReconfigurer::close);
     frames.close();
     Metrics metrics = environment.metrics();
     metrics.remove("quorum_operations_in_flight", labels);

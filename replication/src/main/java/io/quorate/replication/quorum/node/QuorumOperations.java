@@ -5,10 +5,10 @@ import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.admin.checks.WriteHandoff;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.status.Aspect;
-import io.quorate.core.status.Condition;
-import io.quorate.core.status.Detail;
-import io.quorate.core.status.Status;
+import io.quorate.core.status.ComponentDetail;
+import io.quorate.core.status.ComponentStatus;
+import io.quorate.core.status.HealthAspect;
+import io.quorate.core.status.HealthCondition;
 import io.quorate.replication.Tag;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.quorum.Consistency;
@@ -18,7 +18,7 @@ import io.quorate.replication.quorum.ReplicaStatus;
 import io.quorate.replication.quorum.WriteOptions;
 import io.quorate.replication.quorum.core.QuorumSizes;
 import io.quorate.replication.scan.KeyValueActions;
-import io.quorate.replication.scan.Scan;
+import io.quorate.replication.scan.KeyValueScan;
 import java.io.OutputStream;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -73,7 +73,7 @@ final class QuorumOperations<K, V> extends KeyValueActions<K, V>
   }
 
   /** The partners share keys with this node; a key survives the loss of {@code spare} replicas. */
-  private Status describe(QuorumNode node) {
+  private ComponentStatus describe(QuorumNode node) {
     ReplicaStatus status = node.status();
     PlacementState state = node.topology().state();
     List<Placement> placements = new ArrayList<>(List.of(state.current()));
@@ -89,22 +89,23 @@ final class QuorumOperations<K, V> extends KeyValueActions<K, V>
       }
     }
     partners.remove(self);
-    Detail detail =
-        new Detail.Quorum(
+    ComponentDetail detail =
+        new ComponentDetail.Quorum(
             nodes == Nodes.FIXED,
-            Status.names(partners),
+            ComponentStatus.names(partners),
             state.isMoving(),
             node.repair().isReceiving(),
             node.repair().lacksSources(),
             status.keys(),
             status.hints());
-    return Status.of(state.nodes(), detail)
+    return ComponentStatus.of(state.nodes(), detail)
         .withSpare(spare)
         .with(
-            Aspect.SERVING,
-            Condition.of(node.hasData(), node.hasData() ? "" : Readiness.problemOf(node)))
-        .with(Aspect.CAUGHT_UP, status.caughtUp())
-        .with(Aspect.WRITABLE, status.writable());
+            HealthAspect.SERVING,
+            HealthCondition.of(
+                node.hasData(), node.hasData() ? "" : QuorumReadinessMonitor.problemOf(node)))
+        .with(HealthAspect.CAUGHT_UP, status.caughtUp())
+        .with(HealthAspect.WRITABLE, status.writable());
   }
 
   @Override
@@ -117,7 +118,7 @@ final class QuorumOperations<K, V> extends KeyValueActions<K, V>
   }
 
   @Override
-  protected CompletableFuture<Scan> scan(boolean complete) {
+  protected CompletableFuture<KeyValueScan> scan(boolean complete) {
     return store.scanWhenOpen(complete);
   }
 

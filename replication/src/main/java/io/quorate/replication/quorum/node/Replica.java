@@ -27,7 +27,7 @@ final class Replica {
   private final TagClock clock;
   private final Standing standing;
   private final Consumer<Key> onDamaged;
-  private final Backlog backlog = new Backlog();
+  private final ReplicaBacklogLimiter backlog = new ReplicaBacklogLimiter();
 
   /**
    * A replica.
@@ -175,7 +175,7 @@ final class Replica {
 
   private void write(QuorumMessage.Write write, Answer answer) {
     Tag tag = write.cell().tag();
-    if (!standing.takes(write.key(), Hints.isHint(write.operation()))) {
+    if (!standing.takes(write.key(), HintSender.isHint(write.operation()))) {
       refuse(write, QuorumMessage.Reason.NOT_CAUGHT_UP, answer);
     } else if (table.isTooOld(write.key(), tag)) {
       refuse(write, QuorumMessage.Reason.TOO_OLD, answer);

@@ -1,6 +1,6 @@
 package io.quorate.replication.quorum.node;
 
-import static io.quorate.replication.calls.Values.required;
+import static io.quorate.replication.calls.KeyValueConverter.required;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
@@ -8,9 +8,9 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
-import io.quorate.core.argument.Bounds;
-import io.quorate.core.callback.Futures;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.argument.ArgumentBounds;
+import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.checksum.SplitMix;
@@ -20,20 +20,20 @@ import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.cluster.Reconfiguration;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.maintenance.StoreClaims;
-import io.quorate.core.status.Status;
+import io.quorate.core.status.ComponentStatus;
 import io.quorate.replication.Tag;
 import io.quorate.replication.Versioned;
-import io.quorate.replication.calls.Bulk;
-import io.quorate.replication.calls.BulkPace;
-import io.quorate.replication.calls.Calls;
-import io.quorate.replication.calls.Endings;
+import io.quorate.replication.calls.BulkOperationPacer;
+import io.quorate.replication.calls.BulkOperationRunner;
+import io.quorate.replication.calls.ClosingStoreTracker;
+import io.quorate.replication.calls.KeyValueConverter;
+import io.quorate.replication.calls.StoreCallRunner;
 import io.quorate.replication.calls.StoreName;
-import io.quorate.replication.calls.Values;
-import io.quorate.replication.cluster.Gate;
-import io.quorate.replication.cluster.NodeLists;
-import io.quorate.replication.cluster.Opener;
+import io.quorate.replication.cluster.BackgroundStoreOpener;
 import io.quorate.replication.cluster.SharedOptions;
 import io.quorate.replication.cluster.StoreComponent;
+import io.quorate.replication.cluster.StoreNodeListCodec;
+import io.quorate.replication.cluster.StoreOpeningGate;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.quorum.Consistency;
@@ -51,8 +51,8 @@ import io.quorate.replication.quorum.WriteOptions;
 import io.quorate.replication.quorum.core.CoordinatorCore;
 import io.quorate.replication.quorum.core.Operation;
 import io.quorate.replication.quorum.core.QuorumSizes;
-import io.quorate.replication.scan.Restore;
-import io.quorate.replication.scan.Scan;
+import io.quorate.replication.scan.KeyValueRestore;
+import io.quorate.replication.scan.KeyValueScan;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.time.Duration;
@@ -83,8 +83,8 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   private final QuorumOptions options;
   private final Codec<K> keyCodec;
   private final Codec<V> valueCodec;
-  private final Opener opener;
-  private final Gate gate;
+  private final BackgroundStoreOpener opener;
+  private final StoreOpeningGate gate;
 
   /** The zones of the last list of the cluster. */
   private volatile Map<NodeId, String> listedZones = new TreeMap<>();
@@ -93,16 +93,17 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   private volatile QuorumNode node;
 
   /** Without the limit of the transport until the gate opens. */
-  private volatile Values<K, V> values;
+  private volatile KeyValueConverter<K, V> values;
 
   private TypedQuorumStore(
       Environment environment, Codec<K> keys, Codec<V> values, QuorumOptions options) {
     this.environment = environment;
     this.options = options;
-    this.values = new Values<>(keys, values, options.limits().maxValueBytes(), Integer.MAX_VALUE);
+    this.values =
+        new KeyValueConverter<>(keys, values, options.limits().maxValueBytes(), Integer.MAX_VALUE);
     this.keyCodec = keys;
     this.valueCodec = values;
-    this.opener = new Opener(environment, "quorum");
+    this.opener = new BackgroundStoreOpener(environment, "quorum");
     this.gate = opener.gate();
   }
 
@@ -120,9 +121,9 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     required("keys", keys);
     required("values", values);
     StoreClaims.Claim claim = claim(environment, options);
-    return Endings.untilClosed(
+    return ClosingStoreTracker.untilClosed(
             environment,
-            () -> claim.whenFree(() -> new Opening(environment, options).fixed(placement)))
+            () -> claim.whenFree(() -> new QuorumNodeOpener(environment, options).fixed(placement)))
         .thenApply(
             node ->
                 new TypedQuorumStore<>(environment, keys, values, options)
@@ -141,9 +142,11 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     required("values", values);
     required("options", options);
     StoreClaims.Claim claim = claim(environment, options);
-    return Endings.untilClosed(
+    return ClosingStoreTracker.untilClosed(
             environment,
-            () -> claim.whenFree(() -> new Opening(environment, options).following(register)))
+            () ->
+                claim.whenFree(
+                    () -> new QuorumNodeOpener(environment, options).following(register)))
         .thenApply(
             node ->
                 new TypedQuorumStore<>(environment, keys, values, options)
@@ -162,8 +165,8 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
         .with("onDisk", options.local().onDisk() ? 1 : 0)
         .with("readReplicas", options.readReplicas())
         .with("writeReplicas", options.writeReplicas())
-        .with("maxDriftNanos", Calls.nanosOf(options.maxDrift()))
-        .with("repairIntervalNanos", Calls.nanosOf(options.repairInterval()))
+        .with("maxDriftNanos", StoreCallRunner.nanosOf(options.maxDrift()))
+        .with("repairIntervalNanos", StoreCallRunner.nanosOf(options.repairInterval()))
         .with("moveBytesPerSecond", options.moves().bytesPerSecond());
   }
 
@@ -177,7 +180,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     Environment environment = required("cluster", cluster).environment();
     TypedQuorumStore<K, V> store = new TypedQuorumStore<>(environment, keys, values, options);
     StoreName name = new StoreName(options.name());
-    Forming forming = new Forming(cluster, store.opener, name, register);
+    PlacementBootstrap forming = new PlacementBootstrap(cluster, store.opener, name, register);
     String directory = options.local().directory();
     String shared = SharedOptions.valueName("quorum", options.name());
     Spec spec =
@@ -193,9 +196,10 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     store.opener.own(
         claim.during(() -> cluster.adopt("quorum", store.nameForOperators(), component)));
     store.begin(
-        Endings.untilClosed(
+        ClosingStoreTracker.untilClosed(
             environment,
-            () -> claim.whenFree(() -> new Opening(environment, options).forming(forming))));
+            () ->
+                claim.whenFree(() -> new QuorumNodeOpener(environment, options).forming(forming))));
     if (!claim.isForMaintenance()) {
       store.shared(register.isPresent()).publish(cluster, shared, store.opener.scope());
     }
@@ -231,7 +235,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   }
 
   private void rememberZones(List<ListedNode> nodes) {
-    listedZones = NodeLists.zonesOf(nodes);
+    listedZones = StoreNodeListCodec.zonesOf(nodes);
     QuorumNode now = node;
     if (now != null) {
       now.loop().execute(() -> now.zones().remember(listedZones));
@@ -254,7 +258,8 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
           () ->
               node.calls()
                   .begin(
-                      Calls.NO_LIMIT, has -> Readiness.awaitData(node, environment.clock(), has)));
+                      StoreCallRunner.NO_LIMIT,
+                      has -> QuorumReadinessMonitor.awaitData(node, environment.clock(), has)));
     }
 
     @Override
@@ -276,7 +281,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   }
 
   /** Describes this node's part by {@code description}, which runs on the loop. */
-  CompletableFuture<Report> report(Function<QuorumNode, Status> description) {
+  CompletableFuture<Report> report(Function<QuorumNode, ComponentStatus> description) {
     return opener.report(
         () -> onLoop(() -> CompletableFuture.completedFuture(description.apply(node))));
   }
@@ -303,7 +308,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
       Key key, ReadOptions options, boolean inBulk, IntConsumer size) {
     return gate.pass(
         options.timeout(),
-        left -> get(key, options.consistency(), Calls.nanosOf(left), inBulk, size));
+        left -> get(key, options.consistency(), StoreCallRunner.nanosOf(left), inBulk, size));
   }
 
   @Override
@@ -317,11 +322,11 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     required("options", options);
     Map<K, Versioned<V>> found = Collections.synchronizedMap(new LinkedHashMap<>());
     required("keys", keys).forEach(key -> found.put(key, Versioned.absent()));
-    BulkPace pace = pace(options.timeout());
-    return Reply.ofSteps(
+    BulkOperationPacer pace = pace(options.timeout());
+    return ReplyFuture.ofSteps(
         environment,
         () ->
-            Bulk.each(
+            BulkOperationRunner.each(
                     shuffled(new ArrayList<>(found.keySet())),
                     pace,
                     (K key) ->
@@ -352,11 +357,11 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     List<Map.Entry<K, V>> copy = new ArrayList<>();
     required("entries", entries)
         .forEach((key, value) -> copy.add(new SimpleImmutableEntry<>(key, value)));
-    BulkPace pace = pace(options.timeout());
-    return Reply.ofSteps(
+    BulkOperationPacer pace = pace(options.timeout());
+    return ReplyFuture.ofSteps(
         environment,
         () ->
-            Bulk.write(
+            BulkOperationRunner.write(
                 copy.iterator(),
                 pace,
                 (Map.Entry<K, V> entry) -> {
@@ -366,18 +371,18 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
                 }));
   }
 
-  private BulkPace pace(Duration timeout) {
-    return new BulkPace(
+  private BulkOperationPacer pace(Duration timeout) {
+    return new BulkOperationPacer(
         environment,
         options.limits().maxOperations(),
-        Calls.nanosOf(timeout),
+        StoreCallRunner.nanosOf(timeout),
         () -> node == null ? 0 : node.bulkDelayNanos());
   }
 
   private CompletableFuture<Versioned<V>> get(
       Key its, Consistency level, long timeoutNanos, boolean inBulk, IntConsumer size) {
     long startNanos = environment.clock().monotonicNanos();
-    Reply<Versioned<V>> reply = new Reply<>(environment);
+    ReplyFuture<Versioned<V>> reply = new ReplyFuture<>(environment);
     node.submit(Operation.Kind.GET, its, level, null, 0, timeoutNanos, inBulk)
         .whenComplete(
             (outcome, failure) -> {
@@ -399,15 +404,15 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   private CompletableFuture<Versioned<V>> read(
       Key key, CoordinatorCore.Outcome outcome, Duration left) {
     CompletableFuture<Versioned<V>> result = new CompletableFuture<>();
-    Futures.orFail(
+    FutureCombinators.orFail(
         result,
         () -> {
-          Cell cell = Outcomes.cellOf(outcome);
+          Cell cell = QuorumOutcomeConverter.cellOf(outcome);
           long nowMillis = node.clock().wallMillis();
           if (cell.isAbsentAt(nowMillis) || values.isReadAtOnce()) {
             result.complete(values.versioned(key, cell, nowMillis));
           } else {
-            Futures.pipe(
+            FutureCombinators.pipe(
                 node.calls().aside(left, "the codec", () -> values.versioned(key, cell, nowMillis)),
                 result);
           }
@@ -424,7 +429,9 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     Consistency level = options.consistency();
     return gate.pass(
         options.timeout(),
-        left -> Reply.of(environment, put(its, bytes, level, options.timeToLive(), left, inBulk)));
+        left ->
+            ReplyFuture.of(
+                environment, put(its, bytes, level, options.timeToLive(), left, inBulk)));
   }
 
   private CompletableFuture<Tag> put(
@@ -439,10 +446,16 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     } catch (RefusedException e) {
       return CompletableFuture.failedFuture(e);
     }
-    long ttlMillis = timeToLive.map(Calls::millisOf).orElse(0L);
+    long ttlMillis = timeToLive.map(StoreCallRunner::millisOf).orElse(0L);
     return node.submit(
-            Operation.Kind.PUT, key, level, value, ttlMillis, Calls.nanosOf(timeout), inBulk)
-        .thenApply(outcome -> Outcomes.cellOf(outcome).tag());
+            Operation.Kind.PUT,
+            key,
+            level,
+            value,
+            ttlMillis,
+            StoreCallRunner.nanosOf(timeout),
+            inBulk)
+        .thenApply(outcome -> QuorumOutcomeConverter.cellOf(outcome).tag());
   }
 
   @Override
@@ -452,10 +465,17 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     return gate.pass(
         options.timeout(),
         left ->
-            Reply.of(
+            ReplyFuture.of(
                 environment,
-                node.submit(Operation.Kind.DELETE, its, level, null, 0, Calls.nanosOf(left), false)
-                    .thenApply(Outcomes::deletedTag)));
+                node.submit(
+                        Operation.Kind.DELETE,
+                        its,
+                        level,
+                        null,
+                        0,
+                        StoreCallRunner.nanosOf(left),
+                        false)
+                    .thenApply(QuorumOutcomeConverter::deletedTag)));
   }
 
   @Override
@@ -468,11 +488,11 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     return environment.callbackExecutor();
   }
 
-  CompletableFuture<Scan> scanWhenOpen(boolean complete) {
+  CompletableFuture<KeyValueScan> scanWhenOpen(boolean complete) {
     return gate.pass(TIMEOUT, left -> CompletableFuture.completedFuture(scan(complete)));
   }
 
-  private Scan scan(boolean complete) {
+  private KeyValueScan scan(boolean complete) {
     return scan(
         complete,
         unread -> {
@@ -488,8 +508,8 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     return put(key, value, level, timeToLive, TIMEOUT, true);
   }
 
-  private Scan scan(boolean complete, Consumer<NodeId> unread) {
-    return new Scan(node.calls(), node.clock(), node.pages(complete, unread));
+  private KeyValueScan scan(boolean complete, Consumer<NodeId> unread) {
+    return new KeyValueScan(node.calls(), node.clock(), node.pages(complete, unread));
   }
 
   @Override
@@ -527,9 +547,10 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   @Override
   public CompletableFuture<Long> restore(InputStream in) {
     required("in", in);
-    Restore.Target target =
+    KeyValueRestore.Target target =
         (key, value, timeToLive) -> restore(key, value, timeToLive, Consistency.QUORUM);
-    return gate.pass(TIMEOUT, left -> new Restore(node.calls(), node.clock(), target).from(in));
+    return gate.pass(
+        TIMEOUT, left -> new KeyValueRestore(node.calls(), node.clock(), target).from(in));
   }
 
   @Override
@@ -537,7 +558,9 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     return gate.pass(
         () ->
             node.calls()
-                .begin(Calls.NO_LIMIT, ready -> Readiness.await(node, environment.clock(), ready)));
+                .begin(
+                    StoreCallRunner.NO_LIMIT,
+                    ready -> QuorumReadinessMonitor.await(node, environment.clock(), ready)));
   }
 
   @Override
@@ -585,7 +608,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   @Override
   public CompletableFuture<PlacementState> change(
       long epoch, PlacementChange change, Consumer<MoveProgress> listener) {
-    Bounds.requireAtLeast("epoch", epoch, 1);
+    ArgumentBounds.requireAtLeast("epoch", epoch, 1);
     required("change", change);
     required("listener", listener);
     requireRegister();
@@ -616,7 +639,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     }
   }
 
-  private Changes changes() {
+  private PlacementChangeHandler changes() {
     return node.placing().changes();
   }
 
@@ -626,17 +649,17 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
 
   /** Runs work that ends by itself, or with the store. */
   private <T> CompletableFuture<T> onLoop(Work<T> work) {
-    Calls.Work<T> call =
+    StoreCallRunner.Work<T> call =
         result -> {
           node.calls().takesEffect(result);
-          Futures.pipe(work.run(), result);
+          FutureCombinators.pipe(work.run(), result);
         };
-    return gate.pass(TIMEOUT, left -> node.calls().begin(Calls.NO_LIMIT, call));
+    return gate.pass(TIMEOUT, left -> node.calls().begin(StoreCallRunner.NO_LIMIT, call));
   }
 
   @Override
   public CompletableFuture<Void> shutdown() {
-    return Reply.of(environment, opener.shutdown());
+    return ReplyFuture.of(environment, opener.shutdown());
   }
 
   @Override

@@ -20,13 +20,13 @@ public record DenseCodec() implements GradientCodec {
   @Override
   public void encode(float[] gradient, ByteWriter out) {
     int at = out.reserve(Float.BYTES * gradient.length);
-    Vectors.write(gradient, 0, gradient.length, out.array(), at);
+    FloatVectorKernels.write(gradient, 0, gradient.length, out.array(), at);
     Arrays.fill(gradient, 0);
   }
 
   @Override
   public void decodeAdd(ByteReader in, float[] sum) {
-    Vectors.add(sum, 0, sum.length, in.array(), skip(in, sum.length));
+    FloatVectorKernels.add(sum, 0, sum.length, in.array(), skip(in, sum.length));
   }
 
   /** Skips a whole gradient, and returns its position in the array of {@code in}. */

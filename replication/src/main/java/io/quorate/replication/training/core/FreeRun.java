@@ -20,7 +20,7 @@ import java.util.Optional;
  * @see <a href="https://papers.nips.cc/paper/4894">Ho et al. 2013, More effective distributed ML
  *     via a stale synchronous parallel parameter server</a>
  */
-final class FreeRun extends Progress {
+final class FreeRun extends TrainingStepScheduler {
   /** One computation under way, from {@code base}. */
   private record Attempt(NodeId worker, Work work, TrainingState base, long beganNanos)
       implements Stragglers.UnderWay {}

@@ -5,7 +5,7 @@ import io.quorate.core.catalog.Phase;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.replication.checkpoint.CheckpointId;
-import io.quorate.replication.cluster.NodeLists;
+import io.quorate.replication.cluster.StoreNodeListCodec;
 import java.util.Optional;
 
 /**
@@ -39,17 +39,18 @@ public final class JobStateCodec {
         .varint(state.plan().run())
         .int64(state.plan().steps())
         .text(state.plan().settings());
-    NodeLists.write(out, state.nodes().participants());
-    NodeLists.write(out, state.nodes().retired());
-    NodeLists.write(out, state.nodes().retrying());
-    NodeLists.write(out.int64(state.master().term()), state.master().node().stream().toList());
+    StoreNodeListCodec.write(out, state.nodes().participants());
+    StoreNodeListCodec.write(out, state.nodes().retired());
+    StoreNodeListCodec.write(out, state.nodes().retrying());
+    StoreNodeListCodec.write(
+        out.int64(state.master().term()), state.master().node().stream().toList());
     out.text(state.master().store()).bool(state.master().tables());
     out.bool(state.checkpoint().isPresent());
     state
         .checkpoint()
         .ifPresent(
             saved ->
-                NodeLists.write(
+                StoreNodeListCodec.write(
                     out.text(saved.id().toString()).varint(saved.step()), saved.holders()));
     out.text(state.note());
   }
@@ -72,9 +73,10 @@ public final class JobStateCodec {
         in.varint(),
         phase,
         new JobState.Plan(in.varint(), in.int64(), in.text()),
-        new JobState.Nodes(NodeLists.read(in), NodeLists.read(in), NodeLists.read(in)),
+        new JobState.Nodes(
+            StoreNodeListCodec.read(in), StoreNodeListCodec.read(in), StoreNodeListCodec.read(in)),
         new JobState.Master(
-            in.int64(), NodeLists.read(in).stream().findFirst(), in.text(), in.bool()),
+            in.int64(), StoreNodeListCodec.read(in).stream().findFirst(), in.text(), in.bool()),
         in.bool() ? Optional.of(readSaved(in)) : Optional.empty(),
         in.text(),
         latest && in.bool()
@@ -84,7 +86,8 @@ public final class JobStateCodec {
 
   private static JobState.Saved readSaved(ByteReader in) {
     try {
-      return new JobState.Saved(CheckpointId.parse(in.text()), in.varint(), NodeLists.read(in));
+      return new JobState.Saved(
+          CheckpointId.parse(in.text()), in.varint(), StoreNodeListCodec.read(in));
     } catch (IllegalArgumentException e) {
       throw in.malformed(e.getMessage());
     }

@@ -16,7 +16,7 @@ import java.util.TreeSet;
 /**
  * The master of one job in one term, as a pure state machine. Its owner calls {@link #step} from
  * one event loop, with a {@link Tick} every few milliseconds. This class tracks the workers and
- * handles their requests; {@link Progress} schedules the steps.
+ * handles their requests; {@link TrainingStepScheduler} schedules the steps.
  *
  * <p>Invariants:
  *
@@ -55,7 +55,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
   private final TreeMap<NodeId, Long> heardNanos = new TreeMap<>();
   private final TreeMap<Place, Parked> parked = new TreeMap<>();
 
-  private final Admission admission;
+  private final WorkerAdmissionCheck admission;
 
   /** The number of lanes of each worker that have asked for work. */
   private final TreeMap<NodeId, Integer> lanes = new TreeMap<>();
@@ -68,8 +68,8 @@ public final class MasterCore implements MasterInputs, MasterEffects {
 
   private final ResultBuffers buffers;
   private final List<Effect> effects = new ArrayList<>();
-  private final Progress progress;
-  private final Silence silence;
+  private final TrainingStepScheduler progress;
+  private final WorkerFailureDetector silence;
 
   /** Workers that have heard that the job is over. */
   private final Set<NodeId> told = new TreeSet<>();
@@ -117,14 +117,14 @@ public final class MasterCore implements MasterInputs, MasterEffects {
     this.term = settings.term();
     this.options = settings.options();
     this.keepsWorkers = settings.saves() != MasterSettings.Saves.NEVER;
-    this.silence = new Silence(options.limits().workerTimeout(), nowNanos);
+    this.silence = new WorkerFailureDetector(options.limits().workerTimeout(), nowNanos);
     this.aloneNanos = nowNanos;
     this.saidAloneNanos = nowNanos;
     this.progress =
         options.sync().isLockStep()
-            ? new LockStep(settings, state, effects, nowNanos)
+            ? new LockStepScheduler(settings, state, effects, nowNanos)
             : new FreeRun(settings, state, effects, nowNanos);
-    this.admission = new Admission(options, progress.parameters());
+    this.admission = new WorkerAdmissionCheck(options, progress.parameters());
     this.buffers = new ResultBuffers(9L * progress.parameters() + 1_024);
   }
 
@@ -139,13 +139,13 @@ public final class MasterCore implements MasterInputs, MasterEffects {
       admission.requireRun(numbered.run());
     } else if (input instanceof UsedUp used) {
       buffers.usedUp(used.results());
-      if (progress instanceof LockStep steps) {
+      if (progress instanceof LockStepScheduler steps) {
         steps.usedUp(used.results().size());
         handOut(lastNanos);
       }
     } else if (input instanceof Transferred piece) {
       silence.piece(piece.nowNanos());
-      if (progress instanceof LockStep steps) {
+      if (progress instanceof LockStepScheduler steps) {
         steps.transferred(piece);
       }
     } else if (input instanceof Checkpoint checkpoint) {
@@ -158,9 +158,10 @@ public final class MasterCore implements MasterInputs, MasterEffects {
         progress.disconnect(gone.worker(), gone.nowNanos());
         handOut(gone.nowNanos());
       }
-    } else if (input instanceof Gathered gathered && progress instanceof LockStep steps) {
+    } else if (input instanceof Gathered gathered && progress instanceof LockStepScheduler steps) {
       steps.gathered(gathered);
-    } else if (input instanceof GatherFailed failed && progress instanceof LockStep steps) {
+    } else if (input instanceof GatherFailed failed
+        && progress instanceof LockStepScheduler steps) {
       steps.gatherFailed(failed);
       handOut(failed.nowNanos());
     } else if (input instanceof Reduced reduced) {
@@ -257,11 +258,12 @@ public final class MasterCore implements MasterInputs, MasterEffects {
     } else if (message instanceof PeerMessage.AskRoster ask) {
       Optional<TrainingMessage> roster = progress.peers.find(ask.roster()).map(found -> found);
       return roster.orElseGet(TrainingMessage.Stale::new);
-    } else if (message instanceof PeerMessage.Leaving && progress instanceof LockStep steps) {
+    } else if (message instanceof PeerMessage.Leaving
+        && progress instanceof LockStepScheduler steps) {
       leaving.add(worker);
       return new PeerMessage.Handover(term, steps.leave(worker, asked.nowNanos()));
     } else if (message instanceof PeerMessage.Held held
-        && progress instanceof LockStep steps
+        && progress instanceof LockStepScheduler steps
         && progress.peers.contains(worker)
         && PartBuffer.isLoss(held.lossSum(), held.weight())) {
       Loss loss = new Loss(held.lossSum(), held.weight());
@@ -353,7 +355,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
   }
 
   private Optional<TrainingMessage.Task> assign(Place place, long nowNanos) {
-    FailingWorkers failing = progress.failing;
+    WorkerSuspensionPolicy failing = progress.failing;
     int workers = heardNanos.size();
     if (!failing.admits(place.worker(), workers) || leaving.contains(place.worker())) {
       return Optional.empty();
@@ -375,7 +377,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
       return task;
     }
     progress.sent(Float.BYTES * progress.parameters());
-    return new PeerMessage.Supplied(task, Slice.of(parameters.get()));
+    return new PeerMessage.Supplied(task, ByteArraySlice.of(parameters.get()));
   }
 
   private void fetch(Asked asked, TrainingMessage.Fetch fetch) {
@@ -405,7 +407,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
     if (piece) {
       silence.piece(asked.nowNanos());
     }
-    if (part.from() == 0 && progress instanceof LockStep steps) {
+    if (part.from() == 0 && progress instanceof LockStepScheduler steps) {
       steps.beginDelivery(asked.from(), work, asked.nowNanos());
     }
     boolean expected =
@@ -436,7 +438,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
           "result came in pieces that do not fit or has a bad checksum",
           asked.nowNanos());
     } else if (outcome == PartBuffer.Outcome.WHOLE && work.isHandover()) {
-      if (progress instanceof LockStep steps) {
+      if (progress instanceof LockStepScheduler steps) {
         steps.handOver(asked.from(), work, buffers.take(place).gradient());
       }
     } else if (outcome == PartBuffer.Outcome.WHOLE) {

@@ -39,7 +39,7 @@ final class PartBuffer {
   }
 
   Outcome add(TrainingMessage.Part part) {
-    Slice content = part.content();
+    ByteArraySlice content = part.content();
     if (part.total() != total || content.length() > total - part.from()) {
       return Outcome.BROKEN;
     }
@@ -73,7 +73,7 @@ final class PartBuffer {
   }
 
   private int gradientBytes() {
-    return new Slice(bytes, 0, Integer.BYTES).reader().int32();
+    return new ByteArraySlice(bytes, 0, Integer.BYTES).reader().int32();
   }
 
   /** The whole result: four bytes of the gradient's length, the gradient, perhaps a residual. */
@@ -84,7 +84,7 @@ final class PartBuffer {
         worker,
         new Loss(last.lossSum(), last.weight()),
         crc(),
-        new Slice(bytes, Integer.BYTES, gradientBytes()),
-        new Slice(bytes, residualAt, total - residualAt));
+        new ByteArraySlice(bytes, Integer.BYTES, gradientBytes()),
+        new ByteArraySlice(bytes, residualAt, total - residualAt));
   }
 }

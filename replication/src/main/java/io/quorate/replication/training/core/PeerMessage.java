@@ -147,7 +147,7 @@ public sealed interface PeerMessage extends TrainingMessage {
   }
 
   /** Master to worker: a task without a roster, and the parameters of a small model. */
-  record Supplied(Task task, Slice parameters) implements PeerMessage {
+  record Supplied(Task task, ByteArraySlice parameters) implements PeerMessage {
     @Override
     public long term() {
       return task.work().term();

@@ -28,7 +28,7 @@ final class ReductionChoice {
   private final long modelBytes;
 
   /** The measurements of the step that has begun last. */
-  private TransferTimes times = new TransferTimes();
+  private StepTimeProfile times = new StepTimeProfile();
 
   /** The time in which the master moves one model, from the last step that has shown it. */
   private OptionalLong modelNanos = OptionalLong.empty();
@@ -54,14 +54,14 @@ final class ReductionChoice {
     this.modelBytes = (long) Float.BYTES * parameters;
   }
 
-  TransferTimes times() {
+  StepTimeProfile times() {
     return times;
   }
 
   /** Begins the measurements of a step, and returns whether its results should be held. */
   boolean begin(int workers, int lanes) {
     boolean pays = pays(workers, lanes);
-    times = new TransferTimes();
+    times = new StepTimeProfile();
     boolean paused = pauseSteps > 0;
     pauseSteps -= paused ? 1 : 0;
     return pays && !paused;

@@ -3,7 +3,7 @@ package io.quorate.replication.training.core;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
-import io.quorate.replication.cluster.NodeLists;
+import io.quorate.replication.cluster.StoreNodeListCodec;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -31,8 +31,8 @@ public final class RunRecordCodec {
 
   public static byte[] encode(RunRecord record) {
     ByteWriter out = new ByteWriter().int8(VERSION);
-    NodeLists.write(out, record.nodes());
-    NodeLists.write(out, record.requests().stream().map(RunRecord.Request::node).toList());
+    StoreNodeListCodec.write(out, record.nodes());
+    StoreNodeListCodec.write(out, record.requests().stream().map(RunRecord.Request::node).toList());
     record.requests().forEach(request -> out.varint(request.run()).varint(request.after()));
     out.bool(record.decision().isPresent());
     record.decision().ifPresent(decision -> write(out, decision));
@@ -42,7 +42,7 @@ public final class RunRecordCodec {
   private static void write(ByteWriter out, RunRecord.Decision decision) {
     JobState.Plan plan = decision.plan();
     out.varint(decision.attempt()).varint(plan.run()).int64(plan.steps()).text(plan.settings());
-    NodeLists.write(out, decision.starters());
+    StoreNodeListCodec.write(out, decision.starters());
     out.bool(decision.inputs().isPresent());
     if (decision.inputs().isPresent()) {
       RunInputs inputs = decision.inputs().get();
@@ -65,9 +65,9 @@ public final class RunRecordCodec {
   public static RunRecord decode(byte[] bytes) {
     ByteReader in = new ByteReader(bytes);
     in.expectVersion(VERSION, "record of a training run");
-    List<NodeId> nodes = NodeLists.read(in);
+    List<NodeId> nodes = StoreNodeListCodec.read(in);
     List<RunRecord.Request> requests = new ArrayList<>();
-    for (NodeId node : NodeLists.read(in)) {
+    for (NodeId node : StoreNodeListCodec.read(in)) {
       requests.add(new RunRecord.Request(node, in.varint(), in.varint()));
     }
     RunRecord record =
@@ -81,7 +81,7 @@ public final class RunRecordCodec {
     return new RunRecord.Decision(
         in.varint(),
         new JobState.Plan(in.varint(), in.int64(), in.text()),
-        NodeLists.read(in),
+        StoreNodeListCodec.read(in),
         in.bool() ? Optional.of(readInputs(in)) : Optional.empty());
   }
 

@@ -13,7 +13,7 @@ import io.quorate.replication.training.SyncPolicy;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.codec.DenseCodec;
-import io.quorate.replication.training.codec.Vectors;
+import io.quorate.replication.training.codec.FloatVectorKernels;
 import io.quorate.replication.training.core.TrainingMessage.Work;
 import java.util.Arrays;
 import java.util.List;
@@ -34,15 +34,15 @@ public final class ShardComputer<B> {
    * @param crc of these bytes
    * @param residual the codec's residual; empty for a stateless codec
    */
-  public record Computed(Loss loss, Slice bytes, int crc, float[] residual) {
+  public record Computed(Loss loss, ByteArraySlice bytes, int crc, float[] residual) {
     private Computed(Loss loss, ByteWriter out, int crc, float[] residual) {
-      this(loss, new Slice(out.array(), 0, out.size()), crc, residual);
+      this(loss, new ByteArraySlice(out.array(), 0, out.size()), crc, residual);
     }
 
     /** This result in an array that the next computation does not overwrite. */
     public Computed copy() {
       return new Computed(
-          loss, Slice.of(Arrays.copyOf(bytes.array(), bytes.length())), crc, residual);
+          loss, ByteArraySlice.of(Arrays.copyOf(bytes.array(), bytes.length())), crc, residual);
     }
   }
 
@@ -105,7 +105,7 @@ public final class ShardComputer<B> {
       cleared = !local;
       return new Computed(loss, out, crc, NONE);
     }
-    requireFinite(Vectors.isFinite(gradient));
+    requireFinite(FloatVectorKernels.isFinite(gradient));
     boolean stateful = options.codec().isStateful();
     if (stateful) {
       // The remainder of the gradient is kept, so it needs an array that is not overwritten.
@@ -147,13 +147,13 @@ public final class ShardComputer<B> {
     CRC32C crc = new CRC32C();
     crc.update(out.array(), 0, first);
     requireFinite(
-        Blocks.IN_ORDER.all(
+        VectorBlockRunner.IN_ORDER.all(
             vector.length,
             (from, to) -> {
               int at = first + Float.BYTES * from;
-              Vectors.write(vector, from, to, out.array(), at);
+              FloatVectorKernels.write(vector, from, to, out.array(), at);
               crc.update(out.array(), at, Float.BYTES * (to - from));
-              return Vectors.checkAndClear(vector, vector, from, to);
+              return FloatVectorKernels.checkAndClear(vector, vector, from, to);
             }));
     return (int) crc.getValue();
   }

@@ -10,10 +10,15 @@ import io.quorate.replication.training.Loss;
  * @param residual the codec's encoded residual; empty if the worker did not submit it
  */
 public record ShardResult(
-    int shard, NodeId worker, Loss loss, int crc, Slice gradient, Slice residual) {
+    int shard,
+    NodeId worker,
+    Loss loss,
+    int crc,
+    ByteArraySlice gradient,
+    ByteArraySlice residual) {
   /** A result whose gradient is not here. */
   static ShardResult header(int shard, NodeId worker, Loss loss, int crc) {
-    Slice none = Slice.of(new byte[0]);
+    ByteArraySlice none = ByteArraySlice.of(new byte[0]);
     return new ShardResult(shard, worker, loss, crc, none, none);
   }
 

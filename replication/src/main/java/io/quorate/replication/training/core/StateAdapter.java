@@ -1,6 +1,6 @@
 package io.quorate.replication.training.core;
 
-import io.quorate.replication.training.optimizer.Grouped;
+import io.quorate.replication.training.optimizer.ParameterGroupOptimizer;
 import java.util.Arrays;
 import java.util.List;
 
@@ -22,7 +22,7 @@ public final class StateAdapter {
       List<float[]> slots,
       List<float[]> residuals,
       long[] clocks,
-      Tuning tuning) {}
+      OptimizerTuning tuning) {}
 
   private StateAdapter() {}
 
@@ -39,7 +39,8 @@ public final class StateAdapter {
    */
   public static TrainingState adapt(Saved saved, String optimizer, TrainingState like) {
     boolean keeps =
-        Grouped.kind(saved.optimizer()).equals(Grouped.kind(optimizer))
+        ParameterGroupOptimizer.kind(saved.optimizer())
+                .equals(ParameterGroupOptimizer.kind(optimizer))
             && saved.slots().size() == like.slots().length;
     float[][] slots = keeps ? saved.slots().toArray(float[][]::new) : like.slots();
     long[] clocks = like.clocks().clone();
@@ -50,7 +51,8 @@ public final class StateAdapter {
     }
     long step = clocks.length == 0 ? saved.step() : Arrays.stream(clocks).sum();
     double factor = saved.optimizer().equals(optimizer) ? saved.tuning().rateFactor() : 1;
-    Tuning tuning = new Tuning(factor, keeps ? saved.tuning().optimizerStart() : step);
+    OptimizerTuning tuning =
+        new OptimizerTuning(factor, keeps ? saved.tuning().optimizerStart() : step);
     float[][] residuals = residuals(saved.residuals(), like);
     return new TrainingState(step, saved.parameters(), slots, residuals, clocks, tuning).filled();
   }

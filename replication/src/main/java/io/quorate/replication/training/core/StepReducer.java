@@ -6,10 +6,10 @@ import io.quorate.replication.training.GradientCodec;
 import io.quorate.replication.training.Optimizer;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.codec.DenseCodec;
-import io.quorate.replication.training.codec.Vectors;
-import io.quorate.replication.training.optimizer.Elementwise;
-import io.quorate.replication.training.optimizer.Elementwise.Update;
-import io.quorate.replication.training.optimizer.Scheduled;
+import io.quorate.replication.training.codec.FloatVectorKernels;
+import io.quorate.replication.training.optimizer.ElementwiseOptimizer;
+import io.quorate.replication.training.optimizer.ElementwiseOptimizer.Update;
+import io.quorate.replication.training.optimizer.ScheduledRateOptimizer;
 import java.util.Arrays;
 import java.util.List;
 import java.util.TreeMap;
@@ -39,7 +39,7 @@ public final class StepReducer {
 
   private final GradientCodec codec;
   private final Optimizer optimizer;
-  private final Blocks blocks;
+  private final VectorBlockRunner blocks;
   private final TreeMap<Integer, float[]> residuals = new TreeMap<>();
   private float[] sum = new float[0];
   private long number = -1;
@@ -48,7 +48,7 @@ public final class StepReducer {
   /** True if the optimizer's pass has left only zeros in {@link #sum}. */
   private boolean cleared;
 
-  public StepReducer(GradientCodec codec, Optimizer optimizer, Blocks blocks) {
+  public StepReducer(GradientCodec codec, Optimizer optimizer, VectorBlockRunner blocks) {
     this.blocks = blocks;
     this.codec = codec;
     this.optimizer = optimizer;
@@ -88,16 +88,17 @@ public final class StepReducer {
   private boolean add(ByteReader gradient) {
     if (!(codec instanceof DenseCodec)) {
       codec.decodeAdd(gradient, sum);
-      return Vectors.isFinite(sum);
+      return FloatVectorKernels.isFinite(sum);
     }
     int at = DenseCodec.skip(gradient, sum.length);
     return blocks.all(
         sum.length,
-        (from, to) -> Vectors.add(sum, from, to, gradient.array(), at + Float.BYTES * from));
+        (from, to) ->
+            FloatVectorKernels.add(sum, from, to, gradient.array(), at + Float.BYTES * from));
   }
 
   /** Sets a segment of the sum called {@code number}, which a worker has added. */
-  public void put(long number, int parameters, int from, Slice floats) {
+  public void put(long number, int parameters, int from, ByteArraySlice floats) {
     if (number != this.number) {
       begin(number, parameters);
     }
@@ -117,7 +118,7 @@ public final class StepReducer {
       spoiled = true;
       throw new BadResultException(result, e.getMessage());
     }
-    if (!Vectors.isFinite(residual)) {
+    if (!FloatVectorKernels.isFinite(residual)) {
       spoiled = true;
       throw new BadResultException(result, "the residual has NaN or infinity");
     }
@@ -183,24 +184,24 @@ public final class StepReducer {
     return new TrainingState(step, parameters, slots, state.residuals(), clocks, state.tuning());
   }
 
-  private void apply(Tuning tuning, Update update) {
+  private void apply(OptimizerTuning tuning, Update update) {
     float[] parameters = update.parameters();
     if (update.weight() > 0) {
-      Optimizer present = Scheduled.at(tuning.applyTo(optimizer), update.step());
-      if (present instanceof Elementwise each) {
+      Optimizer present = ScheduledRateOptimizer.at(tuning.applyTo(optimizer), update.step());
+      if (present instanceof ElementwiseOptimizer each) {
         requireFinite(
             blocks.all(
                 sum.length,
                 (from, to) -> {
                   each.apply(update, from, to);
-                  return Vectors.checkAndClear(parameters, sum, from, to);
+                  return FloatVectorKernels.checkAndClear(parameters, sum, from, to);
                 }));
         cleared = true;
         return;
       }
       present.apply(parameters, sum, update.weight(), update.state(), update.step());
     }
-    requireFinite(Vectors.isFinite(parameters));
+    requireFinite(FloatVectorKernels.isFinite(parameters));
   }
 
   private void requireFinite(boolean finite) {

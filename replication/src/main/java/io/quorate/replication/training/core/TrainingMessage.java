@@ -72,7 +72,7 @@ public sealed interface TrainingMessage
   }
 
   /** A part of a result of {@code total} bytes with this checksum: those from {@code from} on. */
-  record Part(Work work, int from, int total, double lossSum, double weight, int crc, Slice content)
+  record Part(Work work, int from, int total, double lossSum, double weight, int crc, ByteArraySlice content)
       implements TrainingMessage {
     /** This message in an array made for it. */
     public byte[] encode(IntFunction<byte[]> array) {
@@ -130,11 +130,11 @@ public sealed interface TrainingMessage
   /** Nothing to do: ask again. */
   record Idle() implements TrainingMessage {}
 
-  record Floats(Slice content) implements TrainingMessage {
+  record Floats(ByteArraySlice content) implements TrainingMessage {
     private static final int MAX_HEAD_BYTES = 2 + 5;
 
     /** The message with {@code content}, in an array made for it. */
-    public static byte[] encode(Slice content, IntFunction<byte[]> array) {
+    public static byte[] encode(ByteArraySlice content, IntFunction<byte[]> array) {
       ByteWriter head = new ByteWriter(MAX_HEAD_BYTES);
       return join(head.int8(VERSION).int8(FLOATS).varint(content.length()), content, array);
     }
@@ -146,7 +146,7 @@ public sealed interface TrainingMessage
       head.int8(VERSION).int8(FLOATS).varint((long) Float.BYTES * count);
       byte[] message = array.apply(head.size() + Float.BYTES * count);
       System.arraycopy(head.array(), 0, message, 0, head.size());
-      new Slice(message, head.size(), Float.BYTES * count).fromFloats(vector, from, order);
+      new ByteArraySlice(message, head.size(), Float.BYTES * count).fromFloats(vector, from, order);
       return message;
     }
   }
@@ -254,20 +254,20 @@ out.int64(m.term()).varint(m.version()).varint(m.vector());
     return out.toByteArray();
   }
 
-  private static byte[] join(ByteWriter head, Slice content, IntFunction<byte[]> array) {
+  private static byte[] join(ByteWriter head, ByteArraySlice content, IntFunction<byte[]> array) {
     byte[] message = array.apply(head.size() + content.length());
     System.arraycopy(head.array(), 0, message, 0, head.size());
     System.arraycopy(content.array(), content.from(), message, head.size(), content.length());
     return message;
   }
 
-  private static ByteWriter write(Slice content, ByteWriter out) {
+  private static ByteWriter write(ByteArraySlice content, ByteWriter out) {
     return out.bytes(content.array(), content.from(), content.length());
   }
 
-  static Slice block(ByteReader in) {
+  static ByteArraySlice block(ByteReader in) {
     int length = in.count(1, "bytes");
-    return new Slice(in.array(), in.skip(length), length);
+    return new ByteArraySlice(in.array(), in.skip(length), length);
   }
 
   /**

@@ -27,13 +27,13 @@ public record TrainingState(
     float[][] slots,
     float[][] residuals,
     long[] clocks,
-    Tuning tuning) {
+    OptimizerTuning tuning) {
   private static final int CHUNK_FLOATS = 16_384;
 
   /** A state whose optimizer is unchanged. */
   public TrainingState(
       long step, float[] parameters, float[][] slots, float[][] residuals, long[] clocks) {
-    this(step, parameters, slots, residuals, clocks, Tuning.NONE);
+    this(step, parameters, slots, residuals, clocks, OptimizerTuning.NONE);
   }
 
   /** A state in lock step. */
@@ -79,7 +79,8 @@ public record TrainingState(
 
   /** This state with the optimizer's rates multiplied by {@code factor}. */
   TrainingState scaled(double factor) {
-    Tuning scaled = new Tuning(tuning.rateFactor() * factor, tuning.optimizerStart());
+    OptimizerTuning scaled =
+        new OptimizerTuning(tuning.rateFactor() * factor, tuning.optimizerStart());
     return new TrainingState(step, parameters, slots, residuals, clocks, scaled);
   }
 

@@ -1,6 +1,6 @@
 package io.quorate.replication.training.node;
 
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.Scope;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -23,7 +23,7 @@ record DataReader(Scope scope, Executor executor, int maxFailures) {
         scope.<T>blocking(executor, work),
         (value, failure) -> {
           if (failure == null || number >= maxFailures || scope.isClosed()) {
-            Futures.settle(result, value, failure);
+            FutureCombinators.settle(result, value, failure);
           } else {
             scope.finishAfter(
                 PAUSE_NANOS << Math.min(number - 1, MAX_DOUBLINGS),

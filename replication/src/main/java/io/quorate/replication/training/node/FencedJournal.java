@@ -3,11 +3,11 @@ package io.quorate.replication.training.node;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.catalog.Phase;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
-import io.quorate.replication.cluster.JobStores;
+import io.quorate.replication.cluster.JobStoreRegistry;
 import io.quorate.replication.training.core.JobState;
 import io.quorate.replication.training.core.RunInputs;
 import io.quorate.replication.training.core.RunProvenance;
@@ -36,7 +36,7 @@ final class FencedJournal implements JobJournal {
   private final CheckpointStore dense;
 
   /** Empty for the application's own implementation of a store. */
-  private final Optional<JobStores.Entry> entry;
+  private final Optional<JobStoreRegistry.Entry> entry;
 
   private final CompletableFuture<Void> hurried = new CompletableFuture<>();
 
@@ -44,19 +44,22 @@ final class FencedJournal implements JobJournal {
     this.self = environment.self();
     this.ledger = ledger;
     this.tenure = tenure;
-    this.tables = store instanceof ScheduledCheckpoints;
-    this.dense = store instanceof ScheduledCheckpoints joint ? joint.dense() : store;
-    this.entry = JobStores.of(environment).entryOf(dense);
+    this.tables = store instanceof ScheduledCheckpointStore;
+    this.dense = store instanceof ScheduledCheckpointStore joint ? joint.dense() : store;
+    this.entry = JobStoreRegistry.of(environment).entryOf(dense);
   }
 
   @Override
   public CompletableFuture<Optional<CheckpointInfo>> resume(CheckpointStore store, JobRun run) {
     JobState.Master master =
         new JobState.Master(
-            tenure.term, Optional.of(self), entry.map(JobStores.Entry::name).orElse(""), tables);
+            tenure.term,
+            Optional.of(self),
+            entry.map(JobStoreRegistry.Entry::name).orElse(""),
+            tables);
     return write(state -> state.claim(master, tenure.plan))
         .thenCompose(claimed -> ledger.narrowStore())
-        .thenCompose(narrowed -> StateShards.newestOf(dense, tenure.job))
+        .thenCompose(narrowed -> StateShardCodec.newestOf(dense, tenure.job))
         .thenCompose(
             found -> atLeastRecorded(found.filter(info -> run.continuesFrom(info, tables))))
         // Only now may the tables return to the rows of the checkpoint.
@@ -112,7 +115,7 @@ final class FencedJournal implements JobJournal {
                   "newest checkpoint lost, steps are repeated job={} step={} reason={}",
                   tenure.job,
                   recorded.step(),
-                  Failures.reason(failure));
+                  FailureInspector.reason(failure));
             });
   }
 

@@ -8,15 +8,15 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.catalog.Phase;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
-import io.quorate.replication.cluster.Background;
-import io.quorate.replication.cluster.NodeLists;
+import io.quorate.replication.cluster.BackgroundFailureLogger;
+import io.quorate.replication.cluster.StoreNodeListCodec;
 import io.quorate.replication.training.BatchSource;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.TrainingMaster;
@@ -35,9 +35,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One node's part in a job on a cluster. It joins the job's record, runs {@link JobRoles} while its
- * attempt is active, and ends with the recorded outcome. Thread-safe; the state belongs to the
- * job's loop.
+ * One node's part in a job on a cluster. It joins the job's record, runs {@link JobRoleRunner}
+ * while its attempt is active, and ends with the recorded outcome. Thread-safe; the state belongs
+ * to the job's loop.
  */
 public final class JobDriver implements Lifecycle {
   private static final Logger log =
@@ -51,8 +51,8 @@ public final class JobDriver implements Lifecycle {
   private final Scope scope;
   private final JobLedger ledger;
   private final DataReader reader;
-  private final RunEntry entry;
-  private final RunResults results;
+  private final RunArgumentReconciler entry;
+  private final RunResultReader results;
   private final List<Registration> registrations = new CopyOnWriteArrayList<>();
   private final CompletableFuture<Void> ready = new CompletableFuture<>();
 
@@ -67,7 +67,7 @@ public final class JobDriver implements Lifecycle {
   /** The batches, pinned to the attempt that was compared last. */
   private RunData<?> data;
 
-  private volatile Optional<JobRoles> roles = Optional.empty();
+  private volatile Optional<JobRoleRunner> roles = Optional.empty();
 
   /** The attempt for which roles run or are about to; 0 for none. */
   private long rolesAttempt;
@@ -103,8 +103,8 @@ public final class JobDriver implements Lifecycle {
             scope,
             environment.blockingExecutor("training-run-" + job),
             arguments.options().limits().maxFailures());
-    this.entry = new RunEntry(cluster, reader, ledger, factory, new Entering());
-    this.results = new RunResults(environment, reader, ledger, factory);
+    this.entry = new RunArgumentReconciler(cluster, reader, ledger, factory, new Entering());
+    this.results = new RunResultReader(environment, reader, ledger, factory);
   }
 
   /** Joins {@code job}. Returns at once. */
@@ -132,7 +132,7 @@ public final class JobDriver implements Lifecycle {
       CompletableFuture<JobState> pruned =
           ledger.update(same -> same).thenCompose(this::removeUnlisted);
       if (wasListed) {
-        Background.watch(scope, "update the nodes of job " + job, pruned);
+        BackgroundFailureLogger.watch(scope, "update the nodes of job " + job, pruned);
       } else {
         scope.then(pruned.thenCompose(done -> entry.open()), this::opened);
       }
@@ -153,7 +153,7 @@ public final class JobDriver implements Lifecycle {
         .listedNodes()
         .thenCompose(
             nodes -> {
-              gone.removeAll(NodeLists.idsOf(nodes));
+              gone.removeAll(StoreNodeListCodec.idsOf(nodes));
               return ledger
                   .decide((run, state) -> run.remove(gone))
                   .thenCompose(pruned -> ledger.update(state -> state.remove(gone)));
@@ -265,7 +265,7 @@ public final class JobDriver implements Lifecycle {
             entry.reset();
           }
           if (awaitsRetry) {
-            scope.later(RunEntry.REQUEST_NANOS, this::stopAwaitingRetry);
+            scope.later(RunArgumentReconciler.REQUEST_NANOS, this::stopAwaitingRetry);
           }
           observe(ledger.state());
         });
@@ -312,26 +312,26 @@ public final class JobDriver implements Lifecycle {
             return;
           }
           if (failure == null) {
-            start(new JobRoles.Attempt(job, state.attempt(), state.plan(), batches), mayLead);
+            start(new JobRoleRunner.Attempt(job, state.attempt(), state.plan(), batches), mayLead);
           } else {
             broken(
                 new TrainingException(
-                    "the preprocessing has failed: " + Failures.text(failure), failure),
+                    "the preprocessing has failed: " + FailureInspector.text(failure), failure),
                 mayLead);
           }
         });
   }
 
-  private void start(JobRoles.Attempt own, boolean mayLead) {
-    JobRoles started;
+  private void start(JobRoleRunner.Attempt own, boolean mayLead) {
+    JobRoleRunner started;
     try {
-      started = new JobRoles(cluster, ledger, factory, own, mayLead);
+      started = new JobRoleRunner(cluster, ledger, factory, own, mayLead);
     } catch (IllegalStateException | OperationException e) {
       broken(e, mayLead);
       return;
     }
     roles = Optional.of(started);
-    Futures.pipe(started.started(), ready);
+    FutureCombinators.pipe(started.started(), ready);
     scope.then(
         started.broken(),
         (error, never) -> {
@@ -345,7 +345,7 @@ public final class JobDriver implements Lifecycle {
     if (isOwnRun) {
       leave(attempt, error);
     } else {
-      log.info("node does not assist the earlier run reason={}", Failures.reason(error));
+      log.info("node does not assist the earlier run reason={}", FailureInspector.reason(error));
       stopRoles(false);
     }
   }
@@ -372,7 +372,7 @@ public final class JobDriver implements Lifecycle {
       end(
           Optional.empty(),
           error,
-          ledger.update(left, state -> state.lose(self, Failures.reason(error), needed)));
+          ledger.update(left, state -> state.lose(self, FailureInspector.reason(error), needed)));
     }
   }
 
@@ -401,23 +401,24 @@ public final class JobDriver implements Lifecycle {
     stopRoles(state.isEmpty() && failure == null);
     CompletableFuture<?> writes = CompletableFuture.allOf(lastWrite, entry.close());
     scope.then(
-        rolesStopped.thenCompose(done -> JobRoles.within(scope, JobRoles.RECORD_NANOS, writes)),
+        rolesStopped.thenCompose(
+            done -> JobRoleRunner.within(scope, JobRoleRunner.RECORD_NANOS, writes)),
         (done, never) -> settle(state, failure));
   }
 
   private void settle(Optional<JobState> state, Throwable failure) {
     ledger.detach();
     registrations.forEach(Registration::close);
-    Futures.settle(
+    FutureCombinators.settle(
         ready,
         null,
         failure == null && state.isEmpty() ? new RefusedException("the job is closed") : failure);
     entered.completeExceptionally(failure == null ? closedEarly() : failure);
-    Futures.settle(outcome, state, failure);
+    FutureCombinators.settle(outcome, state, failure);
   }
 
   public Optional<TrainingMaster> master() {
-    return roles.flatMap(JobRoles::master).map(MasterDriver::view);
+    return roles.flatMap(JobRoleRunner::master).map(MasterDriver::view);
   }
 
   @Override
@@ -443,7 +444,7 @@ public final class JobDriver implements Lifecycle {
             failure -> {
               // An unsaved model exists only in this report.
               Optional<TrainingReport> unsaved =
-                  roles.flatMap(JobRoles::report).filter(own -> own.saveFailure().isPresent());
+                  roles.flatMap(JobRoleRunner::report).filter(own -> own.saveFailure().isPresent());
               return unsaved.isPresent()
                   ? CompletableFuture.completedFuture(unsaved)
                   : CompletableFuture.failedFuture(failure);
@@ -452,7 +453,7 @@ public final class JobDriver implements Lifecycle {
 
   private CompletableFuture<TrainingReport> reportOf(JobState state) {
     return roles
-        .flatMap(JobRoles::report)
+        .flatMap(JobRoleRunner::report)
         .map(CompletableFuture::completedFuture)
         .orElseGet(
             () ->
@@ -479,7 +480,7 @@ public final class JobDriver implements Lifecycle {
   }
 
   /** Carries out the results of comparing this node's arguments with the record. */
-  private final class Entering implements RunEntry.Outcomes {
+  private final class Entering implements RunArgumentReconciler.Outcomes {
     @Override
     public void enter(JobState state, RunData<?> pinned) {
       data = pinned;
@@ -541,7 +542,7 @@ public final class JobDriver implements Lifecycle {
     @Override
     public Report report() {
       return roles
-          .map(JobRoles::describe)
+          .map(JobRoleRunner::describe)
           .orElseGet(JobLedger.Observer.NONE::report)
           .with("awaitedRun", entry.awaitedRun());
     }

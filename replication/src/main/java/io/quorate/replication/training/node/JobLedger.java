@@ -6,16 +6,16 @@ import io.quorate.core.Registration;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.JobRecord;
 import io.quorate.core.catalog.Phase;
 import io.quorate.core.cluster.ClusterNode;
-import io.quorate.core.status.Finding;
-import io.quorate.core.status.StatusCodec;
-import io.quorate.replication.cluster.Background;
-import io.quorate.replication.cluster.JobStores;
+import io.quorate.core.status.HealthFinding;
+import io.quorate.core.status.StatusReportCodec;
+import io.quorate.replication.cluster.BackgroundFailureLogger;
+import io.quorate.replication.cluster.JobStoreRegistry;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.core.DataDescription;
 import io.quorate.replication.training.core.JobState;
@@ -40,7 +40,8 @@ import java.util.function.UnaryOperator;
 final class JobLedger {
   static final String KIND = "training";
   static final String LOOP = "training-job";
-  private static final Repetition INSISTING = Repetition.pausing(100_000_000L, 2_000_000_000L);
+  private static final StepRetryRule INSISTING =
+      StepRetryRule.pausing(100_000_000L, 2_000_000_000L);
 
   /** The ledgers of one node, by job. */
   private static final class Open {
@@ -98,7 +99,7 @@ final class JobLedger {
     registrations.add(
         runRecord.watch(
             changed ->
-                Background.watch(
+                BackgroundFailureLogger.watch(
                     scope, "read the run of job " + job, decide((same, any) -> same))));
     registrations.add(
         ClosingStage.STORES.add(
@@ -158,7 +159,8 @@ final class JobLedger {
           last,
           (earlier, never) -> {
             refreshWaits = false;
-            Background.watch(scope, "read the record of job " + job, update(same -> same));
+            BackgroundFailureLogger.watch(
+                scope, "read the record of job " + job, update(same -> same));
           });
     }
   }
@@ -261,7 +263,7 @@ final class JobLedger {
             || !next.master().equals(state.master());
     state = next;
     if (moved) {
-      Background.watch(scope, "place the checkpoints of job " + job, narrowStore());
+      BackgroundFailureLogger.watch(scope, "place the checkpoints of job " + job, narrowStore());
     }
     observer.observe(next);
     if (next.attempt() == 0 && observer.equals(Observer.NONE)) {
@@ -274,7 +276,7 @@ final class JobLedger {
   CompletableFuture<Void> narrowStore() {
     return scope.repeat(
         () ->
-            JobStores.of(environment)
+            JobStoreRegistry.of(environment)
                 .named(state.master().store())
                 .map(store -> store.placement().narrow(job, state.excused()))
                 .orElseGet(CompletableFuture::allOf),
@@ -304,18 +306,18 @@ final class JobLedger {
     if (finished || now.note().isEmpty()) {
       return report;
     }
-    Finding finding =
+    HealthFinding finding =
         failed
-            ? new Finding(
+            ? new HealthFinding(
                 "training job " + job + " has failed",
                 now.note(),
                 "correct the cause, and open the job again on its nodes" + keptVersion(now))
-            : new Finding(
+            : new HealthFinding(
                 "training job " + job + " has a problem",
                 now.note(),
                 "check that the job's nodes run, with equal options and data");
     return report
         .with("cause", now.note())
-        .with(Report.from(StatusCodec.problems(List.of(finding))));
+        .with(Report.from(StatusReportCodec.problems(List.of(finding))));
   }
 }

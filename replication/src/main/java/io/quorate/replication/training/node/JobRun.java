@@ -22,7 +22,8 @@ public record JobRun(String job, long number, long steps) {
 
   /** Returns whether {@code checkpoint} belongs to this job, but to another run. */
   boolean isOtherRun(CheckpointInfo checkpoint) {
-    return StateShards.jobOf(checkpoint).equals(Optional.of(job)) && numberOf(checkpoint) != number;
+    return StateShardCodec.jobOf(checkpoint).equals(Optional.of(job))
+        && numberOf(checkpoint) != number;
   }
 
   Map<String, String> mark(Map<String, String> metadata) {
@@ -35,10 +36,11 @@ public record JobRun(String job, long number, long steps) {
 
   /** The checkpoint from which this run continues; empty if it begins at step 0. */
   CompletableFuture<Optional<CheckpointInfo>> newest(CheckpointStore store) {
-    return StateShards.newestOf(store, job)
+    return StateShardCodec.newestOf(store, job)
         .thenApply(
             found ->
-                found.filter(info -> continuesFrom(info, store instanceof ScheduledCheckpoints)));
+                found.filter(
+                    info -> continuesFrom(info, store instanceof ScheduledCheckpointStore)));
   }
 
   boolean continuesFrom(CheckpointInfo checkpoint, boolean tables) {

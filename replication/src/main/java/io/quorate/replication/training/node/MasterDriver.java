@@ -4,9 +4,9 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Futures;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.remote.PeerChannel;
@@ -63,19 +63,19 @@ public final class MasterDriver {
   private final TrainingOptions options;
   private final AwakeClock clock;
   private final StateSaver saver;
-  private final Suspension suspension;
+  private final MasterSuspension suspension;
   private final TrainingMaster view;
 
   /** The run that workers must name. Only the workers of a job on a cluster know their run. */
   private final long runOfWorkers;
 
-  private final Announcer announcer;
+  private final TrainingProgressReporter announcer;
   private final EventLoop events;
   private final Scope loop;
-  private final Reducing reducing;
-  private final CheckpointRequests checkpoints;
+  private final StepReductionDriver reducing;
+  private final CheckpointRequestHandler checkpoints;
   private final MasterSettings settings;
-  private final Optional<BestCheckpoint> best;
+  private final Optional<BestCheckpointSelector> best;
   private final CompletableFuture<TrainingReport> report = new CompletableFuture<>();
   private final TreeMap<Long, Request> requests = new TreeMap<>();
 
@@ -84,7 +84,7 @@ public final class MasterDriver {
   /** Completes once the core exists and the endpoint is open. */
   private final CompletableFuture<Void> leading = new CompletableFuture<>();
 
-  private Channels channels;
+  private TrainingRequestSender channels;
   private long lastRequest;
   private volatile long stepsDone;
   private Optional<MasterCore.Completed> completed = Optional.empty();
@@ -116,15 +116,17 @@ public final class MasterDriver {
     this.events = environment.eventLoop("training");
     this.loop =
         new Scope(events, environment.clock(), "master of job " + options.job(), this::abandon);
-    this.announcer = new Announcer(environment, loop, options, listener, views);
+    this.announcer = new TrainingProgressReporter(environment, loop, options, listener, views);
     this.saver = new StateSaver(plan, loop, announcer::tell, this::saved);
     announcer.describeModelsBy(saver::lineage);
-    this.suspension = new Suspension(saver, () -> stepIfLeading(new MasterCore.Finish(nowNanos())));
+    this.suspension =
+        new MasterSuspension(saver, () -> stepIfLeading(new MasterCore.Finish(nowNanos())));
     this.runOfWorkers = plan.journal().equals(JobJournal.NONE) ? 0 : plan.run().number();
     this.view = views.master(this);
     this.reducing =
-        new Reducing(loop, environment, plan, saver, this::nowNanos, this::stepIfLeading);
-    this.checkpoints = new CheckpointRequests(environment, loop, saver, plan.optimizer());
+        new StepReductionDriver(
+            loop, environment, plan, saver, this::nowNanos, this::stepIfLeading);
+    this.checkpoints = new CheckpointRequestHandler(environment, loop, saver, plan.optimizer());
     this.settings =
         new MasterSettings(
             plan.term(),
@@ -138,7 +140,7 @@ public final class MasterDriver {
         plan.validation()
             .map(
                 validation ->
-                    new BestCheckpoint(
+                    new BestCheckpointSelector(
                         loop,
                         environment.blockingExecutor("training-validate-" + options.job()),
                         plan.checkpoints().orElseThrow(),
@@ -195,20 +197,20 @@ public final class MasterDriver {
 
   /** Completes or fails with the job. */
   public CompletableFuture<TrainingReport> report() {
-    return Reply.of(environment, report);
+    return ReplyFuture.of(environment, report);
   }
 
   /** Completes once the job has ended and the listener has received all events. */
   public CompletableFuture<Void> listenerDone() {
-    return Reply.of(environment, ended().thenCompose(over -> announcer.drained()));
+    return ReplyFuture.of(environment, ended().thenCompose(over -> announcer.drained()));
   }
 
   /** Completes with the best checkpoint once the job and its validations have ended. */
   public CompletableFuture<Optional<CheckpointInfo>> best() {
-    BestCheckpoint keeper =
+    BestCheckpointSelector keeper =
         best.orElseThrow(
             () -> new IllegalStateException("no validation is set: call MasterBuilder.keepBest"));
-    return Reply.of(environment, ended().thenCompose(over -> keeper.best()));
+    return ReplyFuture.of(environment, ended().thenCompose(over -> keeper.best()));
   }
 
   private CompletableFuture<Void> ended() {
@@ -218,7 +220,7 @@ public final class MasterDriver {
   }
 
   /** The calls that take effect with a checkpoint. */
-  public CheckpointRequests checkpoints() {
+  public CheckpointRequestHandler checkpoints() {
     return checkpoints;
   }
 
@@ -235,12 +237,12 @@ public final class MasterDriver {
 
   /** Completes once the state is loaded and workers can join. */
   public CompletableFuture<Void> ready() {
-    return Reply.of(environment, CompletableFuture.anyOf(leading, report).thenRun(() -> {}));
+    return ReplyFuture.of(environment, CompletableFuture.anyOf(leading, report).thenRun(() -> {}));
   }
 
   /** Completes with the job or after {@link #close}, and fails if an error has ended the job. */
   public CompletableFuture<Void> outcome() {
-    return Reply.ofEnd(
+    return ReplyFuture.ofEnd(
         environment,
         report.handle(
             (result, failure) -> {
@@ -253,13 +255,13 @@ public final class MasterDriver {
 
   /** Stops leading the job, and completes once its service is free. Thread-safe. */
   public CompletableFuture<Void> close() {
-    CompletableFuture<Void> free = JobServices.of(environment).leave(options);
+    CompletableFuture<Void> free = JobServiceRegistry.of(environment).leave(options);
     loop.execute(
         () -> {
           stop(closed);
           free.complete(null);
         });
-    return Reply.of(environment, free);
+    return ReplyFuture.of(environment, free);
   }
 
   /** The environment has closed, and so has this master. */
@@ -272,7 +274,7 @@ public final class MasterDriver {
       return;
     }
     if (failure != null) {
-      stop(Failures.cause(failure));
+      stop(FailureInspector.cause(failure));
       return;
     }
     long first = state.step();
@@ -292,7 +294,7 @@ public final class MasterDriver {
         };
     CompletableFuture<PeerChannel> opening;
     try {
-      opening = JobServices.of(environment).open(options, events, handler);
+      opening = JobServiceRegistry.of(environment).open(options, events, handler);
     } catch (IllegalStateException e) {
       // This node has another master or worker of this job.
       stop(e);
@@ -303,7 +305,7 @@ public final class MasterDriver {
 
   private void lead(long step, PeerChannel opened, Throwable problem) {
     if (problem != null) {
-      stop(Failures.cause(problem));
+      stop(FailureInspector.cause(problem));
       return;
     }
     if (stopped) {
@@ -311,9 +313,9 @@ public final class MasterDriver {
       return;
     }
     channel = opened;
-    channels = new Channels(environment, opened, options);
+    channels = new TrainingRequestSender(environment, opened, options);
     announcer.begin(view, step);
-    best.ifPresent(BestCheckpoint::resume);
+    best.ifPresent(BestCheckpointSelector::resume);
     step(new MasterCore.Numbered(runOfWorkers));
     saver.keptData().map(MasterCore.Resumed::new).ifPresent(this::step);
     checkpoints.open(this::step);
@@ -360,7 +362,7 @@ public final class MasterDriver {
     } catch (RuntimeException | Error e) {
       // A bug in this class or its core: the job's workers look for another master.
       log.error("training master stopped job={}", options.job(), e);
-      stop(new TrainingException("the master failed: " + Failures.text(e), e));
+      stop(new TrainingException("the master failed: " + FailureInspector.text(e), e));
     } finally {
       performing = false;
     }
@@ -475,7 +477,8 @@ public final class MasterDriver {
     }
     loop.then(
         reducing.report(completed.get(), unsaved),
-        (result, failure) -> announcer.afterAll(() -> Futures.settle(report, result, failure)));
+        (result, failure) ->
+            announcer.afterAll(() -> FutureCombinators.settle(report, result, failure)));
   }
 
   private void stop(Throwable reason) {

@@ -3,7 +3,7 @@ package io.quorate.replication.training.node;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.remote.RangeCopy;
 import io.quorate.core.remote.SegmentWindow;
@@ -11,12 +11,12 @@ import io.quorate.replication.callback.LeaderLookup;
 import io.quorate.replication.training.Loss;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.TrainingOptions;
+import io.quorate.replication.training.core.ByteArraySlice;
 import io.quorate.replication.training.core.DataDescription;
 import io.quorate.replication.training.core.JobDescription;
+import io.quorate.replication.training.core.ParameterSegmentLayout;
 import io.quorate.replication.training.core.PeerMessage;
-import io.quorate.replication.training.core.Segments;
 import io.quorate.replication.training.core.ShardComputer;
-import io.quorate.replication.training.core.Slice;
 import io.quorate.replication.training.core.TrainingMessage;
 import java.nio.ByteOrder;
 import java.time.Duration;
@@ -67,7 +67,7 @@ final class MasterLink {
   private final LeaderLookup leader;
 
   /** Set before the first request. */
-  private Channels channels;
+  private TrainingRequestSender channels;
 
   private Executor dataThread;
   private Environment environment;
@@ -129,18 +129,19 @@ final class MasterLink {
   }
 
   /** Sends all requests through {@code channels}. */
-  void open(Environment environment, Channels channels) {
+  void open(Environment environment, TrainingRequestSender channels) {
     this.channels = channels;
     this.dataThread = environment.blockingExecutor("training-data");
     this.environment = environment;
-    this.relayWindow = new SegmentWindow(environment, scope, "training.relays", Segments.HOPS);
+    this.relayWindow =
+        new SegmentWindow(environment, scope, "training.relays", ParameterSegmentLayout.HOPS);
   }
 
   Scope scope() {
     return scope;
   }
 
-  Channels channels() {
+  TrainingRequestSender channels() {
     return channels;
   }
 
@@ -164,7 +165,7 @@ final class MasterLink {
           options.job(),
           channels.self(),
           Duration.ofNanos(nowNanos - heardNanos),
-          Failures.text(cause));
+          FailureInspector.text(cause));
     }
   }
 
@@ -235,8 +236,9 @@ final class MasterLink {
         .handle(
             (answer, failure) -> {
               // An older master refuses the request. Its job has no pinned settings.
-              if (failure != null && !(Failures.cause(failure) instanceof RefusedException)) {
-                throw new CompletionException(Failures.cause(failure));
+              if (failure != null
+                  && !(FailureInspector.cause(failure) instanceof RefusedException)) {
+                throw new CompletionException(FailureInspector.cause(failure));
               }
               return answer instanceof PeerMessage.Data job ? job.description() : "";
             })
@@ -252,7 +254,7 @@ final class MasterLink {
                   "the data of the job, with "
                       + DataDescription.pinned(jobData)
                       + ", cannot be opened: "
-                      + Failures.text(Failures.cause(failure)));
+                      + FailureInspector.text(FailureInspector.cause(failure)));
             });
   }
 
@@ -319,7 +321,8 @@ final class MasterLink {
               }
               // Masters up to e35e56a9 refuse the request. After a lost answer, the worker joins
               // again.
-              if (failure != null && !(Failures.cause(failure) instanceof RefusedException)) {
+              if (failure != null
+                  && !(FailureInspector.cause(failure) instanceof RefusedException)) {
                 leave();
               }
               return null;
@@ -330,7 +333,7 @@ final class MasterLink {
    * Hands over held results and residuals, and tells the master, if there is one, that this worker
    * stops.
    */
-  CompletableFuture<TrainingMessage> sayGoodBye(HeldResults held) {
+  CompletableFuture<TrainingMessage> sayGoodBye(HeldResultStore held) {
     CompletableFuture<?> handed =
         offered && (options.codec().isStateful() || !held.isEmpty())
             ? ask(new PeerMessage.Leaving(term)).thenCompose(answer -> handOver(answer, held))
@@ -339,7 +342,7 @@ final class MasterLink {
     return handed.handle((done, failure) -> new TrainingMessage.Leave(term)).thenCompose(this::ask);
   }
 
-  private CompletableFuture<?> handOver(TrainingMessage answer, HeldResults held) {
+  private CompletableFuture<?> handOver(TrainingMessage answer, HeldResultStore held) {
     CompletableFuture<?> all = CompletableFuture.completedFuture(null);
     if (answer instanceof PeerMessage.Handover wanted) {
       for (TrainingMessage.Work work : wanted.residuals()) {
@@ -418,7 +421,7 @@ final class MasterLink {
    * @param roster the workers that relay the parameters; 0 for none
    * @param supplied the parameters, if they have come with a task
    */
-  SharedModel model(long version, int roster, Optional<Slice> supplied) {
+  SharedModel model(long version, int roster, Optional<ByteArraySlice> supplied) {
     if (!model.isOf(term, version)) {
       float[] room = model.isFree() ? model.values() : new float[parameters];
       CompletableFuture<float[]> arrived = new CompletableFuture<>();
@@ -460,9 +463,9 @@ final class MasterLink {
     }
   }
 
-  private CompletableFuture<Void> take(Slice floats, float[] into) {
+  private CompletableFuture<Void> take(ByteArraySlice floats, float[] into) {
     return CompletableFuture.<TrainingMessage>completedFuture(new TrainingMessage.Floats(floats))
-        .thenAccept(answer -> Channels.floats(answer, parameters).toFloats(into, 0));
+        .thenAccept(answer -> TrainingRequestSender.floats(answer, parameters).toFloats(into, 0));
   }
 
   private CompletableFuture<?> fetch(long version, int roster, SharedModel into) {
@@ -534,7 +537,7 @@ final class MasterLink {
 
   /** Copies the floats of {@code answer}, whose array is then reused. */
   void put(TrainingMessage answer, int from, int count, ByteOrder order, float[] into) {
-    Slice floats = Channels.floats(answer, count);
+    ByteArraySlice floats = TrainingRequestSender.floats(answer, count);
     floats.toFloats(into, from, order);
     channels.channel().recycle(floats.array());
   }
@@ -558,7 +561,7 @@ final class MasterLink {
     Function<RangeCopy.Piece, CompletableFuture<Void>> move =
         piece -> {
           int from = (int) piece.offset();
-          Slice content = new Slice(result.bytes().array(), from, piece.bytes());
+          ByteArraySlice content = new ByteArraySlice(result.bytes().array(), from, piece.bytes());
           byte[] message =
               new TrainingMessage.Part(
                       work, from, total, loss.sum(), loss.weight(), result.crc(), content)
@@ -578,8 +581,8 @@ final class MasterLink {
     return transfer(uploads, total, wanted, move)
         .handle(
             (delivered, failure) -> {
-              if (failure != null && !(Failures.cause(failure) instanceof OverException)) {
-                throw new CompletionException(Failures.cause(failure));
+              if (failure != null && !(FailureInspector.cause(failure) instanceof OverException)) {
+                throw new CompletionException(FailureInspector.cause(failure));
               }
               return failure == null;
             });

@@ -2,9 +2,9 @@ package io.quorate.replication.training.node;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.flow.Window;
+import io.quorate.core.flow.CongestionWindow;
+import io.quorate.replication.training.core.ParameterSegmentLayout;
 import io.quorate.replication.training.core.PeerMessage;
-import io.quorate.replication.training.core.Segments;
 import io.quorate.replication.training.core.TrainingMessage;
 import java.nio.ByteOrder;
 import java.util.BitSet;
@@ -19,11 +19,11 @@ import java.util.stream.IntStream;
 final class ModelFetch {
   private final Scope scope;
   private final MasterLink link;
-  private final Channels channels;
+  private final TrainingRequestSender channels;
   private final PeerMessage.Roster roster;
   private final long version;
   private final SharedModel model;
-  private final Segments segments;
+  private final ParameterSegmentLayout segments;
   private final int self;
   private final long beganNanos;
 
@@ -33,7 +33,7 @@ final class ModelFetch {
   private final int[] flying;
 
   /** The requests that each owner may have open: as many as the window has admitted rounds. */
-  private int depth = Segments.HOPS;
+  private int depth = ParameterSegmentLayout.HOPS;
 
   /** The owners that the master replaces. Their late answers are ignored. */
   private final BitSet replaced = new BitSet();
@@ -58,7 +58,7 @@ final class ModelFetch {
     this.self = self;
     this.version = version;
     this.model = model;
-    this.segments = Segments.of(model.values().length, roster.members().size(), 1);
+    this.segments = ParameterSegmentLayout.of(model.values().length, roster.members().size(), 1);
     this.next = IntStream.range(0, segments.owners()).toArray();
     this.flying = new int[next.length];
     this.beganNanos = scope.nowNanos();
@@ -91,7 +91,7 @@ final class ModelFetch {
     next[owner] += segments.owners();
     flying[owner]++;
     if (owner == self) {
-      depth = Math.max(Segments.HOPS, flying[self]);
+      depth = Math.max(ParameterSegmentLayout.HOPS, flying[self]);
     }
     PeerMessage.Segment segment = segments.get(version, index);
     ask(owner, segment)
@@ -114,7 +114,7 @@ final class ModelFetch {
           id, new PeerMessage.Relay(roster.term(), segment, roster.number()));
     }
     // This worker's segment represents its round: others also wait for their owners.
-    Window.Piece round = link.relayWindow().sent(segments.roundBytes());
+    CongestionWindow.Piece round = link.relayWindow().sent(segments.roundBytes());
     return link.ask(
             new TrainingMessage.Fetch(roster.term(), version, 0, segment.from(), segment.count()))
         .whenComplete((answer, problem) -> link.relayWindow().ended(round, problem == null));
@@ -129,7 +129,8 @@ final class ModelFetch {
       // A second request lets the depth grow with the window.
       askNext(owner);
     } else if (owner == self && flying[self] == 0) {
-      long nanos = scope.nowNanos() - beganNanos + Segments.HOPS * link.shortestNanos();
+      long nanos =
+          scope.nowNanos() - beganNanos + ParameterSegmentLayout.HOPS * link.shortestNanos();
       scope.later(nanos, () -> replace(IntStream.range(0, segments.owners())));
     }
   }

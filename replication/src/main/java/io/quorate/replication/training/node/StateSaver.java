@@ -1,7 +1,7 @@
 package io.quorate.replication.training.node;
 
 import io.quorate.core.EventLoop;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.checkpoint.SaveProgress;
@@ -69,7 +69,7 @@ final class StateSaver {
   /** A state that could not be saved in {@code attempts} attempts. */
   private record Unsaved(MasterCore.Save save, Throwable cause, int attempts) {
     String reason() {
-      return cause.getMessage() == null ? Failures.text(cause) : cause.getMessage();
+      return cause.getMessage() == null ? FailureInspector.text(cause) : cause.getMessage();
     }
   }
 
@@ -85,7 +85,7 @@ final class StateSaver {
     this.options = plan.options();
     this.run = plan.run();
     this.journal = plan.journal();
-    this.metadata = StateShards.metadata(options, plan.optimizer());
+    this.metadata = StateShardCodec.metadata(options, plan.optimizer());
     this.loop = loop;
     this.announcement = announcement;
     this.onIdle = onIdle;
@@ -107,12 +107,12 @@ final class StateSaver {
             newest ->
                 newest.isEmpty()
                     ? CompletableFuture.completedFuture(fresh.filled())
-                    : StateShards.read(store, newest.get(), metadata, adapt, fresh)
+                    : StateShardCodec.read(store, newest.get(), metadata, adapt, fresh)
                         .thenCombine(
-                            StateShards.dataOf(store, newest.get()),
+                            StateShardCodec.dataOf(store, newest.get()),
                             (state, itsData) -> resume(newest.get(), state, itsData))
                         .thenCombine(
-                            StateShards.lineageOf(store, newest.get()),
+                            StateShardCodec.lineageOf(store, newest.get()),
                             (state, lineage) -> resume(newest.get(), state, lineage)));
   }
 
@@ -159,7 +159,7 @@ final class StateSaver {
     if (checkpoints.isEmpty()) {
       return MasterSettings.Saves.NEVER;
     }
-    return checkpoints.get() instanceof ScheduledCheckpoints
+    return checkpoints.get() instanceof ScheduledCheckpointStore
         ? MasterSettings.Saves.ON_SCHEDULE
         : MasterSettings.Saves.ANY_STEP;
   }
@@ -238,8 +238,9 @@ final class StateSaver {
       store
           .save(
               save.step(),
-              run.mark(StateShards.metadataOf(save.state(), metadata)),
-              StateShards.withLineage(StateShards.shards(save.state(), data), lineage(save.step())),
+              run.mark(StateShardCodec.metadataOf(save.state(), metadata)),
+              StateShardCodec.withLineage(
+                  StateShardCodec.shards(save.state(), data), lineage(save.step())),
               SaveProgress.NONE)
           .thenCompose(info -> journal.saved(info).thenApply(recorded -> info))
           .whenCompleteAsync((saved, problem) -> saved(save, saved, problem, outcome), loop);
@@ -278,7 +279,7 @@ final class StateSaver {
     } else {
       // Training continues: a later checkpoint replaces this one.
       int attempts = unsaved.filter(last -> last.save() == save).map(Unsaved::attempts).orElse(0);
-      Unsaved failed = new Unsaved(save, Failures.cause(problem), attempts + 1);
+      Unsaved failed = new Unsaved(save, FailureInspector.cause(problem), attempts + 1);
       unsaved = Optional.of(failed);
       log.warn(
           "checkpoint not saved job={} step={} reason={}",

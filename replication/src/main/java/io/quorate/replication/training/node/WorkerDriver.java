@@ -5,9 +5,9 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.argument.Bounds;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.argument.ArgumentBounds;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.transport.Handler;
@@ -31,7 +31,7 @@ public final class WorkerDriver {
 
   private final Scope loop;
   private final MasterLink link;
-  private final HeldResults held;
+  private final HeldResultStore held;
   private final int parameters;
   private final List<WorkerLane<?>> lanes = new ArrayList<>();
   private final Environment environment;
@@ -39,7 +39,7 @@ public final class WorkerDriver {
   private final CompletableFuture<PeerChannel> channel;
 
   /** Present once the endpoint is open. */
-  private Optional<PeerService> peers = Optional.empty();
+  private Optional<AllReducePeerService> peers = Optional.empty();
 
   private WorkerDriver(
       Environment environment,
@@ -56,7 +56,7 @@ public final class WorkerDriver {
     Executor lookups = environment.blockingExecutor("training-leader-" + options.job());
     LeaderLookup leader = new LeaderLookup(loop, lookups, master);
     this.link = new MasterLink(loop, options, data, parameters, leader);
-    this.held = new HeldResults(MemoryBudget.of(environment), options, parameters, parallelism);
+    this.held = new HeldResultStore(MemoryBudget.of(environment), options, parameters, parallelism);
     Handler handler =
         new Handler() {
           @Override
@@ -65,19 +65,20 @@ public final class WorkerDriver {
                 service -> service.serve(request), () -> request.refuse("worker is starting"));
           }
         };
-    this.channel = JobServices.of(environment).open(options, events, handler);
+    this.channel = JobServiceRegistry.of(environment).open(options, events, handler);
   }
 
   /** The components of one lane. */
-  public record Lane<B>(GradientFunction<B> function, BatchSource<B> batches, Stages stages) {
+  public record Lane<B>(
+      GradientFunction<B> function, BatchSource<B> batches, GradientLaneStages stages) {
     /** Creates a lane for a plain gradient function. */
     public static <B> Lane<B> of(GradientFunction<B> function, BatchSource<B> batches) {
-      return new Lane<>(function, batches, Stages.NONE);
+      return new Lane<>(function, batches, GradientLaneStages.NONE);
     }
 
     public static <B> Lane<StagedGradient.Stage> staged(
         TrainingOptions options, StagedGradient<B> gradient, BatchSource<B> batches) {
-      Stages.Held<B> stages = new Stages.Held<>(options, gradient, batches);
+      GradientLaneStages.Held<B> stages = new GradientLaneStages.Held<>(options, gradient, batches);
       return new Lane<>(
           (parameters, stage, sum, context) -> stage.compute(parameters, sum), stages, stages);
     }
@@ -99,8 +100,8 @@ public final class WorkerDriver {
       Lanes<B> lanes,
       Supplier<Optional<NodeId>> master,
       int parallelism) {
-    Bounds.requireAtLeast("parameters", parameters, 1);
-    Bounds.requireRange("parallelism", parallelism, 1, 256);
+    ArgumentBounds.requireAtLeast("parameters", parameters, 1);
+    ArgumentBounds.requireRange("parallelism", parallelism, 1, 256);
     WorkerData<B> data = new WorkerData<>(lanes.batches, lanes.run);
     WorkerDriver worker =
         new WorkerDriver(environment, options, parameters, parallelism, data, master);
@@ -120,12 +121,12 @@ public final class WorkerDriver {
 
   private void begin(PeerChannel opened, Throwable failure) {
     if (failure != null) {
-      end(Optional.of(Failures.cause(failure)));
+      end(Optional.of(FailureInspector.cause(failure)));
       return;
     }
-    Channels channels = new Channels(environment, opened, link.options());
+    TrainingRequestSender channels = new TrainingRequestSender(environment, opened, link.options());
     link.open(environment, channels);
-    peers = Optional.of(new PeerService(link, held, parameters));
+    peers = Optional.of(new AllReducePeerService(link, held, parameters));
     lanes.forEach(lane -> lane.open(held));
   }
 
@@ -137,7 +138,7 @@ public final class WorkerDriver {
 
   /** Completes when the job is over, or after {@link #close}. */
   public CompletableFuture<Void> finished() {
-    return Reply.ofEnd(environment, finished);
+    return ReplyFuture.ofEnd(environment, finished);
   }
 
   /** The job is over for this worker. */
@@ -164,12 +165,12 @@ public final class WorkerDriver {
                 throw new RefusedException("the worker has ended before a master accepted it");
               }
             });
-    return Reply.of(environment, CompletableFuture.anyOf(welcomed, never).thenRun(() -> {}));
+    return ReplyFuture.of(environment, CompletableFuture.anyOf(welcomed, never).thenRun(() -> {}));
   }
 
   /** Stops the worker, and completes once it has left the job. Thread-safe. */
   public CompletableFuture<Void> close() {
-    CompletableFuture<Void> free = JobServices.of(environment).leave(link.options());
+    CompletableFuture<Void> free = JobServiceRegistry.of(environment).leave(link.options());
     loop.execute(
         () -> {
           lanes.forEach(WorkerLane::stop);
@@ -179,7 +180,7 @@ public final class WorkerDriver {
           free.whenComplete((left, failure) -> finished.complete(null));
           channel.whenComplete((opened, failure) -> leave(opened, free));
         });
-    return Reply.of(environment, free);
+    return ReplyFuture.of(environment, free);
   }
 
   /** Closes {@code opened}, which is null if it could not be opened. */

@@ -2,14 +2,14 @@ package io.quorate.replication.training.node;
 
 import io.quorate.core.Environment;
 import io.quorate.core.Text;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.Scope;
 import io.quorate.replication.training.GradientCodec;
 import io.quorate.replication.training.TrainingException;
+import io.quorate.replication.training.core.ByteArraySlice;
 import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.ShardComputer;
-import io.quorate.replication.training.core.Slice;
 import io.quorate.replication.training.core.TrainingMessage;
 import io.quorate.replication.training.core.TrainingMessage.Work;
 import java.util.Optional;
@@ -38,9 +38,9 @@ final class WorkerLane<B> {
   private final ShardComputer<B> computer;
   private final int lane;
   private final Consumer<Optional<Throwable>> ending;
-  private final Stages stages;
+  private final GradientLaneStages stages;
   private final Executor threads;
-  private HeldResults held;
+  private HeldResultStore held;
 
   /** The request for the next task, if it has left with the last result. */
   private Optional<MasterLink.EarlyPoll> early = Optional.empty();
@@ -60,7 +60,7 @@ final class WorkerLane<B> {
       Scope loop,
       MasterLink link,
       ShardComputer<B> computer,
-      Stages stages,
+      GradientLaneStages stages,
       int lane,
       Consumer<Optional<Throwable>> ending) {
     this.environment = environment;
@@ -73,7 +73,7 @@ final class WorkerLane<B> {
     this.threads = environment.blockingExecutor("training-" + link.options().job() + "-" + lane);
   }
 
-  void open(HeldResults held) {
+  void open(HeldResultStore held) {
     this.held = held;
     begin();
   }
@@ -84,7 +84,7 @@ final class WorkerLane<B> {
     }
     Optional<MasterLink.EarlyPoll> sent = early;
     early = Optional.empty();
-    Futures.begun(
+    FutureCombinators.begun(
             () -> link.joined().thenCompose(joined -> link.poll(lane, sent)).thenCompose(this::act))
         .whenComplete((outcome, failure) -> next(failure));
   }
@@ -105,7 +105,7 @@ final class WorkerLane<B> {
       return;
     }
     early = Optional.empty();
-    Throwable cause = Failures.cause(failure);
+    Throwable cause = FailureInspector.cause(failure);
     if (cause instanceof MasterLink.RejectedWorkerException) {
       ending.accept(Optional.of(new TrainingException(cause.getMessage(), cause)));
       return;
@@ -142,7 +142,8 @@ final class WorkerLane<B> {
     return CompletableFuture.completedFuture(null);
   }
 
-  private CompletableFuture<Void> work(TrainingMessage.Task task, Optional<Slice> parameters) {
+  private CompletableFuture<Void> work(
+      TrainingMessage.Task task, Optional<ByteArraySlice> parameters) {
     Work work = task.work();
     current = Optional.of(work);
     keepAlive(work, turns);
@@ -168,7 +169,7 @@ final class WorkerLane<B> {
 
   /** Fetches the data that the work needs beside the parameters; false if it is not available. */
   private CompletableFuture<Boolean> begin(Work work) {
-    if (stages == Stages.NONE) {
+    if (stages == GradientLaneStages.NONE) {
       return CompletableFuture.completedFuture(true);
     }
     return onThread(() -> stages.begin(work, () -> !isCurrent(work)))
@@ -180,7 +181,7 @@ final class WorkerLane<B> {
   /** Sends the data that other nodes need before the result may count. */
   private CompletableFuture<Optional<ShardComputer.Computed>> settle(
       Work work, Optional<ShardComputer.Computed> result) {
-    if (stages == Stages.NONE) {
+    if (stages == GradientLaneStages.NONE) {
       return CompletableFuture.completedFuture(result);
     }
     return onThread(stages::settle)
@@ -198,7 +199,7 @@ final class WorkerLane<B> {
     if (failure == null) {
       return CompletableFuture.completedFuture(true);
     }
-    Throwable cause = Failures.cause(failure);
+    Throwable cause = FailureInspector.cause(failure);
     return isCurrent(work) && !(cause instanceof CancellationException)
         ? tellOfFailure(work, cause).thenApply(told -> false)
         : CompletableFuture.completedFuture(false);
@@ -224,8 +225,8 @@ final class WorkerLane<B> {
     for (int depth = 0; depth < MAX_CAUSES && first.getCause() != null; depth++) {
       first = first.getCause();
     }
-    String text = Failures.text(failure);
-    String cause = Failures.text(first);
+    String text = FailureInspector.text(failure);
+    String cause = FailureInspector.text(first);
     return text.contains(cause) ? text : text + " (" + cause + ")";
   }
 

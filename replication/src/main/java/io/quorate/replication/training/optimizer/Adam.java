@@ -7,7 +7,7 @@ import io.quorate.replication.training.Optimizer;
  * every machine.
  */
 public record Adam(double rate, double beta1, double beta2, double epsilon, long firstStep)
-    implements Elementwise {
+    implements ElementwiseOptimizer {
   public Adam {
     if (!(rate > 0) || Double.isInfinite(rate)) {
       throw new IllegalArgumentException("rate must be more than 0, was " + rate);

@@ -12,7 +12,7 @@ import io.quorate.replication.training.Optimizer;
  * @param firstStep the step of the job in which the state was empty
  */
 public record DecayingAdam(AdamOptions options, boolean decoupled, long firstStep)
-    implements Elementwise {
+    implements ElementwiseOptimizer {
   @Override
   public String description() {
     return (decoupled ? "adamw" : "adam")

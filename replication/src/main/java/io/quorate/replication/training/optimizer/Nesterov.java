@@ -3,7 +3,7 @@ package io.quorate.replication.training.optimizer;
 import io.quorate.replication.training.Optimizer;
 
 /** v = momentum v + g; p = p - rate (g + momentum v). */
-public record Nesterov(double rate, double momentum) implements Elementwise {
+public record Nesterov(double rate, double momentum) implements ElementwiseOptimizer {
   public Nesterov {
     if (!(rate > 0) || Double.isInfinite(rate)) {
       throw new IllegalArgumentException("rate must be more than 0, was " + rate);

@@ -13,69 +13,74 @@ import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
 class MessagesTest {
-  private static final Job JOB =
-      new Job(TrainingOptions.of("job", "m", 3, 1), List.of(ParameterTable.of("t", 2)), 4);
+  private static final ParameterJobSettings JOB =
+      new ParameterJobSettings(
+          TrainingOptions.of("job", "m", 3, 1), List.of(ParameterTable.of("t", 2)), 4);
   private static final long[] KEYS = {5, -1, Long.MAX_VALUE};
   private static final CutId CUT = new CutId(3, 200, 1);
 
-  private static final List<Question> QUESTIONS =
+  private static final List<ParameterRequest> QUESTIONS =
       List.of(
-          new Question.Fetch(7, 300, 0, KEYS),
-          Question.add(7, 300, 1, 2, 0.5, 3, out -> out.varint(1).varint(3).varint(0)),
-          new Question.Copy(7, 1, 3, 400),
-          new Question.Cut(CUT, 9, 1),
-          new Question.Look(CUT, 0, KEYS),
-          new Question.Renew(CUT, CUT, 0, KEYS),
-          new Question.Ping(),
-          new Question.Describe(CUT),
-          new Question.GaveUp("why"),
-          new Question.Put(7, 300, 0, KEYS, new float[] {1, -2, 3, 0, 0, 5}),
-          new Question.Scan(CUT, 0, 3, -7));
+          new ParameterRequest.Fetch(7, 300, 0, KEYS),
+          ParameterRequest.add(7, 300, 1, 2, 0.5, 3, out -> out.varint(1).varint(3).varint(0)),
+          new ParameterRequest.Copy(7, 1, 3, 400),
+          new ParameterRequest.Cut(CUT, 9, 1),
+          new ParameterRequest.Look(CUT, 0, KEYS),
+          new ParameterRequest.Renew(CUT, CUT, 0, KEYS),
+          new ParameterRequest.Ping(),
+          new ParameterRequest.Describe(CUT),
+          new ParameterRequest.GaveUp("why"),
+          new ParameterRequest.Put(7, 300, 0, KEYS, new float[] {1, -2, 3, 0, 0, 5}),
+          new ParameterRequest.Scan(CUT, 0, 3, -7));
 
-  private static List<Answer> answers() {
-    Answer.Values values = Answer.Values.of(3);
+  private static List<ParameterResponse> answers() {
+    ParameterResponse.Values values = ParameterResponse.Values.of(3);
     values.floats().put(new float[] {-0f, 1.5f, Float.MIN_VALUE});
     BitSet some = BitSet.valueOf(new long[] {5});
     return List.of(
         values,
-        new Answer.Taken(),
-        new Answer.Later("why"),
-        new Answer.Refused("why"),
-        new Answer.Part(500, new byte[] {1, 2}),
-        new Answer.Written(some),
-        new Answer.Over(),
-        new Answer.Renewed(some, new float[] {1, -2}),
-        new Answer.Described("slots=2 shards=1 t=1+4", "why"),
-        new Answer.Scanned(KEYS, new float[] {1, -2, 3, 0, 0, 5}, false, 9));
+        new ParameterResponse.Taken(),
+        new ParameterResponse.Later("why"),
+        new ParameterResponse.Refused("why"),
+        new ParameterResponse.Part(500, new byte[] {1, 2}),
+        new ParameterResponse.Written(some),
+        new ParameterResponse.Over(),
+        new ParameterResponse.Renewed(some, new float[] {1, -2}),
+        new ParameterResponse.Described("slots=2 shards=1 t=1+4", "why"),
+        new ParameterResponse.Scanned(KEYS, new float[] {1, -2, 3, 0, 0, 5}, false, 9));
   }
 
   @Test
   void what_is_read_is_what_was_written() {
-    for (Question question : QUESTIONS) {
+    for (ParameterRequest question : QUESTIONS) {
       byte[] message = question.encode();
-      Question read = Question.decode(message, JOB);
+      ParameterRequest read = ParameterRequest.decode(message, JOB);
       assertThat(read).hasSameClassAs(question);
       assertThat(read.encode()).isEqualTo(message);
     }
-    for (Answer answer : answers()) {
+    for (ParameterResponse answer : answers()) {
       byte[] message = answer.encode();
-      Answer read = Answer.decode(message);
+      ParameterResponse read = ParameterResponse.decode(message);
       assertThat(read).hasSameClassAs(answer);
       assertThat(read.encode()).isEqualTo(message);
     }
     float[] floats = new float[3];
-    ((Answer.Values) Answer.decode(answers().get(0).encode())).floats().get(floats);
+    ((ParameterResponse.Values) ParameterResponse.decode(answers().get(0).encode()))
+        .floats()
+        .get(floats);
     assertThat(floats).containsExactly(-0f, 1.5f, Float.MIN_VALUE);
   }
 
   @Test
   void new_messages_look_the_same_in_every_release() {
     HexFormat hex = HexFormat.of();
-    assertThat(hex.formatHex(new Question.Describe(CUT).encode()))
+    assertThat(hex.formatHex(new ParameterRequest.Describe(CUT).encode()))
         .isEqualTo("0108" + "0000000000000003" + "00000000000000c8" + "00000001");
-    assertThat(hex.formatHex(new Question.GaveUp("why").encode())).isEqualTo("0109" + "03776879");
+    assertThat(hex.formatHex(new ParameterRequest.GaveUp("why").encode()))
+        .isEqualTo("0109" + "03776879");
     assertThat(
-            hex.formatHex(new Question.Put(3, 200, 0, new long[] {5}, new float[] {1, 2}).encode()))
+            hex.formatHex(
+                new ParameterRequest.Put(3, 200, 0, new long[] {5}, new float[] {1, 2}).encode()))
         .isEqualTo(
             "010a"
                 + "0000000000000003"
@@ -83,7 +88,7 @@ class MessagesTest {
                 + "00"
                 + "010000000000000005"
                 + "020000803f00000040");
-    assertThat(hex.formatHex(new Question.Scan(CUT, 0, 3, 5).encode()))
+    assertThat(hex.formatHex(new ParameterRequest.Scan(CUT, 0, 3, 5).encode()))
         .isEqualTo(
             "010b"
                 + "0000000000000003"
@@ -92,19 +97,22 @@ class MessagesTest {
                 + "0003"
                 + "0000000000000005");
     assertThat(
-            hex.formatHex(new Answer.Scanned(new long[] {5}, new float[] {1, 2}, true, 0).encode()))
+            hex.formatHex(
+                new ParameterResponse.Scanned(new long[] {5}, new float[] {1, 2}, true, 0)
+                    .encode()))
         .isEqualTo(
             "010a" + "010000000000000005" + "020000803f00000040" + "01" + "0000000000000000");
-    assertThat(hex.formatHex(new Answer.Described("t", "why").encode()))
+    assertThat(hex.formatHex(new ParameterResponse.Described("t", "why").encode()))
         .isEqualTo("0109" + "0174" + "03776879");
   }
 
   @Test
   void a_message_made_to_measure_is_not_copied() {
-    Question.Add add = (Question.Add) QUESTIONS.get(1);
+    ParameterRequest.Add add = (ParameterRequest.Add) QUESTIONS.get(1);
 
     assertThat(add.encode()).isSameAs(add.slots().array());
-    assertThat(Question.add(7, 1, 1, 2, 1, 9, out -> out.int8(1)).slots().remaining()).isOne();
+    assertThat(ParameterRequest.add(7, 1, 1, 2, 1, 9, out -> out.int8(1)).slots().remaining())
+        .isOne();
   }
 
   @Test
@@ -120,9 +128,9 @@ class MessagesTest {
       byte[] cut = Arrays.copyOf(message, random.nextInt(message.length + 1));
       try {
         if (i % 2 == 0) {
-          Question.decode(cut, JOB);
+          ParameterRequest.decode(cut, JOB);
         } else {
-          Answer.decode(cut);
+          ParameterResponse.decode(cut);
         }
       } catch (MalformedException e) {
         refused++;

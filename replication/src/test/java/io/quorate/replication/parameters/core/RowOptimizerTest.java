@@ -60,7 +60,7 @@ class RowOptimizerTest {
   void p17_adagrad_adds_the_mean_of_the_squares() {
     float[] row = new float[3];
 
-    ((RowRule) RowOptimizer.adagrad(1)).apply(row, 0, 2, new float[] {3, -1}, 0, 1, 0, 0);
+    ((RowUpdateRule) RowOptimizer.adagrad(1)).apply(row, 0, 2, new float[] {3, -1}, 0, 1, 0, 0);
 
     assertThat(row[2]).isEqualTo(5);
     assertThat((double) row[0]).isCloseTo(-3 / Math.sqrt(5), within(1e-6));

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.core.storage.FaultyStorage;
 import io.quorate.core.storage.Storage;
 import io.quorate.replication.parameters.ParameterTable;
-import io.quorate.replication.parameters.core.Answer;
 import io.quorate.replication.parameters.core.CutId;
-import io.quorate.replication.parameters.core.Job;
+import io.quorate.replication.parameters.core.ParameterJobSettings;
+import io.quorate.replication.parameters.core.ParameterResponse;
 import io.quorate.replication.training.TrainingOptions;
 import java.util.List;
 import java.util.TreeMap;
@@ -18,15 +18,17 @@ class CutSaverTest {
   private static final CutId SECOND = new CutId(1, 20, 0);
   private static final CutId THIRD = new CutId(1, 30, 0);
 
-  private final Job job =
-      new Job(TrainingOptions.of("job", "m", 1, 1), List.of(ParameterTable.of("t", 1)), 2);
+  private final ParameterJobSettings job =
+      new ParameterJobSettings(
+          TrainingOptions.of("job", "m", 1, 1), List.of(ParameterTable.of("t", 1)), 2);
   private final FaultyStorage storage = new FaultyStorage(Storage.inMemory());
 
-  private Slot slot(int number) {
-    Memory memory = new Memory(1 << 20);
-    Records records = new Records(storage, "rows-" + number, job.table(0).floats, memory);
-    SlotRows rows = new SlotRows(job.table(0), records, memory);
-    Slot slot = new Slot(number, job, new SlotRows[] {rows}, new GradientSum());
+  private RowSlot slot(int number) {
+    RowMemoryBudget memory = new RowMemoryBudget(1 << 20);
+    RowRecordPool records =
+        new RowRecordPool(storage, "rows-" + number, job.table(0).floats, memory);
+    VersionedSlotTable rows = new VersionedSlotTable(job.table(0), records, memory);
+    RowSlot slot = new RowSlot(number, job, new VersionedSlotTable[] {rows}, new GradientSum());
     slot.complete(10, new long[1], new TreeMap<>());
     return slot;
   }
@@ -34,7 +36,7 @@ class CutSaverTest {
   @Test
   void a_slot_that_is_late_does_not_replace_a_finished_cut() {
     storage.createDirectories("cuts");
-    CutFiles files = new CutFiles(storage, "cuts", job);
+    CutFileStore files = new CutFileStore(storage, "cuts", job);
     CutSaver saver = new CutSaver(job, files, Runnable::run, Runnable::run);
     saver.add(slot(0), CUT, new byte[0]);
     saver.finish(CUT);
@@ -49,23 +51,23 @@ class CutSaverTest {
   @Test
   void the_cut_after_a_failed_one_has_the_changes_of_both() {
     CutSaver saver = saver();
-    Slot slot = slot(0);
+    RowSlot slot = slot(0);
     changeAndSave(saver, slot, CUT);
     storage.failFrom(1, FaultyStorage.Fault.NO_SPACE);
-    Answer failed = changeAndSave(saver, slot, SECOND);
+    ParameterResponse failed = changeAndSave(saver, slot, SECOND);
     storage.heal();
 
     changeAndSave(saver, slot, THIRD);
 
     assertThat(restoredKeys(THIRD, 0)).containsExactlyInAnyOrder(10, 20, 30);
-    assertThat(failed).isInstanceOf(Answer.Refused.class);
+    assertThat(failed).isInstanceOf(ParameterResponse.Refused.class);
   }
 
   @Test
   void a_slot_that_is_two_cuts_late_spoils_no_cut() {
     CutSaver saver = saver();
-    Slot punctual = slot(0);
-    Slot late = slot(1);
+    RowSlot punctual = slot(0);
+    RowSlot late = slot(1);
     changeAndSave(saver, punctual, SECOND);
     changeAndSave(saver, late, CUT);
     changeAndSave(saver, late, SECOND);
@@ -81,22 +83,23 @@ class CutSaverTest {
   @Test
   void a_cut_refers_to_the_one_before_it() {
     CutSaver saver = saver();
-    Slot slot = slot(0);
+    RowSlot slot = slot(0);
     changeAndSave(saver, slot, CUT);
 
     changeAndSave(saver, slot, SECOND);
 
-    assertThat(new CutFiles(storage, "cuts", job).newest().orElseThrow().before()).contains(CUT);
+    assertThat(new CutFileStore(storage, "cuts", job).newest().orElseThrow().before())
+        .contains(CUT);
     assertThat(restoredKeys(SECOND, 0)).containsExactlyInAnyOrder(10, 20);
   }
 
   private CutSaver saver() {
     storage.createDirectories("cuts");
-    return new CutSaver(job, new CutFiles(storage, "cuts", job), Runnable::run, Runnable::run);
+    return new CutSaver(job, new CutFileStore(storage, "cuts", job), Runnable::run, Runnable::run);
   }
 
   /** Adds a row whose key is the step of {@code cut}, and saves the cut. */
-  private static Answer changeAndSave(CutSaver saver, Slot slot, CutId cut) {
+  private static ParameterResponse changeAndSave(CutSaver saver, RowSlot slot, CutId cut) {
     slot.tables[0].put(cut.step(), new float[1], 0, cut.step());
     saver.add(slot, cut, new byte[0]);
     return saver.finish(cut);
@@ -104,8 +107,8 @@ class CutSaverTest {
 
   /** The keys of a slot after a restart. */
   private long[] restoredKeys(CutId cut, int number) {
-    Slot slot = slot(number);
-    new CutFiles(storage, "cuts", job).restore(cut, found -> found == number ? slot : null);
+    RowSlot slot = slot(number);
+    new CutFileStore(storage, "cuts", job).restore(cut, found -> found == number ? slot : null);
     return slot.tables[0].keys();
   }
 }

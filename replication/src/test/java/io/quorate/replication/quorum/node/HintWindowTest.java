@@ -3,7 +3,7 @@ package io.quorate.replication.quorum.node;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.flow.Window;
+import io.quorate.core.flow.CongestionWindow;
 import io.quorate.replication.Tag;
 import io.quorate.replication.local.Key;
 import java.util.concurrent.atomic.AtomicLong;
@@ -15,7 +15,7 @@ class HintWindowTest {
   private static final Tag TAG = new Tag(5, NodeId.of("a"), 1);
 
   private final HintWindow window =
-      new HintWindow(() -> new Window(4 << 20), new AtomicLong()::incrementAndGet);
+      new HintWindow(() -> new CongestionWindow(4 << 20), new AtomicLong()::incrementAndGet);
 
   @Test
   void a_new_connection_forgets_the_losses_of_the_outage() {

@@ -38,7 +38,7 @@ final class CoreRig {
     this.begin = state;
     this.optimizer = optimizer;
     this.core = new MasterCore(term, options, state, SimulatedJob.STEPS, nowNanos);
-    this.reducer = new StepReducer(options.codec(), optimizer, Blocks.IN_ORDER);
+    this.reducer = new StepReducer(options.codec(), optimizer, VectorBlockRunner.IN_ORDER);
     this.computer =
         new ShardComputer<>(
             options, SimulatedJob.PARAMETERS, SimulatedJob::gradient, SimulatedJob.BATCHES);
@@ -89,7 +89,7 @@ final class CoreRig {
   float[] parameters(NodeId worker, long version) {
     TrainingMessage answer =
         askNow(worker, new TrainingMessage.Fetch(term, version, 0, 0, SimulatedJob.PARAMETERS));
-    Slice content = ((TrainingMessage.Floats) answer).content();
+    ByteArraySlice content = ((TrainingMessage.Floats) answer).content();
     float[] parameters = new float[content.floats()];
     content.toFloats(parameters, 0);
     return parameters;
@@ -114,7 +114,7 @@ final class CoreRig {
     CRC32C crc = new CRC32C();
     crc.update(bytes);
     return new TrainingMessage.Part(
-        work, 0, bytes.length, loss.sum(), loss.weight(), (int) crc.getValue(), Slice.of(bytes));
+        work, 0, bytes.length, loss.sum(), loss.weight(), (int) crc.getValue(), ByteArraySlice.of(bytes));
   }
 
   <E extends MasterCore.Effect> List<E> events(Class<E> kind) {

@@ -2,7 +2,7 @@ package io.quorate.replication.training.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.quorate.replication.training.codec.Vectors;
+import io.quorate.replication.training.codec.FloatVectorKernels;
 import java.util.Arrays;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -13,17 +13,17 @@ class FiniteTest {
   void one_entry_that_is_not_finite_is_found_at_any_index(int length) {
     float[] values = new float[length];
     Arrays.fill(values, -Float.MAX_VALUE);
-    assertThat(Vectors.isFinite(values)).isTrue();
+    assertThat(FloatVectorKernels.isFinite(values)).isTrue();
     byte[] zeros = new byte[Float.BYTES * length];
-    assertThat(Vectors.add(values, 0, length, zeros, 0)).isTrue();
+    assertThat(FloatVectorKernels.add(values, 0, length, zeros, 0)).isTrue();
     float[] cleared = values.clone();
-    assertThat(Vectors.checkAndClear(values, cleared, 0, length)).isTrue();
+    assertThat(FloatVectorKernels.checkAndClear(values, cleared, 0, length)).isTrue();
     assertThat(cleared).isEqualTo(new float[length]);
     for (int i = 0; i < length; i++) {
       values[i] = i % 2 == 0 ? Float.NaN : Float.POSITIVE_INFINITY;
-      assertThat(Vectors.isFinite(values)).isFalse();
-      assertThat(Vectors.checkAndClear(values, cleared, 0, length)).isFalse();
-      assertThat(Vectors.add(values, 0, length, zeros, 0)).isFalse();
+      assertThat(FloatVectorKernels.isFinite(values)).isFalse();
+      assertThat(FloatVectorKernels.checkAndClear(values, cleared, 0, length)).isFalse();
+      assertThat(FloatVectorKernels.add(values, 0, length, zeros, 0)).isFalse();
       values[i] = 1;
     }
   }

@@ -41,7 +41,7 @@ class PeerMessageTest {
     all.put(new PeerMessage.Next(work), "1b" + WORK);
     all.put(
         new PeerMessage.Supplied(
-            new TrainingMessage.Task(work, 2, true), Slice.of(new float[] {1})),
+            new TrainingMessage.Task(work, 2, true), ByteArraySlice.of(new float[] {1})),
         "1c" + WORK + "020100043f800000");
     all.put(new TrainingMessage.Fetch(1, 2, 0, 4, 5), "02" + TERM + "02000405");
     all.put(
@@ -78,7 +78,7 @@ class PeerMessageTest {
     for (Class<?> kind : PeerMessage.class.getPermittedSubclasses()) {
       assertThat(golden().keySet()).anyMatch(kind::isInstance);
     }
-    assertThat(HexFormat.of().formatHex(new Tuning(2, 1).encode()))
+    assertThat(HexFormat.of().formatHex(new OptimizerTuning(2, 1).encode()))
         .isEqualTo("014000000000000000" + TERM);
   }
 

@@ -23,7 +23,7 @@ class StateAdapterTest {
             List.of(new float[] {3, 4}),
             List.of(new float[] {1, 0}, new float[] {2, 0}, new float[] {4, 1}),
             new long[0],
-            Tuning.NONE);
+            OptimizerTuning.NONE);
     Optimizer scheduled =
         Optimizer.scheduled(RateSchedule.constant(1), rate -> Optimizer.momentum(rate, 0.5));
 

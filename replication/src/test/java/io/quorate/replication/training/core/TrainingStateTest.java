@@ -26,7 +26,7 @@ class TrainingStateTest {
     ShardComputer<List<float[]>> computer =
         new ShardComputer<>(
             TOP_K, SimulatedJob.PARAMETERS, SimulatedJob::gradient, SimulatedJob.BATCHES);
-    StepReducer reducer = new StepReducer(TOP_K.codec(), MOMENTUM, Blocks.IN_ORDER);
+    StepReducer reducer = new StepReducer(TOP_K.codec(), MOMENTUM, VectorBlockRunner.IN_ORDER);
     TrainingState state = from;
     while (state.step() < until) {
       double weight = 0;

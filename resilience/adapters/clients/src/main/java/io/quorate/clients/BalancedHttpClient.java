@@ -76,7 +76,7 @@ public final class BalancedHttpClient extends HttpClient {
       HttpResponse.BodyHandler<T> handler,
       HttpResponse.PushPromiseHandler<T> pushes) {
     CallPicker<URI> picker = new CallPicker<>(replicas);
-    OpenResponses<HttpResponse<T>> responses = new OpenResponses<>(picker);
+    OpenResponseTracker<HttpResponse<T>> responses = new OpenResponseTracker<>(picker);
     CompletableFuture<HttpResponse<T>> call =
         guard.callAsync(
             picker,
@@ -84,7 +84,7 @@ public final class BalancedHttpClient extends HttpClient {
               responses.closeFailed();
               HttpRequest moved =
                   HttpRequest.newBuilder(request, (name, value) -> true)
-                      .uri(HttpCalls.at(replica, request.uri()))
+                      .uri(HttpCallRules.at(replica, request.uri()))
                       .build();
               CompletableFuture<HttpResponse<T>> sent = client.sendAsync(moved, handler, pushes);
               attempt.onCancel(() -> sent.cancel(true));
@@ -118,7 +118,7 @@ public final class BalancedHttpClient extends HttpClient {
           kept.ifPresentOrElse(
               winner -> {
                 if (!answer.complete(winner)) {
-                  OpenResponses.discard(() -> release(winner.body()));
+                  OpenResponseTracker.discard(() -> release(winner.body()));
                 }
               },
               () ->

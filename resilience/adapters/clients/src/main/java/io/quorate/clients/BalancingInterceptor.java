@@ -41,7 +41,7 @@ public final class BalancingInterceptor implements ClientHttpRequestInterceptor 
   public ClientHttpResponse intercept(
       HttpRequest request, byte[] body, ClientHttpRequestExecution execution) throws IOException {
     CallPicker<URI> picker = new CallPicker<>(replicas);
-    OpenResponses<ClientHttpResponse> responses = new OpenResponses<>(picker);
+    OpenResponseTracker<ClientHttpResponse> responses = new OpenResponseTracker<>(picker);
     Guard.TargetWork<URI, Answer, IOException> attempt =
         replica -> {
           responses.closeFailed();
@@ -71,7 +71,7 @@ public final class BalancingInterceptor implements ClientHttpRequestInterceptor 
   }
 
   private static HttpRequest at(URI replica, HttpRequest request) {
-    URI uri = HttpCalls.at(replica, request.getURI());
+    URI uri = HttpCallRules.at(replica, request.getURI());
     return new HttpRequestWrapper(request) {
       @Override
       public URI getURI() {

@@ -35,7 +35,7 @@ public final class GrpcInterceptor implements ClientInterceptor {
   public <Q, A> ClientCall<Q, A> interceptCall(
       MethodDescriptor<Q, A> method, CallOptions options, Channel next) {
     return method.getType() == MethodDescriptor.MethodType.UNARY
-        ? new GuardedCall<>(replicas, guard, method, options)
+        ? new GuardedGrpcCall<>(replicas, guard, method, options)
         : next.newCall(method, options);
   }
 }

@@ -39,7 +39,7 @@ class PausesTest {
   private int call(LoadBalancer<URI> replicas, int status, String retryAfter) {
     Guard guard = Guard.named("mail").time(() -> 0, timer).retry(Retry.idempotent(2)).build();
     CallPicker<URI> picker = new CallPicker<>(replicas);
-    OpenResponses<String> responses = new OpenResponses<>(picker);
+    OpenResponseTracker<String> responses = new OpenResponseTracker<>(picker);
     List<URI> asked = new ArrayList<>();
     Guard.TargetWork<URI, String, FailedResponse> work =
         replica -> {

@@ -80,7 +80,7 @@ public final class GeoDns implements AutoCloseable {
 
     private final String zone;
     private final List<String> nameServers = new ArrayList<>();
-    private final Map<String, Host> hosts = new LinkedHashMap<>();
+    private final Map<String, HostAddressSource> hosts = new LinkedHashMap<>();
     private Duration timeToLive = Duration.ofSeconds(10);
 
     private Builder(String zone) {
@@ -102,7 +102,8 @@ public final class GeoDns implements AutoCloseable {
       if (addresses.length > 0) {
         add(
             server,
-            new Host.Fixed(List.of(addresses).stream().map(Addresses::of).distinct().toList()));
+            new HostAddressSource.Fixed(
+                List.of(addresses).stream().map(IpAddressParser::of).distinct().toList()));
       }
       return this;
     }
@@ -123,7 +124,7 @@ public final class GeoDns implements AutoCloseable {
         Nearest nearest) {
       Map<String, List<InetAddress>> copied = new LinkedHashMap<>();
       addresses.forEach((region, each) -> copied.put(region, each.stream().distinct().toList()));
-      add(checked(name), new RegionHost(router, copied, Objects.requireNonNull(nearest)));
+      add(checked(name), new RegionAddressSource(router, copied, Objects.requireNonNull(nearest)));
       return this;
     }
 
@@ -136,8 +137,8 @@ public final class GeoDns implements AutoCloseable {
       return this;
     }
 
-    private void add(String name, Host host) {
-      if (!Zone.isWithin(name, zone)) {
+    private void add(String name, HostAddressSource host) {
+      if (!DnsZone.isWithin(name, zone)) {
         throw new IllegalArgumentException("name must be in the zone " + zone + ", was " + name);
       }
       if (hosts.putIfAbsent(name, host) != null) {
@@ -164,7 +165,7 @@ public final class GeoDns implements AutoCloseable {
      * @throws UncheckedIOException if the address cannot be bound
      */
     public GeoDns open(InetSocketAddress address) {
-      Responder responder = responder();
+      DnsResponder responder = responder();
       EventLoopGroup group = group();
       for (int attempt = 1; ; attempt++) {
         try {
@@ -179,12 +180,12 @@ public final class GeoDns implements AutoCloseable {
       }
     }
 
-    Responder responder() {
+    DnsResponder responder() {
       if (nameServers.isEmpty()) {
         throw new IllegalStateException("the zone " + zone + " needs a name server");
       }
       for (String server : nameServers) {
-        if (Zone.isWithin(server, zone) && !hosts.containsKey(server)) {
+        if (DnsZone.isWithin(server, zone) && !hosts.containsKey(server)) {
           throw new IllegalStateException(
               "name server "
                   + server
@@ -195,13 +196,13 @@ public final class GeoDns implements AutoCloseable {
                   + "\", \"192.0.2.53\")");
         }
       }
-      return new Responder(new Zone(zone, nameServers, hosts, (int) timeToLive.toSeconds()));
+      return new DnsResponder(new DnsZone(zone, nameServers, hosts, (int) timeToLive.toSeconds()));
     }
 
     private List<InetAddress> serverAddresses() {
       return hosts.values().stream()
-          .filter(Host.Fixed.class::isInstance)
-          .flatMap(host -> ((Host.Fixed) host).addresses().stream())
+          .filter(HostAddressSource.Fixed.class::isInstance)
+          .flatMap(host -> ((HostAddressSource.Fixed) host).addresses().stream())
           .toList();
     }
 
@@ -212,7 +213,7 @@ public final class GeoDns implements AutoCloseable {
 
     private static InetSocketAddress bind(
         EventLoopGroup group,
-        Responder responder,
+        DnsResponder responder,
         InetSocketAddress address,
         List<InetAddress> serverAddresses)
         throws IOException {
@@ -229,9 +230,9 @@ public final class GeoDns implements AutoCloseable {
                           channel
                               .pipeline()
                               .addLast(
-                                  new TcpDnsQueryDecoder(new Records(), MAX_QUERY_BYTES),
-                                  new TcpDnsResponseEncoder(new Records()),
-                                  new TcpClient(responder, clients));
+                                  new TcpDnsQueryDecoder(new DnsRecordCodec(), MAX_QUERY_BYTES),
+                                  new TcpDnsResponseEncoder(new DnsRecordCodec()),
+                                  new TcpQueryHandler(responder, clients));
                         }
                       })
                   .bind(address));
@@ -247,15 +248,15 @@ public final class GeoDns implements AutoCloseable {
                       channel
                           .pipeline()
                           .addLast(
-                              new UdpQueries(),
-                              new DatagramDnsResponseEncoder(new Records()),
-                              new UdpClients(responder));
+                              new UdpQueryDecoder(),
+                              new DatagramDnsResponseEncoder(new DnsRecordCodec()),
+                              new UdpQueryHandler(responder));
                     }
                   });
       List<Channel> open = new ArrayList<>(List.of(tcp));
       try {
         // A socket for all addresses may reply from another one than was asked (RFC 2181, 4.1).
-        for (InetAddress host : Addresses.behind(both.getAddress(), serverAddresses)) {
+        for (InetAddress host : IpAddressParser.behind(both.getAddress(), serverAddresses)) {
           open.add(bound(udp.bind(new InetSocketAddress(host, both.getPort()))));
         }
       } catch (IOException e) {

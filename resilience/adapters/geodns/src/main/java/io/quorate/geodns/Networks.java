@@ -91,8 +91,8 @@ public final class Networks implements Nearest {
     public Builder network(String network, String... regions) {
       Objects.requireNonNull(network, "network");
       int slash = network.indexOf('/');
-      byte[] address = slash < 0 ? null : Addresses.parse(network.substring(0, slash));
-      int prefixLength = slash < 0 ? -1 : Addresses.number(network.substring(slash + 1));
+      byte[] address = slash < 0 ? null : IpAddressParser.parse(network.substring(0, slash));
+      int prefixLength = slash < 0 ? -1 : IpAddressParser.number(network.substring(slash + 1));
       if (address == null || prefixLength < 0 || prefixLength > 8 * address.length) {
         throw new IllegalArgumentException(
             "network must be an address/prefix such as 198.51.100.0/24, was " + network);

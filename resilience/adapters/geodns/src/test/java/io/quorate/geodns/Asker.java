@@ -24,9 +24,9 @@ import java.util.List;
 /** Sends queries to a zone's UDP handlers without a socket, as a resolver at 198.51.100.9. */
 final class Asker implements AutoCloseable {
   static final InetSocketAddress RESOLVER =
-      new InetSocketAddress(Addresses.of("198.51.100.9"), 4242);
+      new InetSocketAddress(IpAddressParser.of("198.51.100.9"), 4242);
   private static final InetSocketAddress SERVER =
-      new InetSocketAddress(Addresses.of("192.0.2.53"), 53);
+      new InetSocketAddress(IpAddressParser.of("192.0.2.53"), 53);
 
   private final List<DnsResponse> received = new ArrayList<>();
   private final EmbeddedChannel server;
@@ -36,9 +36,9 @@ final class Asker implements AutoCloseable {
   Asker(GeoDns.Builder zone) {
     server =
         new EmbeddedChannel(
-            new UdpQueries(),
-            new DatagramDnsResponseEncoder(new Records()),
-            new UdpClients(zone.responder()));
+            new UdpQueryDecoder(),
+            new DatagramDnsResponseEncoder(new DnsRecordCodec()),
+            new UdpQueryHandler(zone.responder()));
   }
 
   /** The bytes of a query; {@code options} is the data of its OPT record, null for none. */
@@ -96,7 +96,8 @@ final class Asker implements AutoCloseable {
   DatagramDnsResponse askFrom(String network, String name, DnsRecordType type) {
     String[] parts = network.split("/");
     ByteBuf option = Unpooled.buffer();
-    new Subnet(Addresses.parse(parts[0]), Integer.parseInt(parts[1])).write(option, 0);
+    new EdnsClientSubnet(IpAddressParser.parse(parts[0]), Integer.parseInt(parts[1]))
+        .write(option, 0);
     return read(send(query(name, type, 1232, 0, ByteBufUtil.getBytes(option))));
   }
 
@@ -109,7 +110,7 @@ final class Asker implements AutoCloseable {
           record.type().equals(DnsRecordType.A) || record.type().equals(DnsRecordType.AAAA);
       data.add(
           isAddress
-              ? Addresses.of(ByteBufUtil.getBytes(((DnsRawRecord) record).content()))
+              ? IpAddressParser.of(ByteBufUtil.getBytes(((DnsRawRecord) record).content()))
                   .getHostAddress()
               : record.type().name());
     }

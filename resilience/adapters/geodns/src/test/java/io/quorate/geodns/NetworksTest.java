@@ -19,7 +19,7 @@ class NetworksTest {
           .build();
 
   private static Nearest.Ranking of(String client) {
-    return NETWORKS.regionsFor(Addresses.of(client));
+    return NETWORKS.regionsFor(IpAddressParser.of(client));
   }
 
   @Test
@@ -40,12 +40,12 @@ class NetworksTest {
       random.nextBytes(client);
       client[0] = (byte) (random.nextBoolean() ? 10 : random.nextInt(256));
       client[1] = (byte) random.nextInt(4);
-      Nearest.Ranking ranking = NETWORKS.regionsFor(Addresses.of(client));
+      Nearest.Ranking ranking = NETWORKS.regionsFor(IpAddressParser.of(client));
       byte[] neighbour = client.clone();
       for (int bit = ranking.prefixLength(); bit < 32; bit++) {
         neighbour[bit / 8] ^= (byte) (random.nextInt(2) << 7 - bit % 8);
       }
-      InetAddress other = Addresses.of(neighbour);
+      InetAddress other = IpAddressParser.of(neighbour);
       assertThat(NETWORKS.regionsFor(other)).as(other.toString()).isEqualTo(ranking);
     }
   }

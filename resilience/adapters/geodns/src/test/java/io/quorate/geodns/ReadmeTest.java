@@ -17,8 +17,8 @@ import org.junit.jupiter.api.Test;
 class ReadmeTest {
   private final URI eu = URI.create("http://eu.example");
   private final URI us = URI.create("http://us.example");
-  private final InetAddress euAddress = Addresses.of("192.0.2.1");
-  private final InetAddress usAddress = Addresses.of("192.0.2.2");
+  private final InetAddress euAddress = IpAddressParser.of("192.0.2.1");
+  private final InetAddress usAddress = IpAddressParser.of("192.0.2.2");
 
   private static CompletableFuture<Boolean> ping(String region) {
     return CompletableFuture.completedFuture(!region.isEmpty());

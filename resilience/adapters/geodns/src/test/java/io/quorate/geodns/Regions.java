@@ -23,9 +23,10 @@ final class Regions implements Timer {
   static final Map<String, List<InetAddress>> ADDRESSES = new LinkedHashMap<>();
 
   static {
-    ADDRESSES.put("eu", List.of(Addresses.of("192.0.2.1"), Addresses.of("2001:db8::1")));
-    ADDRESSES.put("us", List.of(Addresses.of("192.0.2.2")));
-    ADDRESSES.put("ap", List.of(Addresses.of("192.0.2.3")));
+    ADDRESSES.put(
+        "eu", List.of(IpAddressParser.of("192.0.2.1"), IpAddressParser.of("2001:db8::1")));
+    ADDRESSES.put("us", List.of(IpAddressParser.of("192.0.2.2")));
+    ADDRESSES.put("ap", List.of(IpAddressParser.of("192.0.2.3")));
   }
 
   static final Networks NETWORKS =

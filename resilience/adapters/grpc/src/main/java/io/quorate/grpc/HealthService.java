@@ -36,10 +36,10 @@ final class HealthService {
   ServerServiceDefinition definition() {
     return ServerServiceDefinition.builder(SERVICE)
         .addMethod(
-            Payload.method(SERVICE, "Check", MethodType.UNARY),
+            GrpcPayload.method(SERVICE, "Check", MethodType.UNARY),
             (stream, headers) -> new UnaryCall(service, stream, headers, this::check).start())
         .addMethod(
-            Payload.method(SERVICE, "Watch", MethodType.SERVER_STREAMING),
+            GrpcPayload.method(SERVICE, "Watch", MethodType.SERVER_STREAMING),
             (stream, headers) -> new StatusWatch(stream, headers).responses.start())
         .build();
   }
@@ -51,14 +51,15 @@ final class HealthService {
 
   private CompletableFuture<HealthCheckResponse> check(InferenceCall call, byte[] request) {
     if (!namesThisServer(call, request)) {
-      throw InferenceCall.refusal(404, "the service must be empty or " + Operations.SERVICE);
+      throw InferenceCall.refusal(
+          404, "the service must be empty or " + GrpcInferenceRouter.SERVICE);
     }
     return readiness().thenApply(HealthService::response);
   }
 
   private boolean namesThisServer(InferenceCall call, byte[] request) {
     String name = parser.parse(call, request, HealthCheckRequest.newBuilder()).getService();
-    return name.isEmpty() || name.equals(Operations.SERVICE);
+    return name.isEmpty() || name.equals(GrpcInferenceRouter.SERVICE);
   }
 
   private CompletableFuture<ServingStatus> readiness() {
@@ -77,7 +78,7 @@ final class HealthService {
     private final CompletableFuture<HealthCheckResponse> last = new CompletableFuture<>();
     private volatile ServingStatus sent = ServingStatus.UNKNOWN;
 
-    StatusWatch(ServerCall<Payload, Payload> stream, Metadata headers) {
+    StatusWatch(ServerCall<GrpcPayload, GrpcPayload> stream, Metadata headers) {
       this.responses = new UnaryCall(service, stream, headers, this::begin);
     }
 

@@ -20,7 +20,7 @@ import java.util.concurrent.atomic.AtomicLong;
  * A call with one request, from its headers until its status is sent. gRPC calls the listener
  * serially.
  */
-final class UnaryCall extends ServerCall.Listener<Payload> {
+final class UnaryCall extends ServerCall.Listener<GrpcPayload> {
   /** Computes the response to a complete request, in the context of its call. */
   interface Handler {
     CompletableFuture<? extends MessageLite> answer(InferenceCall call, byte[] request);
@@ -36,7 +36,7 @@ final class UnaryCall extends ServerCall.Listener<Payload> {
   private static final long DEADLINE_SKEW_MICROS = 20_000;
 
   private final InferenceService service;
-  private final ServerCall<Payload, Payload> stream;
+  private final ServerCall<GrpcPayload, GrpcPayload> stream;
   private final Handler handler;
   private final InferenceCall call;
   private final AtomicLong wireBytes = new AtomicLong();
@@ -54,7 +54,7 @@ final class UnaryCall extends ServerCall.Listener<Payload> {
 
   UnaryCall(
       InferenceService service,
-      ServerCall<Payload, Payload> stream,
+      ServerCall<GrpcPayload, GrpcPayload> stream,
       Metadata headers,
       Handler handler) {
     this.service = service;
@@ -72,7 +72,7 @@ final class UnaryCall extends ServerCall.Listener<Payload> {
   }
 
   UnaryCall start() {
-    Upload.watch(this::received);
+    UploadProgressTracer.watch(this::received);
     cancelTimer =
         RealTime.timer()
             .schedule(
@@ -93,7 +93,7 @@ final class UnaryCall extends ServerCall.Listener<Payload> {
   }
 
   @Override
-  public void onMessage(Payload message) {
+  public void onMessage(GrpcPayload message) {
     try {
       if (request != null) {
         throw new IllegalArgumentException("the call must have one message, had more");
@@ -166,7 +166,8 @@ final class UnaryCall extends ServerCall.Listener<Payload> {
   }
 
   private Status status(Throwable thrown) {
-    boolean isInference = Operations.INFER.equals(stream.getMethodDescriptor().getBareMethodName());
+    boolean isInference =
+        GrpcInferenceRouter.INFER.equals(stream.getMethodDescriptor().getBareMethodName());
     InferenceService.Failure failure = service.failed(call, isInference, thrown);
     Throwable cause = thrown instanceof CompletionException ? thrown.getCause() : thrown;
     boolean isLate = cause instanceof RejectedException.DeadlineExceeded;

@@ -116,20 +116,21 @@ class GrpcServerTest {
     return typed("INT8", 5).setModelName(model);
   }
 
-  private Future<Payload> send(String method, byte[] bytes, CallOptions options) {
-    Payload request = () -> bytes;
-    return ClientCalls.futureUnaryCall(channel.newCall(Payload.method(method), options), request);
+  private Future<GrpcPayload> send(String method, byte[] bytes, CallOptions options) {
+    GrpcPayload request = () -> bytes;
+    return ClientCalls.futureUnaryCall(
+        channel.newCall(GrpcPayload.method(method), options), request);
   }
 
-  private Future<Payload> infer(ModelInferRequest.Builder request) {
+  private Future<GrpcPayload> infer(ModelInferRequest.Builder request) {
     return infer(request.build().toByteArray());
   }
 
-  private Future<Payload> infer(byte[] request) {
+  private Future<GrpcPayload> infer(byte[] request) {
     return send("ModelInfer", request, CallOptions.DEFAULT);
   }
 
-  private static String outcome(Future<Payload> call) throws Exception {
+  private static String outcome(Future<GrpcPayload> call) throws Exception {
     try {
       call.get(1, TimeUnit.MINUTES);
       return "OK";
@@ -159,7 +160,7 @@ class GrpcServerTest {
 
   @Test
   void bad_input_is_named_and_does_not_affect_a_call_on_the_same_connection() throws Exception {
-    Future<Payload> bystander = infer(to("slow"));
+    Future<GrpcPayload> bystander = infer(to("slow"));
     assertThat(computing).succeedsWithin(MINUTE);
 
     assertInvalid(typed("INT8", 128), "input x: each element must be -128 to 127, was 128");
@@ -231,7 +232,7 @@ class GrpcServerTest {
 
   @Test
   void a_cancelled_call_terminates_its_computation() {
-    Future<Payload> call = infer(to("slow"));
+    Future<GrpcPayload> call = infer(to("slow"));
     assertThat(computing).succeedsWithin(MINUTE);
     assertThat(terminated).isNotDone();
 
@@ -258,13 +259,13 @@ class GrpcServerTest {
   }
 
   private boolean isReady() throws Exception {
-    Payload response = send("ServerReady", new byte[0], CallOptions.DEFAULT).get();
+    GrpcPayload response = send("ServerReady", new byte[0], CallOptions.DEFAULT).get();
     return ServerReadyResponse.parseFrom(response.bytes()).getReady();
   }
 
   @Test
   void a_drain_reports_not_ready_and_finishes_its_calls() throws Exception {
-    Future<Payload> running = infer(to("slow"));
+    Future<GrpcPayload> running = infer(to("slow"));
     assertThat(computing).succeedsWithin(MINUTE);
     assertThat(isReady()).isTrue();
 
@@ -310,7 +311,8 @@ class GrpcServerTest {
   private static boolean isLive(ManagedChannel channel) {
     try {
       ClientCalls.blockingUnaryCall(
-          channel.newCall(Payload.method("ServerLive"), CallOptions.DEFAULT), () -> new byte[0]);
+          channel.newCall(GrpcPayload.method("ServerLive"), CallOptions.DEFAULT),
+          () -> new byte[0]);
       return true;
     } catch (StatusRuntimeException closed) {
       return false;
@@ -332,7 +334,7 @@ class GrpcServerTest {
 
     http.service().beginDrain();
 
-    assertThat(health().check(healthOf(Operations.SERVICE)).getStatus())
+    assertThat(health().check(healthOf(GrpcInferenceRouter.SERVICE)).getStatus())
         .isEqualTo(ServingStatus.NOT_SERVING);
   }
 

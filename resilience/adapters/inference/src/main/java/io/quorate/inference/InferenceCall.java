@@ -18,7 +18,7 @@ public final class InferenceCall {
   final String user;
 
   /** The version that this request is for, once that is known. */
-  volatile Outcomes.Target target = Outcomes.Target.NONE;
+  volatile InferenceMetrics.Target target = InferenceMetrics.Target.NONE;
 
   /** The memory that all requests of the server may still take. */
   private final AtomicLong budget;

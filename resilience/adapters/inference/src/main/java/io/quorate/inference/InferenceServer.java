@@ -42,8 +42,8 @@ public final class InferenceServer implements AutoCloseable {
   private static final int MAX_CONNECTIONS = 4096;
 
   private final InferenceOptions options;
-  private final ModelCalls<?, ?> service;
-  private final Endpoints endpoints;
+  private final ModelInferenceService<?, ?> service;
+  private final HttpInferenceRouter endpoints;
   private final EventLoopGroup loops;
   private final ChannelGroup connections;
   private final Channel listener;
@@ -51,10 +51,10 @@ public final class InferenceServer implements AutoCloseable {
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private volatile boolean isClosing;
 
-  private InferenceServer(ModelCalls<?, ?> service, InferenceOptions options) {
+  private InferenceServer(ModelInferenceService<?, ?> service, InferenceOptions options) {
     this.options = options;
     this.service = service;
-    this.endpoints = new Endpoints(service);
+    this.endpoints = new HttpInferenceRouter(service);
     // The other half of the processors is left to the models.
     int threads = Math.max(1, Runtime.getRuntime().availableProcessors() / 2);
     loops =
@@ -116,7 +116,7 @@ public final class InferenceServer implements AutoCloseable {
       Function<O, Tensors> toOutputs,
       InferenceOptions options) {
     return new InferenceServer(
-        new ModelCalls<>(ModelSource.of(models), toInput, toOutputs, options), options);
+        new ModelInferenceService<>(ModelSource.of(models), toInput, toOutputs, options), options);
   }
 
   /**
@@ -127,7 +127,8 @@ public final class InferenceServer implements AutoCloseable {
   public static InferenceServer open(
       ModelSource<Tensors, Tensors> source, InferenceOptions options) {
     return new InferenceServer(
-        new ModelCalls<>(source, Function.identity(), Function.identity(), options), options);
+        new ModelInferenceService<>(source, Function.identity(), Function.identity(), options),
+        options);
   }
 
   private void accept(Channel channel) {
@@ -144,7 +145,9 @@ public final class InferenceServer implements AutoCloseable {
               engine.setUseClientMode(false);
               channel.pipeline().addLast(new SslHandler(engine));
             });
-    channel.pipeline().addLast(new HttpServerCodec(), new Connection(endpoints, service));
+    channel
+        .pipeline()
+        .addLast(new HttpServerCodec(), new HttpConnectionHandler(endpoints, service));
   }
 
   /**
@@ -190,7 +193,8 @@ public final class InferenceServer implements AutoCloseable {
                   isClosing = true;
                   listener.close();
                   connections.forEach(
-                      channel -> channel.pipeline().fireUserEventTriggered(Connection.DRAIN));
+                      channel ->
+                          channel.pipeline().fireUserEventTriggered(HttpConnectionHandler.DRAIN));
                   connections.newCloseFuture().addListener(closed -> shutdown());
                 });
     ended.thenRun(cancel);

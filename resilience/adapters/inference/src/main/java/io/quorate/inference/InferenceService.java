@@ -19,7 +19,7 @@ import java.util.function.Supplier;
  *
  * @since 0.2.0
  */
-public sealed interface InferenceService permits ModelCalls {
+public sealed interface InferenceService permits ModelInferenceService {
   /** The model that a request names, and the version if it names one. */
   record ModelName(String model, Optional<String> version) {}
 

@@ -19,7 +19,7 @@ public interface ModelSource<I, O> {
 
   /** The state that {@link ModelServer#serving} keeps. Makes the server follow its loader. */
   static <I, O> ModelSource<I, O> of(ModelServer<I, O> server) {
-    return new LoaderSource<>(server);
+    return new LoaderModelSource<>(server);
   }
 
   /** The server that holds the loaded versions. */

@@ -28,7 +28,7 @@ public final class RawTensors {
 
   /** The binary form of a tensor, which may share its array. */
   public static byte[] bytes(Tensor tensor) {
-    return BinaryTensors.write(tensor);
+    return BinaryTensorCodec.write(tensor);
   }
 
   /**
@@ -44,7 +44,7 @@ public final class RawTensors {
       BiFunction<Tensor.Type, Integer, ByteBuffer> content) {
     try {
       checkName(name);
-      Tensor.Type type = MessageReader.type(datatype);
+      Tensor.Type type = InferenceMessageReader.type(datatype);
       int count = count(shape);
       ByteBuffer bytes = content.apply(type, count);
       if (count > bytes.remaining()) {
@@ -53,29 +53,37 @@ public final class RawTensors {
       }
       reserve(type, count, bytes.remaining());
       long[] dimensions = shape.stream().mapToLong(Long::longValue).toArray();
-      tensors.put(name, Tensor.typed(type, BinaryTensors.read(type, count, bytes), dimensions));
+      tensors.put(name, Tensor.typed(type, BinaryTensorCodec.read(type, count, bytes), dimensions));
     } catch (StatusException | IllegalArgumentException e) {
       throw new StatusException(
-          Reply.explain(e).status(),
+          InferenceHttpResponse.explain(e).status(),
           "input " + StatusException.quote(name) + ": " + e.getMessage());
     }
   }
 
   private void checkName(String name) {
-    if (name.isEmpty() || name.length() > MessageReader.MAX_NAME) {
+    if (name.isEmpty() || name.length() > InferenceMessageReader.MAX_NAME) {
       throw StatusException.invalid(
-          "name must have 1 to " + MessageReader.MAX_NAME + " characters, had " + name.length());
+          "name must have 1 to "
+              + InferenceMessageReader.MAX_NAME
+              + " characters, had "
+              + name.length());
     }
-    if (tensors.size() == MessageReader.MAX_TENSORS || tensors.containsKey(name)) {
+    if (tensors.size() == InferenceMessageReader.MAX_TENSORS || tensors.containsKey(name)) {
       throw StatusException.invalid(
-          "tensors must be at most " + MessageReader.MAX_TENSORS + ", with different names");
+          "tensors must be at most "
+              + InferenceMessageReader.MAX_TENSORS
+              + ", with different names");
     }
   }
 
   private static int count(List<Long> shape) {
-    if (shape.size() > MessageReader.MAX_RANK) {
+    if (shape.size() > InferenceMessageReader.MAX_RANK) {
       throw StatusException.invalid(
-          "shape must have at most " + MessageReader.MAX_RANK + " dimensions, had " + shape.size());
+          "shape must have at most "
+              + InferenceMessageReader.MAX_RANK
+              + " dimensions, had "
+              + shape.size());
     }
     double extent = 1;
     for (long dimension : shape) {
@@ -90,7 +98,8 @@ public final class RawTensors {
 
   private void reserve(Tensor.Type type, long count, long length) {
     boolean isText = type == Tensor.Type.BYTES;
-    long bytes = count * (isText ? MessageReader.TEXT_BYTES : BinaryTensors.width(type));
+    long bytes =
+        count * (isText ? InferenceMessageReader.TEXT_BYTES : BinaryTensorCodec.width(type));
     tensorBytes += bytes;
     if (tensorBytes > maxBytes) {
       throw new StatusException(

@@ -203,16 +203,16 @@ public final class RemoteModel implements Model<Tensors, Tensors> {
     if (nanos == 0) {
       return CompletableFuture.failedFuture(RejectedException.deadlineExceeded(toString()));
     }
-    Body body;
+    InferenceHttpBody body;
     try {
-      body = MessageWriter.request(inputs, options.binary(), Math.max(1, nanos / 1000));
+      body = InferenceMessageWriter.request(inputs, options.binary(), Math.max(1, nanos / 1000));
     } catch (StatusException e) {
       return CompletableFuture.failedFuture(new IllegalArgumentException(e.getMessage()));
     }
     HttpRequest.Builder request =
         request(path + "/infer").header("Content-Type", body.contentType());
     if (body.jsonLength() >= 0) {
-      request.header(Body.JSON_LENGTH, String.valueOf(body.jsonLength()));
+      request.header(InferenceHttpBody.JSON_LENGTH, String.valueOf(body.jsonLength()));
     }
     if (options.compressed()) {
       body = body.compressed("gzip");
@@ -255,7 +255,8 @@ public final class RemoteModel implements Model<Tensors, Tensors> {
     CompletableFuture<HttpResponse<byte[]>> sent =
         options
             .client()
-            .sendAsync(request.build(), head -> new BoundedBody(options.maxResponseBytes()));
+            .sendAsync(
+                request.build(), head -> new BoundedBodySubscriber(options.maxResponseBytes()));
     // The client's own time-out would not cover the body of the response.
     Runnable cancelTimer =
         RealTime.timer()
@@ -328,19 +329,20 @@ public final class RemoteModel implements Model<Tensors, Tensors> {
 
   private Tensors outputs(HttpResponse<byte[]> response) throws IOException, TimeoutException {
     int status = response.statusCode();
-    Body body;
+    InferenceHttpBody body;
     try {
       body =
-          new Body(
+          new InferenceHttpBody(
               response.body(),
               response.body().length,
-              Body.jsonLength(response.headers().firstValue(Body.JSON_LENGTH).orElse(null)));
+              InferenceHttpBody.jsonLength(
+                  response.headers().firstValue(InferenceHttpBody.JSON_LENGTH).orElse(null)));
       String encoding = response.headers().firstValue("Content-Encoding").orElse("identity");
       if (!encoding.equalsIgnoreCase("identity")) {
         body = body.decompressed(encoding, options.maxResponseBytes(), bytes -> {});
       }
       if (status == 200) {
-        return MessageReader.response(body, options.maxResponseBytes()).tensors();
+        return InferenceMessageReader.response(body, options.maxResponseBytes()).tensors();
       }
     } catch (StatusException e) {
       throw new IOException(this + " sent a malformed response: " + e.getMessage(), e);

@@ -336,7 +336,7 @@ class InferenceServerTest {
 
   @Test
   void oversized_bodies_are_refused_and_return_their_memory() throws Exception {
-    byte[] bomb = new Body(new byte[8 << 20], 8 << 20, -1).compressed("gzip").bytes();
+    byte[] bomb = new InferenceHttpBody(new byte[8 << 20], 8 << 20, -1).compressed("gzip").bytes();
     for (int i = 0; i < 5; i++) {
       assertThat(post("/v2/models/echo/infer", bomb, "gzip").body())
           .contains("decompressed body must have at most 1048576");

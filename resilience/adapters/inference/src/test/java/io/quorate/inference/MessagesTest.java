@@ -21,13 +21,13 @@ import org.junit.jupiter.api.Test;
 class MessagesTest {
   private static final int LIMIT = 1 << 20;
 
-  private static Body json(String text) {
+  private static InferenceHttpBody json(String text) {
     byte[] bytes = text.replace('\'', '"').getBytes(StandardCharsets.UTF_8);
-    return new Body(bytes, bytes.length, -1);
+    return new InferenceHttpBody(bytes, bytes.length, -1);
   }
 
-  private static Message read(Body body) {
-    return MessageReader.request(body, LIMIT, bytes -> {});
+  private static InferenceMessage read(InferenceHttpBody body) {
+    return InferenceMessageReader.request(body, LIMIT, bytes -> {});
   }
 
   private static Tensor input(String fields) {
@@ -44,7 +44,7 @@ class MessagesTest {
             .bytes();
     Tensors inputs =
         Tensors.of("x", Tensor.row(1, -2)).with("z", Tensor.of(new String[] {"hi"}, 1));
-    Body body = MessageWriter.request(inputs, true, 5000);
+    InferenceHttpBody body = InferenceMessageWriter.request(inputs, true, 5000);
 
     assertThat(body.jsonLength()).isEqualTo(head.length);
     assertThat(HexFormat.of().formatHex(body.bytes()))
@@ -93,11 +93,13 @@ class MessagesTest {
   @Test
   void a_response_with_infinity_is_valid_json() {
     Tensors row = Tensors.of("y", Tensor.row(1, Float.NEGATIVE_INFINITY, Float.NaN));
-    Body body = MessageWriter.response("m", "1", read(MessageWriter.request(row, false, 0)), row);
+    InferenceHttpBody body =
+        InferenceMessageWriter.response(
+            "m", "1", read(InferenceMessageWriter.request(row, false, 0)), row);
 
     assertThat(new String(body.bytes(), StandardCharsets.UTF_8))
         .contains("[1.0,\"-Infinity\",\"NaN\"]");
-    assertThat(MessageReader.response(body, LIMIT).tensors().get("y").floats())
+    assertThat(InferenceMessageReader.response(body, LIMIT).tensors().get("y").floats())
         .isEqualTo(row.get("y").floats());
   }
 
@@ -115,13 +117,14 @@ class MessagesTest {
               IntStream.range(0, 1 << 16)
                   .filter(
                       bits -> {
-                        float value = HalfFloats.value(type, (short) bits);
-                        return !Float.isNaN(value) && HalfFloats.bits(type, value) != (short) bits;
+                        float value = HalfFloatConverter.value(type, (short) bits);
+                        return !Float.isNaN(value)
+                            && HalfFloatConverter.bits(type, value) != (short) bits;
                       }))
           .isEmpty();
     }
-    assertThat(HalfFloats.bits(Tensor.Type.FP16, 0.1)).isEqualTo((short) 0x2E66);
-    assertThat(HalfFloats.bits(Tensor.Type.FP16, 2049)).isEqualTo((short) 0x6800);
+    assertThat(HalfFloatConverter.bits(Tensor.Type.FP16, 0.1)).isEqualTo((short) 0x2E66);
+    assertThat(HalfFloatConverter.bits(Tensor.Type.FP16, 2049)).isEqualTo((short) 0x6800);
   }
 
   private static Tensors randomTensors(Random random) {
@@ -134,12 +137,12 @@ class MessagesTest {
       if (type == Tensor.Type.BYTES) {
         values = random.ints(count, 0, 0x800).mapToObj(Character::toString).toArray(String[]::new);
       } else {
-        byte[] bytes = new byte[count * BinaryTensors.width(type)];
+        byte[] bytes = new byte[count * BinaryTensorCodec.width(type)];
         for (int at = 0; at < bytes.length; at++) {
           // Without bit 6, no float is NaN, whose bits JSON does not keep.
           bytes[at] = (byte) (random.nextInt() & (type == Tensor.Type.BOOL ? 1 : 0xBF));
         }
-        values = BinaryTensors.read(type, count, ByteBuffer.wrap(bytes));
+        values = BinaryTensorCodec.read(type, count, ByteBuffer.wrap(bytes));
       }
       tensors.put("t" + i, Tensor.typed(type, values, shape));
     }
@@ -151,9 +154,9 @@ class MessagesTest {
     Random random = new Random(1);
     for (int i = 0; i < 2_000; i++) {
       Tensors sent = randomTensors(random);
-      Tensors received = read(MessageWriter.request(sent, i % 2 == 0, 0)).tensors();
-      assertThat(MessageWriter.request(received, true, 0).bytes())
-          .isEqualTo(MessageWriter.request(sent, true, 0).bytes());
+      Tensors received = read(InferenceMessageWriter.request(sent, i % 2 == 0, 0)).tensors();
+      assertThat(InferenceMessageWriter.request(received, true, 0).bytes())
+          .isEqualTo(InferenceMessageWriter.request(sent, true, 0).bytes());
     }
   }
 
@@ -193,7 +196,8 @@ class MessagesTest {
     Random random = new Random(2);
     int accepted = 0;
     for (int i = 0; i < requests; i++) {
-      Body valid = MessageWriter.request(randomTensors(random), random.nextBoolean(), 1);
+      InferenceHttpBody valid =
+          InferenceMessageWriter.request(randomTensors(random), random.nextBoolean(), 1);
       StringBuilder text =
           new StringBuilder(new String(valid.bytes(), StandardCharsets.ISO_8859_1));
       for (int edits = random.nextInt(3); edits >= 0 && text.length() > 0; edits--) {
@@ -207,11 +211,12 @@ class MessagesTest {
       }
       byte[] bytes = text.toString().getBytes(StandardCharsets.ISO_8859_1);
       int moved = random.nextBoolean() ? bytes.length - valid.length() : 0;
-      Body damaged =
-          new Body(bytes, bytes.length, valid.jsonLength() < 0 ? -1 : valid.jsonLength() + moved);
+      InferenceHttpBody damaged =
+          new InferenceHttpBody(
+              bytes, bytes.length, valid.jsonLength() < 0 ? -1 : valid.jsonLength() + moved);
       AtomicLong reserved = new AtomicLong();
       try {
-        MessageReader.request(damaged, LIMIT, reserved::addAndGet);
+        InferenceMessageReader.request(damaged, LIMIT, reserved::addAndGet);
         accepted++;
       } catch (StatusException refused) {
         assertThat(refused.status).isIn(400, 413);
@@ -225,14 +230,14 @@ class MessagesTest {
 
   @Test
   void a_response_that_is_too_long_as_json_gets_status_400() {
-    Json.Content numbers =
+    InferenceJson.Content numbers =
         json -> {
           json.writeFieldName("data");
-          JsonTensors.write(json, "y", Tensor.row(new float[10_000]));
+          JsonTensorCodec.write(json, "y", Tensor.row(new float[10_000]));
         };
 
-    assertThat(Json.response(50_000, numbers).length()).isGreaterThan(40_000);
-    assertThatThrownBy(() -> Json.response(20_000, numbers))
+    assertThat(InferenceJson.response(50_000, numbers).length()).isGreaterThan(40_000);
+    assertThatThrownBy(() -> InferenceJson.response(20_000, numbers))
         .isInstanceOfSatisfying(StatusException.class, e -> assertThat(e.status).isEqualTo(400))
         .hasMessageContaining("ask for binary data");
   }

@@ -14,31 +14,38 @@ public final class CastModels {
 
   /** A model whose output {@code y} is {@code x}, of the shape [any, 3], as the type {@code to}. */
   public static byte[] cast(Tensor.Type from, Tensor.Type to) {
-    Protobuf node =
-        new Protobuf().text(1, "x").text(2, "y").text(4, from == to ? "Identity" : "Cast");
+    OnnxProtoBuilder node =
+        new OnnxProtoBuilder().text(1, "x").text(2, "y").text(4, from == to ? "Identity" : "Cast");
     if (from != to) {
       node.message(
-          5, new Protobuf().text(1, "to").number(3, ONNX_TYPES.indexOf(to.name())).number(20, 2));
+          5,
+          new OnnxProtoBuilder()
+              .text(1, "to")
+              .number(3, ONNX_TYPES.indexOf(to.name()))
+              .number(20, 2));
     }
-    Protobuf graph =
-        new Protobuf()
+    OnnxProtoBuilder graph =
+        new OnnxProtoBuilder()
             .message(1, node)
             .text(2, "cast")
             .message(11, value("x", from))
             .message(12, value("y", to));
-    return new Protobuf()
+    return new OnnxProtoBuilder()
         .number(1, 8)
         .message(7, graph)
-        .message(8, new Protobuf().number(2, 13))
+        .message(8, new OnnxProtoBuilder().number(2, 13))
         .toByteArray();
   }
 
-  private static Protobuf value(String name, Tensor.Type type) {
-    Protobuf shape =
-        new Protobuf()
-            .message(1, new Protobuf().text(2, "rows"))
-            .message(1, new Protobuf().number(1, 3));
-    Protobuf tensor = new Protobuf().number(1, ONNX_TYPES.indexOf(type.name())).message(2, shape);
-    return new Protobuf().text(1, name).message(2, new Protobuf().message(1, tensor));
+  private static OnnxProtoBuilder value(String name, Tensor.Type type) {
+    OnnxProtoBuilder shape =
+        new OnnxProtoBuilder()
+            .message(1, new OnnxProtoBuilder().text(2, "rows"))
+            .message(1, new OnnxProtoBuilder().number(1, 3));
+    OnnxProtoBuilder tensor =
+        new OnnxProtoBuilder().number(1, ONNX_TYPES.indexOf(type.name())).message(2, shape);
+    return new OnnxProtoBuilder()
+        .text(1, name)
+        .message(2, new OnnxProtoBuilder().message(1, tensor));
   }
 }

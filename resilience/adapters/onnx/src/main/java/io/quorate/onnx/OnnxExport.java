@@ -24,7 +24,7 @@ public final class OnnxExport {
    */
   public static byte[] dense(float[] parameters, List<Layer> layers) {
     check(parameters, layers);
-    Protobuf graph = new Protobuf();
+    OnnxProtoBuilder graph = new OnnxProtoBuilder();
     String input = "x";
     int from = 0;
     for (int i = 0; i < layers.size(); i++) {
@@ -43,11 +43,11 @@ public final class OnnxExport {
         .text(2, "dense")
         .message(11, batch("x", layers.get(0).inputs()))
         .message(12, batch("y", layers.get(layers.size() - 1).outputs()));
-    return new Protobuf()
+    return new OnnxProtoBuilder()
         .number(1, IR_VERSION)
         .text(2, "quorate")
         .message(7, graph)
-        .message(8, new Protobuf().text(1, "").number(2, OPERATORS))
+        .message(8, new OnnxProtoBuilder().text(1, "").number(2, OPERATORS))
         .toByteArray();
   }
 
@@ -74,16 +74,16 @@ public final class OnnxExport {
     }
   }
 
-  private static Protobuf node(String operator, String output, String... inputs) {
-    Protobuf node = new Protobuf();
+  private static OnnxProtoBuilder node(String operator, String output, String... inputs) {
+    OnnxProtoBuilder node = new OnnxProtoBuilder();
     for (String input : inputs) {
       node.text(1, input);
     }
     return node.text(2, output).text(4, operator);
   }
 
-  private static Protobuf tensor(String name, float[] values, int from, int... shape) {
-    Protobuf tensor = new Protobuf();
+  private static OnnxProtoBuilder tensor(String name, float[] values, int from, int... shape) {
+    OnnxProtoBuilder tensor = new OnnxProtoBuilder();
     int size = 1;
     for (int dimension : shape) {
       tensor.number(1, dimension);
@@ -94,12 +94,12 @@ public final class OnnxExport {
     return tensor.number(2, FLOAT).text(8, name).bytes(9, raw.array());
   }
 
-  private static Protobuf batch(String name, int values) {
-    Protobuf shape =
-        new Protobuf()
-            .message(1, new Protobuf().text(2, "batch"))
-            .message(1, new Protobuf().number(1, values));
-    Protobuf type = new Protobuf().number(1, FLOAT).message(2, shape);
-    return new Protobuf().text(1, name).message(2, new Protobuf().message(1, type));
+  private static OnnxProtoBuilder batch(String name, int values) {
+    OnnxProtoBuilder shape =
+        new OnnxProtoBuilder()
+            .message(1, new OnnxProtoBuilder().text(2, "batch"))
+            .message(1, new OnnxProtoBuilder().number(1, values));
+    OnnxProtoBuilder type = new OnnxProtoBuilder().number(1, FLOAT).message(2, shape);
+    return new OnnxProtoBuilder().text(1, name).message(2, new OnnxProtoBuilder().message(1, type));
   }
 }

@@ -54,7 +54,7 @@ import java.util.stream.Stream;
  * column for each class in ascending order, as {@code predict_proba} returns it. Thread-safe.
  */
 public final class OnnxModel implements Model<Tensors, Tensors> {
-  private static final OrtEnvironment RUNTIME = NativeLibrary.load();
+  private static final OrtEnvironment RUNTIME = OrtLibraryLoader.load();
   private static final String WEIGHTS_FOLDER =
       "session.model_external_initializers_file_folder_path";
   private static final int CORES = Math.min(1_024, Runtime.getRuntime().availableProcessors());
@@ -72,12 +72,13 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   private final boolean joins;
 
   private final AtomicBoolean closed = new AtomicBoolean();
-  private final JointRequests together = new JointRequests();
+  private final VerifiedRequestBatcher together = new VerifiedRequestBatcher();
 
   /** Tests the rows of a model with a fixed number of them, before any are added or split. */
-  private final IndependentRows fixed = new IndependentRows();
+  private final RowIndependenceCheck fixed = new RowIndependenceCheck();
 
-  private final RowSteps steps = new RowSteps(RealTime.clock(), AnswerLimit.OF_HEAP);
+  private final LargeRequestSplitter steps =
+      new LargeRequestSplitter(RealTime.clock(), OutputSizeLimit.OF_HEAP);
 
   /** Set before the model is shared. */
   private boolean keepsHalves;
@@ -94,7 +95,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     for (NodeInfo node : session.getOutputInfo().values()) {
       outputs.put(
           node.getName(),
-          ZipMaps.isZipMap(node.getInfo())
+          ZipMapConverter.isZipMap(node.getInfo())
               ? new Signature.Port(
                   node.getName(), Tensor.Type.FP32, List.of(-1L, outline.classes(node.getName())))
               : port(node.getName(), tensor("output", node), outline));
@@ -102,7 +103,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     if (inputs.isEmpty()) {
       throw new IllegalArgumentException("it has no inputs.");
     }
-    inputs.forEach(OrtTensors::requireCreatable);
+    inputs.forEach(OrtTensorConverter::requireCreatable);
     List<Signature.Port> ports = new ArrayList<>();
     inputs.forEach((name, info) -> ports.add(port(name, info, outline)));
     this.signature = new Signature("onnx_onnxv1", ports, List.copyOf(outputs.values()));
@@ -214,7 +215,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     OrtSession session = null;
     try (OrtSession.SessionOptions options = new OrtSession.SessionOptions();
         InputStream stream = opening.stream();
-        NativeMemory memory = new NativeMemory()) {
+        NativeMemoryMeter memory = new NativeMemoryMeter()) {
       // Cores are shared by concurrent batches, which scales better than threads within a batch.
       options.setIntraOpNumThreads(1);
       // The arena would keep the working memory of the largest request until the model is closed,
@@ -224,7 +225,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
       session = opening.open(options);
       boolean readsCharacters = false;
       if (hasTexts(session)) {
-        ModelTexts texts = ModelTexts.of(opening.content());
+        ModelTextRecoder texts = ModelTextRecoder.of(opening.content());
         readsCharacters = texts.readsCharacters();
         if (texts.recoded().isPresent()) {
           OrtSession original = session;
@@ -295,7 +296,10 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   private static Signature.Port port(String name, TensorInfo info, ModelOutline outline) {
     List<Long> shape = Arrays.stream(info.getShape()).boxed().toList();
     return new Signature.Port(
-        name, OrtTensors.typeOf(info), shape, !shape.isEmpty() || outline.declaresShape(name));
+        name,
+        OrtTensorConverter.typeOf(info),
+        shape,
+        !shape.isEmpty() || outline.declaresShape(name));
   }
 
   TensorInfo input(String name) {
@@ -322,13 +326,13 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     // Some exports, such as that of YOLO with a dynamic size, declare no shape at all.
     boolean fits =
         (wanted.length == 0 || shape.length == wanted.length)
-            && tensor.fits(OrtTensors.typeOf(info));
+            && tensor.fits(OrtTensorConverter.typeOf(info));
     for (int i = joins ? 1 : 0; i < wanted.length && fits; i++) {
       fits = wanted[i] < 0 || wanted[i] == shape[i];
     }
     if (!fits) {
       throw new IllegalArgumentException(
-          "input " + name + " must be " + OrtTensors.text(info) + ", was " + tensor);
+          "input " + name + " must be " + OrtTensorConverter.text(info) + ", was " + tensor);
     }
     if (fixedRows > 0 && tensor.rows() != rows) {
       throw new IllegalArgumentException(
@@ -347,7 +351,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     }
     if (readsCharacters
         && tensor.values() instanceof String[] texts
-        && Arrays.stream(texts).anyMatch(ModelTexts::isEncodedDifferently)) {
+        && Arrays.stream(texts).anyMatch(ModelTextRecoder::isEncodedDifferently)) {
       throw new IllegalArgumentException(
           "input "
               + name
@@ -393,21 +397,22 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   @Override
   public List<Tensors> predict(List<Tensors> requests, CompletionStage<Void> abandoned) {
     requests.forEach(this::check);
-    try (Run run = new Run()) {
+    try (OnnxBatchRun run = new OnnxBatchRun()) {
       abandoned.thenRun(run::terminate);
       UnaryOperator<Tensors> whole = input -> computeRows(run, input);
       // The size of a batch of small requests is the caller's choice.
       boolean splits =
           joins
               && fixedRows == 0
-              && requests.stream().anyMatch(request -> request.rows() > RowSteps.FIRST_ROWS);
+              && requests.stream()
+                  .anyMatch(request -> request.rows() > LargeRequestSplitter.FIRST_ROWS);
       UnaryOperator<Tensors> model = splits ? input -> steps.compute(whole, input) : whole;
       return joins ? together.predict(model, requests) : requests.stream().map(model).toList();
     }
   }
 
   /** Computes in steps, each with the number of rows for which the model was exported. */
-  private Tensors computeRows(Run run, Tensors input) {
+  private Tensors computeRows(OnnxBatchRun run, Tensors input) {
     int rows = input.rows();
     if (fixedRows == 0 || rows == fixedRows) {
       return compute(run, input);
@@ -423,12 +428,12 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
             "input "
                 + name
                 + " must be "
-                + OrtTensors.text(inputs.get(name))
+                + OrtTensorConverter.text(inputs.get(name))
                 + ", was "
                 + input.get(name)
                 + ": the rows of this model affect each other, so none can be added or split off");
       }
-      AnswerLimit.OF_HEAP.checkWhole(output, rows);
+      OutputSizeLimit.OF_HEAP.checkWhole(output, rows);
       output
           .byName()
           .forEach((name, part) -> parts.computeIfAbsent(name, key -> new ArrayList<>()).add(part));
@@ -444,7 +449,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
    */
   private Tensors filled(Tensors input, int from) {
     int present = Math.min(fixedRows, input.rows() - from);
-    Tensors filler = JointRequests.rows(input, from, 1);
+    Tensors filler = VerifiedRequestBatcher.rows(input, from, 1);
     if (present == 0) {
       for (Tensor tensor : filler.byName().values()) {
         if (tensor.values() instanceof long[] longs) {
@@ -454,28 +459,29 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
         }
       }
     }
-    List<Tensors> rows = new ArrayList<>(List.of(JointRequests.rows(input, from, present)));
+    List<Tensors> rows =
+        new ArrayList<>(List.of(VerifiedRequestBatcher.rows(input, from, present)));
     rows.addAll(Collections.nCopies(fixedRows - present, filler));
-    return JointRequests.joined(rows);
+    return VerifiedRequestBatcher.joined(rows);
   }
 
-  private Tensors compute(Run run, Tensors input) {
+  private Tensors compute(OnnxBatchRun run, Tensors input) {
     Map<String, OnnxTensor> given = new LinkedHashMap<>();
     try {
       for (Map.Entry<String, Tensor> entry : input.byName().entrySet()) {
         given.put(
             entry.getKey(),
-            OrtTensors.toOrt(RUNTIME, entry.getValue(), inputs.get(entry.getKey()).type));
+            OrtTensorConverter.toOrt(RUNTIME, entry.getValue(), inputs.get(entry.getKey()).type));
       }
       try (OrtSession.Result result = session.run(given, run.options())) {
-        AnswerLimit.OF_HEAP.check(tensorBytes(result));
+        OutputSizeLimit.OF_HEAP.check(tensorBytes(result));
         TreeMap<String, Tensor> answers = new TreeMap<>();
         for (Map.Entry<String, OnnxValue> output : result) {
           answers.put(
               output.getKey(),
               output.getValue() instanceof OnnxSequence maps
-                  ? ZipMaps.matrix(maps)
-                  : OrtTensors.fromOrt((OnnxTensor) output.getValue(), keepsHalves));
+                  ? ZipMapConverter.matrix(maps)
+                  : OrtTensorConverter.fromOrt((OnnxTensor) output.getValue(), keepsHalves));
         }
         return new Tensors(answers);
       }
@@ -492,7 +498,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     for (Map.Entry<String, OnnxValue> output : result) {
       if (output.getValue() instanceof OnnxTensor tensor) {
         TensorInfo info = tensor.getInfo();
-        total += AnswerLimit.bytes(OrtTensors.typeOf(info), info.getShape());
+        total += OutputSizeLimit.bytes(OrtTensorConverter.typeOf(info), info.getShape());
       }
     }
     return total;
@@ -503,7 +509,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   public void close() {
     if (closed.compareAndSet(false, true)) {
       close(session);
-      NativeMemory.trim();
+      NativeMemoryMeter.trim();
     }
   }
 

@@ -43,7 +43,7 @@ public final class OnnxReplica implements AutoCloseable {
       if (!fits) {
         String found =
             model.inputNames().stream()
-                    .map(each -> each + " " + OrtTensors.text(model.input(each)))
+                    .map(each -> each + " " + OrtTensorConverter.text(model.input(each)))
                     .toList()
                 + " and "
                 + output

@@ -75,9 +75,11 @@ class DefaultExportsTest {
     Tensors expected = tensors(name, "output");
     try (OnnxModel model = OnnxModel.open(folder.resolve(name + ".onnx"))) {
       List<Tensors> rows =
-          IntStream.range(0, input.rows()).mapToObj(i -> JointRequests.rows(input, i, 1)).toList();
+          IntStream.range(0, input.rows())
+              .mapToObj(i -> VerifiedRequestBatcher.rows(input, i, 1))
+              .toList();
       assertLike(model.predict(List.of(input)).get(0), expected);
-      assertLike(JointRequests.joined(model.predict(rows)), expected);
+      assertLike(VerifiedRequestBatcher.joined(model.predict(rows)), expected);
     }
   }
 

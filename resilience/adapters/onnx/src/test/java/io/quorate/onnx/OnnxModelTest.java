@@ -37,20 +37,26 @@ class OnnxModelTest {
 
   @TempDir private Path directory;
 
-  private static Protobuf value(String name, int type, int rows, int width) {
-    Protobuf dimension =
-        rows == ANY ? new Protobuf().text(2, "batch") : new Protobuf().number(1, rows);
-    Protobuf shape =
-        new Protobuf().message(1, dimension).message(1, new Protobuf().number(1, width));
-    Protobuf tensor = new Protobuf().number(1, type).message(2, shape);
-    return new Protobuf().text(1, name).message(2, new Protobuf().message(1, tensor));
+  private static OnnxProtoBuilder value(String name, int type, int rows, int width) {
+    OnnxProtoBuilder dimension =
+        rows == ANY
+            ? new OnnxProtoBuilder().text(2, "batch")
+            : new OnnxProtoBuilder().number(1, rows);
+    OnnxProtoBuilder shape =
+        new OnnxProtoBuilder()
+            .message(1, dimension)
+            .message(1, new OnnxProtoBuilder().number(1, width));
+    OnnxProtoBuilder tensor = new OnnxProtoBuilder().number(1, type).message(2, shape);
+    return new OnnxProtoBuilder()
+        .text(1, name)
+        .message(2, new OnnxProtoBuilder().message(1, tensor));
   }
 
-  private static byte[] model(Protobuf graph) {
-    return new Protobuf()
+  private static byte[] model(OnnxProtoBuilder graph) {
+    return new OnnxProtoBuilder()
         .number(1, 8)
         .message(7, graph)
-        .message(8, new Protobuf().text(1, "").number(2, 13))
+        .message(8, new OnnxProtoBuilder().text(1, "").number(2, 13))
         .toByteArray();
   }
 
@@ -61,16 +67,16 @@ class OnnxModelTest {
   }
 
   /** The graph {@code y = x0 + 2 x1}, without its weights. */
-  private static Protobuf sums(int rows) {
-    return new Protobuf()
-        .message(1, new Protobuf().text(1, "x").text(1, "w").text(2, "y").text(4, "MatMul"))
+  private static OnnxProtoBuilder sums(int rows) {
+    return new OnnxProtoBuilder()
+        .message(1, new OnnxProtoBuilder().text(1, "x").text(1, "w").text(2, "y").text(4, "MatMul"))
         .text(2, "sums")
         .message(11, value("x", FLOAT, rows, 2))
         .message(12, value("y", FLOAT, rows, 1));
   }
 
-  private static Protobuf weight() {
-    return new Protobuf().number(1, 2).number(1, 1).number(2, FLOAT).text(8, "w");
+  private static OnnxProtoBuilder weight() {
+    return new OnnxProtoBuilder().number(1, 2).number(1, 1).number(2, FLOAT).text(8, "w");
   }
 
   private static byte[] inOneFile(int rows) {
@@ -105,10 +111,13 @@ class OnnxModelTest {
 
   @Test
   void a_fixed_first_dimension_whose_rows_affect_each_other_is_neither_filled_nor_split() {
-    Protobuf axis = new Protobuf().number(2, INT64).text(8, "axis").bytes(9, new byte[8]);
-    Protobuf runningSum =
-        new Protobuf()
-            .message(1, new Protobuf().text(1, "x").text(1, "axis").text(2, "y").text(4, "CumSum"))
+    OnnxProtoBuilder axis =
+        new OnnxProtoBuilder().number(2, INT64).text(8, "axis").bytes(9, new byte[8]);
+    OnnxProtoBuilder runningSum =
+        new OnnxProtoBuilder()
+            .message(
+                1,
+                new OnnxProtoBuilder().text(1, "x").text(1, "axis").text(2, "y").text(4, "CumSum"))
             .text(2, "sequence")
             .message(5, axis)
             .message(11, value("x", FLOAT, 3, 1))
@@ -149,10 +158,11 @@ class OnnxModelTest {
 
   /** Finds the places of numbers other than 0, as detectors find objects in images. */
   private static byte[] detector() {
-    Protobuf find = new Protobuf().text(1, "x").text(2, "n").text(4, "NonZero");
-    Protobuf turn = new Protobuf().text(1, "n").text(2, "found").text(4, "Transpose");
+    OnnxProtoBuilder find = new OnnxProtoBuilder().text(1, "x").text(2, "n").text(4, "NonZero");
+    OnnxProtoBuilder turn =
+        new OnnxProtoBuilder().text(1, "n").text(2, "found").text(4, "Transpose");
     return model(
-        new Protobuf()
+        new OnnxProtoBuilder()
             .message(1, find)
             .message(1, turn)
             .text(2, "detector")
@@ -225,12 +235,19 @@ class OnnxModelTest {
   /** For example one that was exported in training mode, with the statistics of each batch. */
   @Test
   void requests_to_a_model_that_compares_its_rows_do_not_change_each_other() {
-    Protobuf axis = new Protobuf().text(1, "axes").bytes(8, new byte[] {0}).number(20, 7);
-    Protobuf graph =
-        new Protobuf()
+    OnnxProtoBuilder axis =
+        new OnnxProtoBuilder().text(1, "axes").bytes(8, new byte[] {0}).number(20, 7);
+    OnnxProtoBuilder graph =
+        new OnnxProtoBuilder()
             .message(
-                1, new Protobuf().text(1, "x").text(2, "m").text(4, "ReduceMean").message(5, axis))
-            .message(1, new Protobuf().text(1, "x").text(1, "m").text(2, "y").text(4, "Sub"))
+                1,
+                new OnnxProtoBuilder()
+                    .text(1, "x")
+                    .text(2, "m")
+                    .text(4, "ReduceMean")
+                    .message(5, axis))
+            .message(
+                1, new OnnxProtoBuilder().text(1, "x").text(1, "m").text(2, "y").text(4, "Sub"))
             .text(2, "centred")
             .message(11, value("x", FLOAT, ANY, 1))
             .message(12, value("y", FLOAT, ANY, 1));
@@ -245,13 +262,14 @@ class OnnxModelTest {
 
   @Test
   void a_model_that_declares_no_shapes_takes_inputs_of_any_shape() {
-    Protobuf unknown = new Protobuf().message(1, new Protobuf().number(1, FLOAT));
-    Protobuf graph =
-        new Protobuf()
-            .message(1, new Protobuf().text(1, "x").text(2, "y").text(4, "Neg"))
+    OnnxProtoBuilder unknown =
+        new OnnxProtoBuilder().message(1, new OnnxProtoBuilder().number(1, FLOAT));
+    OnnxProtoBuilder graph =
+        new OnnxProtoBuilder()
+            .message(1, new OnnxProtoBuilder().text(1, "x").text(2, "y").text(4, "Neg"))
             .text(2, "shapeless")
-            .message(11, new Protobuf().text(1, "x").message(2, unknown))
-            .message(12, new Protobuf().text(1, "y").message(2, unknown));
+            .message(11, new OnnxProtoBuilder().text(1, "x").message(2, unknown))
+            .message(12, new OnnxProtoBuilder().text(1, "y").message(2, unknown));
     try (OnnxModel model = OnnxModel.open(model(graph))) {
       assertThat(answer(model, row(1, 2))).containsExactly(-1, -2);
       Signature signature = model.signature().orElseThrow();
@@ -276,11 +294,11 @@ class OnnxModelTest {
 
   @Test
   void a_model_in_two_files_opens_by_its_path() throws Exception {
-    Protobuf outside =
+    OnnxProtoBuilder outside =
         weight()
-            .message(13, new Protobuf().text(1, "location").text(2, "model.onnx.data"))
-            .message(13, new Protobuf().text(1, "offset").text(2, "0"))
-            .message(13, new Protobuf().text(1, "length").text(2, "8"))
+            .message(13, new OnnxProtoBuilder().text(1, "location").text(2, "model.onnx.data"))
+            .message(13, new OnnxProtoBuilder().text(1, "offset").text(2, "0"))
+            .message(13, new OnnxProtoBuilder().text(1, "length").text(2, "8"))
             .number(14, 1);
     byte[] bytes = model(sums(ANY).message(5, outside));
     Path file = Files.write(directory.resolve("model.onnx"), bytes);
@@ -300,9 +318,10 @@ class OnnxModelTest {
 
   @Test
   void several_inputs_of_other_types_are_served_and_a_replica_of_rows_refuses_them() {
-    Protobuf graph =
-        new Protobuf()
-            .message(1, new Protobuf().text(1, "a").text(1, "b").text(2, "y").text(4, "Add"))
+    OnnxProtoBuilder graph =
+        new OnnxProtoBuilder()
+            .message(
+                1, new OnnxProtoBuilder().text(1, "a").text(1, "b").text(2, "y").text(4, "Add"))
             .text(2, "two")
             .message(11, value("a", INT64, ANY, 2))
             .message(11, value("b", INT64, ANY, 2))
@@ -324,16 +343,16 @@ class OnnxModelTest {
         .hasMessageContaining("Use OnnxModel instead");
   }
 
-  private static Protobuf node(String operator, List<String> inputs, String... outputs) {
-    Protobuf node = new Protobuf().text(4, operator);
+  private static OnnxProtoBuilder node(String operator, List<String> inputs, String... outputs) {
+    OnnxProtoBuilder node = new OnnxProtoBuilder().text(4, operator);
     inputs.forEach(input -> node.text(1, input));
     List.of(outputs).forEach(output -> node.text(2, output));
     return node;
   }
 
   /** A graph from {@code x} to {@code y}, both of which are declared as any rows of two floats. */
-  private static Protobuf graph(Protobuf... nodes) {
-    Protobuf graph = new Protobuf().text(2, "graph");
+  private static OnnxProtoBuilder graph(OnnxProtoBuilder... nodes) {
+    OnnxProtoBuilder graph = new OnnxProtoBuilder().text(2, "graph");
     List.of(nodes).forEach(node -> graph.message(1, node));
     return graph.message(11, value("x", FLOAT, ANY, 2)).message(12, value("y", FLOAT, ANY, 2));
   }
@@ -363,8 +382,13 @@ class OnnxModelTest {
 
   /** A model that declares any number of rows, and works only for {@code rows}. */
   private static byte[] traced(int rows) {
-    Protobuf shape =
-        new Protobuf().number(1, 2).number(2, INT64).number(7, rows).number(7, 2).text(8, "shape");
+    OnnxProtoBuilder shape =
+        new OnnxProtoBuilder()
+            .number(1, 2)
+            .number(2, INT64)
+            .number(7, rows)
+            .number(7, 2)
+            .text(8, "shape");
     return model(
         graph(node("Reshape", List.of("x", "shape"), "r"), node("Mul", List.of("r", "x"), "y"))
             .message(5, shape));
@@ -390,7 +414,7 @@ class OnnxModelTest {
 
   @Test
   void the_inputs_of_a_request_may_have_different_numbers_of_rows() {
-    Protobuf graph =
+    OnnxProtoBuilder graph =
         graph(node("Mul", List.of("x", "documents"), "y"))
             .message(11, value("documents", FLOAT, ANY, 2));
     Tensor documents = Tensor.of(new float[] {1, 1, 2, 2, 3, 3}, 3, 2);
@@ -413,7 +437,7 @@ class OnnxModelTest {
   @Test
   void independent_rows_are_still_computed_together() {
     List<Integer> rows = new ArrayList<>();
-    JointRequests together = new JointRequests();
+    VerifiedRequestBatcher together = new VerifiedRequestBatcher();
     UnaryOperator<Tensors> model =
         input -> {
           rows.add(input.rows());
@@ -430,8 +454,8 @@ class OnnxModelTest {
 
   @Test
   void an_input_that_java_cannot_create_is_refused_when_the_model_is_opened() {
-    Protobuf graph =
-        new Protobuf()
+    OnnxProtoBuilder graph =
+        new OnnxProtoBuilder()
             .message(1, node("Identity", List.of("x"), "y"))
             .text(2, "hashes")
             .message(11, value("x", UINT32, ANY, 1))
@@ -443,8 +467,8 @@ class OnnxModelTest {
 
   @Test
   void requests_that_agree_by_accident_do_not_end_the_trials() {
-    Protobuf graph =
-        new Protobuf()
+    OnnxProtoBuilder graph =
+        new OnnxProtoBuilder()
             .message(1, node("ReduceMax", List.of("x"), "most"))
             .message(1, node("Sub", List.of("x", "most"), "y"))
             .text(2, "shifted")
@@ -464,8 +488,8 @@ class OnnxModelTest {
   }
 
   /** A graph of one node from {@code x} to {@code y}, both of which have one column. */
-  private static Protobuf column(Protobuf node, int type, int rows) {
-    return new Protobuf()
+  private static OnnxProtoBuilder column(OnnxProtoBuilder node, int type, int rows) {
+    return new OnnxProtoBuilder()
         .message(1, node)
         .text(2, "column")
         .message(11, value("x", type, rows, 1))
@@ -484,7 +508,7 @@ class OnnxModelTest {
 
   @Test
   void inputs_of_a_fixed_batch_must_have_equal_numbers_of_rows() {
-    Protobuf graph =
+    OnnxProtoBuilder graph =
         column(node("Mul", List.of("x", "z"), "y"), FLOAT, 1).message(11, value("z", FLOAT, 1, 1));
     try (OnnxModel model = OnnxModel.open(model(graph))) {
       Tensors uneven = Tensors.of("x", Tensor.of(new float[3], 3, 1)).with("z", Tensor.row(1));
@@ -496,11 +520,13 @@ class OnnxModelTest {
   @Test
   void a_fixed_batch_is_filled_with_rows_that_the_model_accepts() {
     // The index 0 - 100 is out of range.
-    Protobuf graph =
+    OnnxProtoBuilder graph =
         column(node("Sub", List.of("x", "first"), "index"), INT64, 4)
             .message(1, node("Gather", List.of("table", "index"), "y"))
-            .message(5, new Protobuf().number(2, INT64).number(7, 100).text(8, "first"))
-            .message(5, new Protobuf().number(1, 1).number(2, INT64).number(7, 7).text(8, "table"));
+            .message(5, new OnnxProtoBuilder().number(2, INT64).number(7, 100).text(8, "first"))
+            .message(
+                5,
+                new OnnxProtoBuilder().number(1, 1).number(2, INT64).number(7, 7).text(8, "table"));
     try (OnnxModel model = OnnxModel.open(model(graph))) {
       assertThat((long[]) model.predict(List.of(tokens(100))).get(0).get("y").values())
           .containsExactly(7);
@@ -519,7 +545,7 @@ class OnnxModelTest {
 
   @Test
   void weights_count_as_memory_whatever_the_name_of_their_file() throws Exception {
-    Protobuf location = new Protobuf().text(1, "location").text(2, "weights.bin");
+    OnnxProtoBuilder location = new OnnxProtoBuilder().text(1, "location").text(2, "weights.bin");
     byte[] bytes = model(sums(ANY).message(5, weight().message(13, location).number(14, 1)));
     Files.write(directory.resolve("weights.bin"), weights(1, 2));
 
@@ -539,8 +565,8 @@ class OnnxModelTest {
     }
   }
 
-  private static Protobuf classLabels(String encoding, int count) {
-    Protobuf labels = new Protobuf();
+  private static OnnxProtoBuilder classLabels(String encoding, int count) {
+    OnnxProtoBuilder labels = new OnnxProtoBuilder();
     byte[] packed = new byte[count];
     for (int i = 0; i < count; i++) {
       packed[i] = (byte) i;
@@ -559,21 +585,28 @@ class OnnxModelTest {
   }
 
   private static byte[] classifier(String encoding, int classes) {
-    Protobuf floats = new Protobuf().message(1, new Protobuf().number(1, FLOAT));
-    Protobuf map =
-        new Protobuf().number(1, encoding.equals("texts") ? STRING : INT64).message(2, floats);
-    Protobuf sequence = new Protobuf().message(1, new Protobuf().message(5, map));
-    Protobuf zipMap = node("ZipMap", List.of("x"), "y").text(7, "ai.onnx.ml");
-    Protobuf graph =
-        new Protobuf()
+    OnnxProtoBuilder floats =
+        new OnnxProtoBuilder().message(1, new OnnxProtoBuilder().number(1, FLOAT));
+    OnnxProtoBuilder map =
+        new OnnxProtoBuilder()
+            .number(1, encoding.equals("texts") ? STRING : INT64)
+            .message(2, floats);
+    OnnxProtoBuilder sequence =
+        new OnnxProtoBuilder().message(1, new OnnxProtoBuilder().message(5, map));
+    OnnxProtoBuilder zipMap = node("ZipMap", List.of("x"), "y").text(7, "ai.onnx.ml");
+    OnnxProtoBuilder graph =
+        new OnnxProtoBuilder()
             .message(1, zipMap.message(5, classLabels(encoding, classes)))
             .text(2, "classifier")
             .message(11, value("x", FLOAT, ANY, classes))
             .message(
-                12, new Protobuf().text(1, "y").message(2, new Protobuf().message(4, sequence)));
-    return new Protobuf()
+                12,
+                new OnnxProtoBuilder()
+                    .text(1, "y")
+                    .message(2, new OnnxProtoBuilder().message(4, sequence)));
+    return new OnnxProtoBuilder()
         .fields(ByteBuffer.wrap(model(graph)))
-        .message(8, new Protobuf().text(1, "ai.onnx.ml").number(2, 1))
+        .message(8, new OnnxProtoBuilder().text(1, "ai.onnx.ml").number(2, 1))
         .toByteArray();
   }
 
@@ -593,7 +626,7 @@ class OnnxModelTest {
 
   @Test
   void missing_weights_are_named_with_the_remedy() throws Exception {
-    Protobuf location = new Protobuf().text(1, "location").text(2, "weights.bin");
+    OnnxProtoBuilder location = new OnnxProtoBuilder().text(1, "location").text(2, "weights.bin");
     byte[] bytes = model(sums(ANY).message(5, weight().message(13, location).number(14, 1)));
     Path file = Files.write(directory.resolve("model.onnx"), bytes);
 

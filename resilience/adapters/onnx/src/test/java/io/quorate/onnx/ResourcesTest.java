@@ -28,31 +28,34 @@ class ResourcesTest {
   private static final int BOOL = 9;
   private static final Duration MINUTE = Duration.ofMinutes(1);
 
-  private static Protobuf scalar(String name, int type) {
-    Protobuf tensor = new Protobuf().number(1, type).message(2, new Protobuf());
-    return new Protobuf().text(1, name).message(2, new Protobuf().message(1, tensor));
+  private static OnnxProtoBuilder scalar(String name, int type) {
+    OnnxProtoBuilder tensor =
+        new OnnxProtoBuilder().number(1, type).message(2, new OnnxProtoBuilder());
+    return new OnnxProtoBuilder()
+        .text(1, name)
+        .message(2, new OnnxProtoBuilder().message(1, tensor));
   }
 
-  private static Protobuf node(String operator, String output, String... inputs) {
-    Protobuf node = new Protobuf();
+  private static OnnxProtoBuilder node(String operator, String output, String... inputs) {
+    OnnxProtoBuilder node = new OnnxProtoBuilder();
     List.of(inputs).forEach(input -> node.text(1, input));
     return node.text(2, output).text(4, operator);
   }
 
   /** Completes a graph from the integer {@code x} to the float {@code y}. */
-  private static byte[] model(Protobuf graph) {
+  private static byte[] model(OnnxProtoBuilder graph) {
     graph.text(2, "graph").message(11, scalar("x", INT64)).message(12, scalar("y", FLOAT));
-    return new Protobuf()
+    return new OnnxProtoBuilder()
         .number(1, 8)
         .message(7, graph)
-        .message(8, new Protobuf().number(2, 13))
+        .message(8, new OnnxProtoBuilder().number(2, 13))
         .toByteArray();
   }
 
   /** Takes the cosine {@code x} times, beginning with 0. */
   private static byte[] loop() {
-    Protobuf body =
-        new Protobuf()
+    OnnxProtoBuilder body =
+        new OnnxProtoBuilder()
             .message(1, node("Identity", "again", "condition"))
             .message(1, node("Cos", "next", "value"))
             .text(2, "body")
@@ -61,12 +64,15 @@ class ResourcesTest {
             .message(11, scalar("value", FLOAT))
             .message(12, scalar("again", BOOL))
             .message(12, scalar("next", FLOAT));
-    Protobuf attribute = new Protobuf().text(1, "body").message(6, body).number(20, 5);
+    OnnxProtoBuilder attribute =
+        new OnnxProtoBuilder().text(1, "body").message(6, body).number(20, 5);
     return model(
-        new Protobuf()
+        new OnnxProtoBuilder()
             .message(1, node("Loop", "y", "x", "true", "zero").message(5, attribute))
-            .message(5, new Protobuf().number(2, BOOL).text(8, "true").bytes(9, new byte[] {1}))
-            .message(5, new Protobuf().number(2, FLOAT).text(8, "zero").bytes(9, new byte[4])));
+            .message(
+                5, new OnnxProtoBuilder().number(2, BOOL).text(8, "true").bytes(9, new byte[] {1}))
+            .message(
+                5, new OnnxProtoBuilder().number(2, FLOAT).text(8, "zero").bytes(9, new byte[4])));
   }
 
   private static Tensors input(long x) {
@@ -105,10 +111,11 @@ class ResourcesTest {
   @EnabledOnOs(OS.LINUX)
   void a_small_file_that_expands_on_loading_counts_with_its_memory() {
     // The runtime folds the constant into a table of 64 MiB.
-    Protobuf size = new Protobuf().number(1, 1).number(2, INT64).number(7, 16 << 20);
+    OnnxProtoBuilder size =
+        new OnnxProtoBuilder().number(1, 1).number(2, INT64).number(7, 16 << 20);
     byte[] file =
         model(
-            new Protobuf()
+            new OnnxProtoBuilder()
                 .message(1, node("ConstantOfShape", "table", "size"))
                 .message(1, node("Gather", "y", "table", "x"))
                 .message(5, size.text(8, "size")));
@@ -140,7 +147,7 @@ class ResourcesTest {
       byte[] file = loop();
       file[random.nextInt(file.length)] = (byte) random.nextInt();
       boolean hasShape = ModelOutline.of(new ByteArrayInputStream(file)).declaresShape("x");
-      intact += hasShape && !ModelTexts.of(ByteBuffer.wrap(file)).readsCharacters() ? 1 : 0;
+      intact += hasShape && !ModelTextRecoder.of(ByteBuffer.wrap(file)).readsCharacters() ? 1 : 0;
     }
     assertThat(intact).isBetween(1_000, 4_900);
   }

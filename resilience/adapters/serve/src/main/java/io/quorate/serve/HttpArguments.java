@@ -30,28 +30,28 @@ final class HttpArguments {
   @Option(
       names = "--https-certificate",
       paramLabel = "FILE",
-      converter = Values.File.class,
+      converter = OptionConverters.File.class,
       description = "The server's certificate and its chain in PEM, for TLS.")
   private Optional<Path> certificate = Optional.empty();
 
   @Option(
       names = "--https-key",
       paramLabel = "FILE",
-      converter = Values.File.class,
+      converter = OptionConverters.File.class,
       description = "Its private key in PEM.")
   private Optional<Path> key = Optional.empty();
 
   @Option(
       names = "--max-request",
       paramLabel = "SIZE",
-      converter = Values.Size.class,
+      converter = OptionConverters.Size.class,
       description = "The largest request. Default: 16m.")
   private long maxRequestBytes = 16 << 20;
 
   @Option(
       names = "--timeout",
       paramLabel = "TIME",
-      converter = Values.Time.class,
+      converter = OptionConverters.Time.class,
       description = "The longest time for a request. Default: 60s.")
   private Duration timeout = Duration.ofMinutes(1);
 
@@ -76,7 +76,7 @@ final class HttpArguments {
             .withMaxRequestBytes((int) maxRequestBytes)
             .withTimeout(timeout);
     return certificate
-        .map(file -> options.withTls(Https.context(file, key.orElseThrow())))
+        .map(file -> options.withTls(HttpsContextFactory.context(file, key.orElseThrow())))
         .orElse(options);
   }
 

@@ -54,14 +54,14 @@ public final class Main implements Callable<Integer> {
   @Option(
       names = "--memory",
       paramLabel = "SIZE",
-      converter = Values.Size.class,
+      converter = OptionConverters.Size.class,
       description = "The limit for all loaded models. Default: half of the machine's memory.")
   private Optional<Long> memoryBytes = Optional.empty();
 
   @Option(
       names = "--drain",
       paramLabel = "TIME",
-      converter = Values.Time.class,
+      converter = OptionConverters.Time.class,
       description = "After SIGTERM, serve this long while reporting \"not ready\". Default: 0s.")
   private Duration drain = Duration.ZERO;
 
@@ -149,10 +149,10 @@ public final class Main implements Callable<Integer> {
     InferenceOptions options = http.options().withMetrics(metrics);
     PrintWriter out = spec.commandLine().getOut();
     long bytes = memoryBytes.orElseGet(Main::halfOfMemory);
-    Models models =
+    ServedModels models =
         node == null
-            ? FolderModels.open(path.orElseThrow(), bytes, out)
-            : ClusterModels.open(node, options, bytes);
+            ? FolderModelOpener.open(path.orElseThrow(), bytes, out)
+            : ClusterModelOpener.open(node, options, bytes);
     try (InferenceServer server = InferenceServer.open(models.source(), options)) {
       Optional<GrpcServer> grpc =
           http.grpcPort.map(port -> GrpcServer.open(server.service(), port));
@@ -175,7 +175,7 @@ public final class Main implements Callable<Integer> {
   }
 
   /** Keeps serving until probes and resolvers have noticed, and then finishes running requests. */
-  private void leave(Models models, InferenceServer server, Optional<GrpcServer> grpc) {
+  private void leave(ServedModels models, InferenceServer server, Optional<GrpcServer> grpc) {
     server.service().beginDrain();
     try {
       models.leaving().run();

@@ -68,28 +68,28 @@ final class NodeArguments {
   @Option(
       names = "--certificate",
       paramLabel = "FILE",
-      converter = Values.File.class,
+      converter = OptionConverters.File.class,
       description = "This node's certificate, for TLS between nodes.")
   private Optional<Path> certificate = Optional.empty();
 
   @Option(
       names = "--key",
       paramLabel = "FILE",
-      converter = Values.File.class,
+      converter = OptionConverters.File.class,
       description = "Its private key.")
   private Optional<Path> key = Optional.empty();
 
   @Option(
       names = "--authority",
       paramLabel = "FILE",
-      converter = Values.File.class,
+      converter = OptionConverters.File.class,
       description = "The cluster's authority.")
   private Optional<Path> authority = Optional.empty();
 
   @Option(
       names = "--rights",
       paramLabel = "FILE",
-      converter = Values.File.class,
+      converter = OptionConverters.File.class,
       description = "Names the operators, who may publish and release.")
   private Optional<Path> rights = Optional.empty();
 

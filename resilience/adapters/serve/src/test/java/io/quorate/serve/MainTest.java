@@ -320,7 +320,7 @@ class MainTest {
               cluster,
               files -> OnnxModel.open(files.path()),
               RegistryOptions.defaults(),
-              ClusterModels.check(false));
+              ClusterModelOpener.check(false));
       try (InferenceServer server =
           InferenceServer.open(RegistrySource.of(models), InferenceOptions.port(0))) {
         cluster.ready().join();

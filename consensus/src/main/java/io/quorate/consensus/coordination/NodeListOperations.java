@@ -1,0 +1,45 @@
+package io.quorate.consensus.coordination;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.Text;
+import io.quorate.core.admin.Operable;
+import io.quorate.core.admin.Report;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.transport.Address;
+import io.quorate.core.transport.Transport;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+
+/** The report and the actions of a list of nodes. */
+record NodeListOperations(NodeList list, Transport transport) implements Operable {
+  @Override
+  public CompletableFuture<Report> report() {
+    return list.report();
+  }
+
+  @Override
+  public CompletableFuture<Report> act(String action, Report arguments) {
+    NodeId node = NodeId.of(arguments.text("node"));
+    Duration patience = Duration.ofMillis(arguments.number("millis"));
+    if (arguments.has("address")) {
+      NodeId joining = NodeId.of(arguments.text("successor"));
+      transport.suggestPeer(joining, Address.parse(arguments.text("address")));
+    }
+    CompletableFuture<Void> changed =
+        switch (action) {
+          case "add" -> list.add(node, patience);
+          case "remove" -> list.remove(node, patience);
+          case "replace" -> list.replace(node, NodeId.of(arguments.text("successor")), patience);
+          default -> throw new RefusedException("a list has no action " + Text.quote(action));
+        };
+    return changed
+        .thenApply(done -> Report.EMPTY)
+        .exceptionallyCompose(
+            failure ->
+                FailureInspector.cause(failure) instanceof MissedHandoffException missed
+                        && arguments.flag("receipts")
+                    ? CompletableFuture.completedFuture(Report.of("missed", missed.getMessage()))
+                    : CompletableFuture.failedFuture(failure));
+  }
+}

@@ -1,0 +1,238 @@
+package io.quorate.consensus.raft.node;
+
+import io.quorate.consensus.raft.RaftStoppedException;
+import io.quorate.consensus.raft.apply.ProposalCallback;
+import io.quorate.consensus.raft.client.CommandSubmitter;
+import io.quorate.consensus.raft.core.Input;
+import io.quorate.consensus.raft.core.LogIds;
+import io.quorate.consensus.raft.core.Proposal;
+import io.quorate.consensus.raft.core.RaftEntry;
+import io.quorate.consensus.raft.storage.JournalDriver;
+import io.quorate.consensus.replica.InternalStateMachine;
+import io.quorate.core.EventLoop;
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.OperationException;
+import io.quorate.core.RefusedException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/**
+ * The commands that this node puts into the log as a leader, from their admission until the applier
+ * gets them. Owned by the group's loop.
+ */
+final class ProposalPipeline<C, R> {
+  private static final int OVERHEAD_BYTES = 64;
+
+  /** Limits for the commands that wait for the commit of the batch before them. */
+  private static final long MAX_HOLD_NANOS = 2_000_000;
+
+  private static final int MAX_HOLD_BYTES = 16 << 10;
+
+  private final GroupState<C, R> state;
+  private final JournalDriver journal;
+  private final CommandAdmission<C, R> admission;
+  private final long sessionTimeoutMillis;
+  private final Awaiting<R> awaiting = new Awaiting<>();
+
+  /** The callers of the batch that the core is deciding on; null outside such a step. */
+  private List<? extends ProposalCallback<R>> proposing;
+
+  /** The commands that form the next batch, and their callers. */
+  private List<Proposal> gathered = new ArrayList<>();
+
+  private List<ProposalCallback<R>> callers = new ArrayList<>();
+  private long gatheredBytes;
+
+  /** Ends the wait of {@link #gathered} for a commit; null if there is no such wait. */
+  private EventLoop.Timer hold;
+
+  ProposalPipeline(GroupState<C, R> state, CommandAdmission<C, R> admission) {
+    this.state = state;
+    this.journal = state.journal();
+    this.admission = admission;
+    this.sessionTimeoutMillis = state.node().options().sessionTimeout().toMillis();
+  }
+
+  boolean isIdle() {
+    return awaiting.isEmpty() && gathered.isEmpty();
+  }
+
+  /** The reason why this node cannot accept commands now; empty if it can. */
+  String obstacle() {
+    if (state.isStopped()) {
+      return "stopped";
+    }
+    if (!journal.isBehind() && state.applier().failure() == null) {
+      return state.applier().answers().divergence().orElse("");
+    }
+    findAbleLeader();
+    return state.self()
+        + ": "
+        + (journal.isBehind() ? JournalDriver.BEHIND : state.applier().failure().getMessage());
+  }
+
+  /** Ends the rest of the group, so that this node can hand over to a healthy one. */
+  private void findAbleLeader() {
+    state.endRest();
+    state.awake();
+  }
+
+  /** Puts {@code batch} into the log if this node leads, with all that the loop has waiting. */
+  void propose(List<Proposal> batch, List<? extends ProposalCallback<R>> completions) {
+    long bytes = 0;
+    for (Proposal proposal : batch) {
+      bytes += OVERHEAD_BYTES + proposal.payload().length;
+    }
+    // One step of the core must fit into one record of the log.
+    if (gatheredBytes + bytes > CommandSubmitter.MAX_BATCH_BYTES) {
+      flush();
+    }
+    boolean first = gathered.isEmpty();
+    gathered.addAll(batch);
+    callers.addAll(completions);
+    gatheredBytes += bytes;
+    // With many groups, batches are small, and the other groups keep network and disk busy.
+    boolean waits =
+        state.node().busyLeaders().proposed(state.group().id(), state.nowNanos())
+            && !awaiting.isEmpty()
+            && gatheredBytes < MAX_HOLD_BYTES;
+    if (first && waits) {
+      hold = state.scope().later(MAX_HOLD_NANOS, this::flush);
+    } else if (first || (hold != null && !waits)) {
+      flushSoon();
+    }
+  }
+
+  private void flushSoon() {
+    endHold();
+    state.scope().finish(this::flush);
+  }
+
+  private void endHold() {
+    if (hold != null) {
+      hold.cancel();
+      hold = null;
+    }
+  }
+
+  private void flush() {
+    endHold();
+    if (gathered.isEmpty()) {
+      return;
+    }
+    List<Proposal> batch = gathered;
+    List<ProposalCallback<R>> completions = callers;
+    gathered = new ArrayList<>();
+    callers = new ArrayList<>();
+    gatheredBytes = 0;
+    String obstacle = obstacle();
+    if (!obstacle.isEmpty()) {
+      refuse(completions, obstacle);
+      return;
+    }
+    if (journal.isFull()) {
+      findAbleLeader();
+    }
+    admission.admit(batch, completions, this::append);
+  }
+
+  /** Proposes {@code batch} once; completes with its last index when all entries are applied. */
+  CompletableFuture<Long> commit(List<Proposal> batch) {
+    CompletableFuture<Long> result = new CompletableFuture<>();
+    AtomicInteger left = new AtomicInteger(batch.size());
+    ProposalCallback<R> counting =
+        new ProposalCallback<>() {
+          @Override
+          public void applied(long index, R none) {
+            if (left.decrementAndGet() == 0) {
+              result.complete(index);
+            }
+          }
+
+          @Override
+          public void failed(OperationException cause) {
+            result.completeExceptionally(cause);
+          }
+        };
+    propose(batch, Collections.nCopies(batch.size(), counting));
+    return result;
+  }
+
+  private void append(List<Proposal> batch, List<? extends ProposalCallback<R>> completions) {
+    proposing = completions;
+    state.step(new Input.Propose(forThisLog(batch), state.nowNanos()));
+  }
+
+  /** Adds the time-out to new sessions, and replaces commands that were meant for another log. */
+  private List<Proposal> forThisLog(List<Proposal> batch) {
+    long logId = LogIds.of(state.core().term());
+    List<Proposal> checked = batch;
+    for (int i = 0; i < batch.size(); i++) {
+      Proposal each = forLog(batch.get(i), logId);
+      if (each != batch.get(i)) {
+        checked = checked == batch ? new ArrayList<>(batch) : checked;
+        checked.set(i, each);
+      }
+    }
+    return checked;
+  }
+
+  private Proposal forLog(Proposal proposal, long logId) {
+    if (proposal.kind() == RaftEntry.SESSION) {
+      return proposal.withSessionTimeout(sessionTimeoutMillis);
+    }
+    if (proposal.kind() != RaftEntry.COMMAND
+        || !(state.group().machine() instanceof InternalStateMachine<C, R> own)) {
+      return proposal;
+    }
+    byte[] payload = own.forLog(proposal.payload(), logId);
+    return payload == proposal.payload()
+        ? proposal
+        : Proposal.command(
+            proposal.session(), proposal.sequence(), proposal.lowestPending(), payload);
+  }
+
+  /** The core has appended the proposed batch. */
+  void accepted(long firstIndex, long term) {
+    if (proposing != null) {
+      awaiting.add(firstIndex, term, proposing);
+      proposing = null;
+    }
+  }
+
+  /** The core has neither written nor sent the proposed batch. */
+  void refused(String reason) {
+    if (proposing != null) {
+      refuse(proposing, reason);
+      proposing = null;
+    }
+  }
+
+  /** Removes the callers of committed {@code entries}, see {@link Awaiting#take}. */
+  List<ProposalCallback<R>> committed(long firstIndex, List<RaftEntry> entries) {
+    if (hold != null) {
+      flushSoon();
+    }
+    return awaiting.isEmpty() ? List.of() : awaiting.take(firstIndex, entries);
+  }
+
+  void leadershipLost() {
+    if (!awaiting.isEmpty()) {
+      awaiting.fail(new IndeterminateException("leadership lost"));
+    }
+  }
+
+  void close(RaftStoppedException cause) {
+    awaiting.fail(new IndeterminateException(cause.getMessage(), cause));
+    refused(cause.getMessage());
+    flush();
+  }
+
+  void refuse(List<? extends ProposalCallback<R>> completions, String reason) {
+    RefusedException refused = new RefusedException(reason);
+    completions.forEach(completion -> completion.failed(refused));
+  }
+}

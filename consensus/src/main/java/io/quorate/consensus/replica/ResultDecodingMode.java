@@ -1,0 +1,45 @@
+package io.quorate.consensus.replica;
+
+import io.quorate.core.Environment;
+import io.quorate.core.callback.ReplyFuture;
+import io.quorate.core.codec.Codec;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+
+/** Decides on which thread the result of an operation is decoded. */
+public enum ResultDecodingMode {
+  /** The library uses the result itself, on an event loop. */
+  INTERNAL,
+
+  /**
+   * The codecs come with the library, so they run on the event loop, which saves a thread switch.
+   */
+  QUICK,
+
+  /** The codecs are user code, which may block. */
+  CALLBACK;
+
+  /** Returns the decoding for a store with these codecs. */
+  public static ResultDecodingMode of(Codec<?> keys, Codec<?> values) {
+    if (keys instanceof InternalKeyCodec) {
+      return INTERNAL;
+    }
+    return isQuick(keys) && isQuick(values) ? QUICK : CALLBACK;
+  }
+
+  private static boolean isQuick(Codec<?> codec) {
+    return codec == Codec.STRING || codec == Codec.BYTES || codec == Codec.LONG;
+  }
+
+  /** Returns the caller's future for {@code encoded}, which completes on an event loop. */
+  public <S, T> CompletableFuture<T> decode(
+      Environment environment,
+      CompletableFuture<S> encoded,
+      Function<? super S, ? extends T> decoder) {
+    return switch (this) {
+      case INTERNAL -> encoded.thenApply(decoder);
+      case QUICK -> ReplyFuture.of(environment, encoded.thenApply(decoder));
+      case CALLBACK -> ReplyFuture.decoded(environment, encoded, decoder);
+    };
+  }
+}

@@ -1,0 +1,185 @@
+package io.quorate.consensus.sharded;
+
+import io.quorate.consensus.store.StoreEvent;
+import io.quorate.consensus.store.StoreWatch;
+import io.quorate.core.Environment;
+import io.quorate.core.Metrics;
+import io.quorate.core.callback.CallbackRoutes;
+import io.quorate.core.callback.ReplyFuture;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A subscription to the changes of one shard, or of all. The shards report on event loops into one
+ * queue, so a listener that blocks occupies one thread. While the queue is full, their watches are
+ * suspended. Thread-safe.
+ */
+final class ShardSubscription<K, V> implements StoreWatch {
+  private static final Logger log = LoggerFactory.getLogger(ShardSubscription.class);
+  private static final long MAX_QUEUED_BYTES = 4L << 20;
+
+  /** The heap that a queued event takes besides its key and its value. */
+  private static final int EVENT_BYTES = 96;
+
+  /** The events of one task, after which other callbacks have their turn. */
+  private static final int EVENTS_PER_TASK = 256;
+
+  private final Environment environment;
+  private final StoreCodecs<K, V> codecs;
+  private final Consumer<? super StoreEvent<K, V>> listener;
+  private final Metrics.Counter failures;
+  private final List<StoreWatch> watches = new ArrayList<>();
+  private final CompletableFuture<Long> begun = new CompletableFuture<>();
+  private final CompletableFuture<Throwable> ended = new CompletableFuture<>();
+  private final Queue<StoreEvent<byte[], byte[]>> queue = new ArrayDeque<>();
+  private final List<ShardWatch> suspended = new ArrayList<>();
+  private long queuedBytes;
+  private boolean delivering;
+  private boolean closed;
+
+  ShardSubscription(
+      Environment environment,
+      StoreCodecs<K, V> codecs,
+      Consumer<? super StoreEvent<K, V>> listener) {
+    this.environment = environment;
+    this.codecs = codecs;
+    this.listener = listener;
+    this.failures = environment.metrics().counter("listener_failures_total", "kind", "store watch");
+  }
+
+  /** Adds the watches of shards, which must report to {@link #accept}. */
+  synchronized void begin(List<StoreWatch> opened) {
+    watches.addAll(opened);
+    if (closed) {
+      opened.forEach(StoreWatch::close);
+      return;
+    }
+    CompletableFuture<Long> all = CompletableFuture.completedFuture(0L);
+    for (StoreWatch watch : opened) {
+      all = all.thenCombine(watch.begun(), (sum, index) -> opened.size() == 1 ? index : 0L);
+      watch.failure().whenComplete((reason, broken) -> fail(reason != null ? reason : broken));
+    }
+    all.whenComplete(this::begun);
+  }
+
+  void fail(Throwable failure) {
+    begun(null, failure);
+    ended.complete(failure);
+  }
+
+  private void begun(Long index, Throwable failure) {
+    if (failure == null) {
+      begun.complete(index);
+    } else {
+      begun.completeExceptionally(failure);
+    }
+  }
+
+  /**
+   * Queues the change of a value; locks of transactions do not count as changes. Call this on a
+   * loop.
+   */
+  void accept(ShardWatch source, StoreEvent<byte[], byte[]> event) {
+    if (event instanceof StoreEvent.Put<byte[], byte[]> put && !ShardKeyFormat.isValue(put.key())
+        || event instanceof StoreEvent.Deleted<byte[], byte[]> deleted
+            && !ShardKeyFormat.isValue(deleted.key())) {
+      return;
+    }
+    boolean idle;
+    synchronized (this) {
+      queue.add(event);
+      queuedBytes += bytesOf(event);
+      if (queuedBytes > MAX_QUEUED_BYTES) {
+        source.suspend();
+        suspended.add(source);
+      }
+      idle = !delivering;
+      delivering = true;
+    }
+    if (idle) {
+      deliverLater();
+    }
+  }
+
+  private static long bytesOf(StoreEvent<byte[], byte[]> event) {
+    if (event instanceof StoreEvent.Put<byte[], byte[]> put) {
+      return EVENT_BYTES + put.key().length + put.value().length;
+    }
+    return EVENT_BYTES
+        + (event instanceof StoreEvent.Deleted<byte[], byte[]> deleted ? deleted.key().length : 0);
+  }
+
+  private void deliverLater() {
+    try {
+      CallbackRoutes.of(environment).extensions().execute(this::deliver);
+    } catch (RejectedExecutionException e) {
+      // The environment has closed, so there are no more changes.
+      close();
+    }
+  }
+
+  private void deliver() {
+    for (int i = 0; i < EVENTS_PER_TASK; i++) {
+      StoreEvent<byte[], byte[]> event = next();
+      if (event == null) {
+        return;
+      }
+      try {
+        listener.accept(decode(event));
+      } catch (Throwable e) {
+        // A failure of the listener or of a codec, even an error, affects no other event.
+        failures.increment();
+        log.error("store watcher failed listener={}", listener.getClass().getName(), e);
+      }
+    }
+    deliverLater();
+  }
+
+  private synchronized StoreEvent<byte[], byte[]> next() {
+    StoreEvent<byte[], byte[]> event = closed ? null : queue.poll();
+    delivering = event != null;
+    queuedBytes -= delivering ? bytesOf(event) : 0;
+    if (queuedBytes <= MAX_QUEUED_BYTES / 4) {
+      suspended.forEach(ShardWatch::resume);
+      suspended.clear();
+    }
+    return event;
+  }
+
+  private StoreEvent<K, V> decode(StoreEvent<byte[], byte[]> event) {
+    if (event instanceof StoreEvent.Put<byte[], byte[]> put) {
+      return new StoreEvent.Put<>(codecs.key(put.key()), codecs.value(put.value()), put.version());
+    } else if (event instanceof StoreEvent.Deleted<byte[], byte[]> deleted) {
+      return new StoreEvent.Deleted<>(
+          codecs.key(deleted.key()), deleted.version(), deleted.expired());
+    } else if (event instanceof StoreEvent.Gap<byte[], byte[]> gap) {
+      return new StoreEvent.Gap<>(gap.resumeIndex());
+    }
+    throw new AssertionError("unhandled event " + event);
+  }
+
+  @Override
+  public CompletableFuture<Long> begun() {
+    return ReplyFuture.of(environment, begun.copy());
+  }
+
+  @Override
+  public CompletableFuture<Throwable> failure() {
+    return ReplyFuture.of(environment, ended.copy());
+  }
+
+  @Override
+  public synchronized void close() {
+    closed = true;
+    begun.cancel(false);
+    ended.cancel(false);
+    watches.forEach(StoreWatch::close);
+  }
+}

@@ -1,0 +1,126 @@
+package io.quorate.consensus.store;
+
+import io.quorate.consensus.store.access.StoreAccess;
+import io.quorate.consensus.store.access.StoreQueries;
+import io.quorate.consensus.store.state.KeyChange;
+import io.quorate.consensus.store.state.KeyFilter;
+import io.quorate.core.Registration;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.ReplyFuture;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * An open watch of a store, which may have to determine the current index before it starts.
+ * Thread-safe.
+ */
+final class ActiveStoreWatch implements StoreWatch, StoreAccess.PageReader {
+  private final StoreAccess access;
+  private final KeyFilter filter;
+  private final StoreAccess.PageReader reader;
+  private final ReplyFuture<Long> begun;
+  private final CompletableFuture<Throwable> failure = new CompletableFuture<>();
+  private Registration reading;
+  private boolean closed;
+
+  ActiveStoreWatch(StoreAccess access, KeyFilter filter, StoreAccess.PageReader reader) {
+    this.access = access;
+    this.filter = filter;
+    this.reader = reader;
+    this.begun = new ReplyFuture<>(access.environment());
+  }
+
+  ActiveStoreWatch begin(long fromIndex) {
+    synchronized (this) {
+      if (closed) {
+        return this;
+      }
+      reading = access.watch(fromIndex, filter, this);
+    }
+    begun.settle(fromIndex, null);
+    return this;
+  }
+
+  /**
+   * Starts at an index given by the user.
+   *
+   * @param knownLog the identity of the log to which the index belongs; empty if not given
+   */
+  ActiveStoreWatch beginAt(long fromIndex, OptionalLong knownLog) {
+    if (knownLog.isEmpty() && fromIndex <= access.appliedIndex() + 1) {
+      return begin(fromIndex);
+    }
+    // All changes of another log are new to the watcher, which first receives a gap.
+    StoreQueries.position(access, this::isClosed)
+        .thenApply(
+            now ->
+                fromIndex > now.index() + 1 || knownLog.orElse(now.logId()) != now.logId()
+                    ? 0
+                    : fromIndex)
+        .whenComplete(this::begin);
+    return this;
+  }
+
+  /**
+   * Starts after all writes that were acknowledged before this call; repeats the query for their
+   * index until there is an answer.
+   */
+  ActiveStoreWatch beginNow() {
+    StoreQueries.index(access, this::isClosed)
+        .thenApply(index -> index + 1)
+        .whenComplete(this::begin);
+    return this;
+  }
+
+  private void begin(Long fromIndex, Throwable error) {
+    if (error == null) {
+      begin(fromIndex);
+    } else {
+      begun.settle(null, error);
+      failed(FailureInspector.cause(error));
+    }
+  }
+
+  private synchronized boolean isClosed() {
+    return closed;
+  }
+
+  @Override
+  public CompletableFuture<Long> begun() {
+    return begun;
+  }
+
+  @Override
+  public CompletableFuture<Throwable> failure() {
+    return ReplyFuture.of(access.environment(), failure.copy());
+  }
+
+  @Override
+  public void gap(long resumeIndex) {
+    reader.gap(resumeIndex);
+  }
+
+  @Override
+  public void change(KeyChange change) {
+    reader.change(change);
+  }
+
+  @Override
+  public void failed(Throwable reason) {
+    failure.complete(reason);
+  }
+
+  @Override
+  public void close() {
+    Registration open;
+    synchronized (this) {
+      closed = true;
+      open = reading;
+    }
+    if (open != null) {
+      open.close();
+    }
+    begun.cancel(false);
+    failure.cancel(false);
+  }
+}

@@ -1,0 +1,83 @@
+package io.quorate.consensus.store.lease;
+
+import io.quorate.consensus.store.Kept;
+import io.quorate.core.Environment;
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.OperationException;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.CallbackRoutes;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.ResourceClaim;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+/**
+ * Holds a resource for exactly as long as some work runs. A closing store waits for the work; if
+ * the work takes too long, the resource expires instead of being released.
+ *
+ * @param name the resource in messages
+ * @param lease returns the lease of a resource
+ */
+public record ScopedResourceUse<R>(Environment environment, String name, Function<R, Kept> lease) {
+  private static final String CLOSING = "the store is closing";
+
+  /** Begins {@code work} with the result of {@code acquiring}, unless the caller has cancelled. */
+  public <T> CompletableFuture<T> run(
+      CompletableFuture<Optional<R>> acquiring,
+      Function<? super R, ? extends CompletionStage<T>> work) {
+    ResourceClaim<T> result = ResourceClaim.withOwnReceiver(environment);
+    result.waitsFor(acquiring);
+    acquiring.whenCompleteAsync(
+        (found, failure) -> {
+          if (failure != null) {
+            result.settle(null, failure);
+          } else if (found.isEmpty()) {
+            result.settle(null, new RefusedException(name + " did not become free in time"));
+          } else {
+            begin((LeaseRenewal) lease.apply(found.get()), () -> work.apply(found.get()), result);
+          }
+        },
+        CallbackRoutes.of(environment).ofCaller());
+    return result;
+  }
+
+  private <T> void begin(
+      LeaseRenewal held, Supplier<CompletionStage<T>> work, ResourceClaim<T> result) {
+    CompletableFuture<Void> ended = new CompletableFuture<>();
+    held.leaveAtClose();
+    boolean released = result.isGivenUp() || !held.isKept();
+    if (released || !held.work().add(ended)) {
+      held.close();
+      String reason = name + " was released before the work began";
+      result.settle(null, new RefusedException(released ? reason : reason + ": " + CLOSING));
+      return;
+    }
+    CompletableFuture.completedFuture(held)
+        .<T>thenCompose(
+            kept -> Objects.requireNonNull(kept.work().call(ended, work), "the work returned null"))
+        .whenComplete(
+            (value, thrown) -> {
+              result.settle(value, release(held, thrown));
+              ended.complete(null);
+            });
+  }
+
+  /** Returns the failure for the caller, or null. */
+  private Throwable release(Kept held, Throwable thrown) {
+    boolean lost = !held.isKept();
+    held.close();
+    if (thrown != null && OperationException.hadNoEffect(thrown)) {
+      // A refusal promises that nothing has happened, but earlier steps of the work may have.
+      return new IndeterminateException(
+          "the work with " + name + " failed: " + FailureInspector.reason(thrown),
+          FailureInspector.cause(thrown));
+    }
+    return thrown == null && lost
+        ? new IndeterminateException(name + " was lost or closed before the work ended")
+        : thrown;
+  }
+}

@@ -1,0 +1,255 @@
+package io.quorate.consensus.topic;
+
+import io.quorate.consensus.raft.RaftOptions;
+import io.quorate.consensus.raft.client.GroupClient;
+import io.quorate.consensus.raft.client.MemberRouter;
+import io.quorate.consensus.replica.FinalFailureClassifier;
+import io.quorate.core.Environment;
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.pubsub.Broker;
+import io.quorate.core.pubsub.BrokerCommand;
+import io.quorate.core.pubsub.Outcome;
+import io.quorate.core.pubsub.TopicPattern;
+import io.quorate.core.pubsub.TopicStatus;
+import io.quorate.core.pubsub.host.BrokerService;
+import io.quorate.core.pubsub.host.RemoteBroker;
+import io.quorate.core.pubsub.host.TopicRights;
+import io.quorate.core.pubsub.host.WallTimeConverter;
+import io.quorate.core.pubsub.host.WindowedBroker;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+
+/**
+ * The replicated broker as seen by a process outside the group. Commands reach the group through
+ * any member and are applied once. A session receives its effects from any member too. If all
+ * members run a release without {@link SessionFeed}, the session belongs to one member, and ends
+ * when that member does not answer.
+ */
+final class RemoteBrokerClient implements Broker, WindowedBroker {
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
+
+  /** A member that takes four times as long to answer is avoided for a while. */
+  private static final Duration ELECTION_TIMEOUT = Duration.ofMillis(150);
+
+  private static final Duration LEAST_ATTEMPT = Duration.ofSeconds(1);
+  private static final long SIZES_NANOS = 500_000_000;
+
+  private final Scope scope;
+  private final GroupClient<TopicCommand, TopicResult> group;
+  private final Outbound outbound;
+  private final MessageSizeCheck sizes;
+  private final CompletableFuture<Void> released = new CompletableFuture<>();
+  private final RemoteBroker members;
+  private final RemoteBrokerSessions sessions;
+  private final SubscriptionCreditLimiter credits;
+  private final ExtraCreditRequester fast;
+
+  /** True once a member has confirmed that the group supports delayed messages. */
+  private volatile boolean knowsTime;
+
+  /** Creates the broker for a bus whose calls end within {@code timeout}. */
+  RemoteBrokerClient(
+      Environment environment, String name, Collection<NodeId> members, Duration timeout) {
+    // Half of the time-out leaves room for a second attempt. Finding the leader may take a second.
+    Duration half = Collections.max(List.of(timeout.dividedBy(2), LEAST_ATTEMPT));
+    RaftOptions usual = RaftOptions.defaults().withElectionTimeout(ELECTION_TIMEOUT);
+    RaftOptions options =
+        usual.withOperationTimeout(Collections.min(List.of(half, usual.operationTimeout())));
+    this.scope = new Scope(environment.eventLoop("topics"), environment.clock(), "topics " + name);
+    this.group =
+        new GroupClient<>(
+            new MemberRouter(environment, name, members, options),
+            TopicCommand.CODEC,
+            TopicResult.CODEC);
+    this.outbound =
+        Outbound.of(
+            environment,
+            name,
+            TopicsOptions.defaults(),
+            (batch, withinNanos) -> submitToGroup(batch),
+            group::windowBytes);
+    this.sizes = new MessageSizeCheck(this, outbound.options());
+    Supplier<List<NodeId>> present = group.router()::members;
+    this.members = new RemoteBroker(environment, present, hostedName(name), TIMEOUT);
+    this.sessions = new RemoteBrokerSessions(environment, name, present);
+    this.credits = SubscriptionCreditLimiter.of(environment);
+    this.fast = new ExtraCreditRequester(environment);
+  }
+
+  private CompletableFuture<TopicResult> submitToGroup(TopicCommand batch) {
+    CompletableFuture<TopicResult> future = new CompletableFuture<>();
+    group.submit(batch, (result, failure) -> FutureCombinators.settle(future, result, failure));
+    return future;
+  }
+
+  /** Offers {@code broker} to processes outside the group while this replica has a leader. */
+  static BrokerService host(Environment environment, String name, RaftBroker broker) {
+    return new BrokerService(environment, broker, hostedName(name), broker::trouble);
+  }
+
+  private static String hostedName(String group) {
+    return "members-" + group;
+  }
+
+  @Override
+  public CompletableFuture<List<Outcome>> submit(BrokerCommand command) {
+    return submit(command, Outbound.NO_DEADLINE);
+  }
+
+  @Override
+  public CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration patience) {
+    fast.observe(command, this);
+    if (command instanceof BrokerCommand.OpenSession open) {
+      return open(open, patience);
+    }
+    // Members check which commands the releases of all others support.
+    if (command instanceof BrokerCommand.Schedule schedule && !knowsTime) {
+      long beganNanos = scope.nowNanos();
+      return enableScheduling(schedule.topic(), patience)
+          .thenCompose(enabled -> outbound.submit(command, left(patience, beganNanos)));
+    }
+    if (TopicFeatureGate.isNew(command) && !(command instanceof BrokerCommand.Schedule)) {
+      return members.submit(command, patience);
+    }
+    if (command instanceof BrokerCommand.Subscribe wish) {
+      long beganNanos = scope.nowNanos();
+      return wish.credits() == 1
+          ? subscribe(wish, patience)
+          : meanBytes(wish.pattern())
+              .thenCompose(
+                  bytes -> subscribe(credits.fit(wish, bytes), left(patience, beganNanos)));
+    }
+    return command instanceof BrokerCommand.Create create
+        ? sizes.requireRoom(
+            create.topic(), create.options(), () -> outbound.submit(command, patience))
+        : outbound.submit(command, patience);
+  }
+
+  /** A member must know the receiver of the session's effects before the group has the session. */
+  private CompletableFuture<List<Outcome>> open(BrokerCommand.OpenSession open, Duration patience) {
+    return sessions
+        .started(open.session(), Collections.min(List.of(patience, TIMEOUT)))
+        .thenCompose(
+            start ->
+                start == SessionFollower.Start.FOLLOWING
+                    ? outbound
+                        .submit(open, patience)
+                        .thenCompose(opened -> sessions.confirm(open.session(), opened))
+                    : members.submit(open, patience));
+  }
+
+  /**
+   * Lets a member check that the group supports delayed messages. The command has no messages, so
+   * it can be repeated at another member.
+   */
+  private CompletableFuture<Void> enableScheduling(String topic, Duration patience) {
+    long beganNanos = scope.nowNanos();
+    BrokerCommand empty = new BrokerCommand.Schedule(topic, Optional.empty(), List.of());
+    return members
+        .submit(empty, patience)
+        .<Void>thenApply(
+            none -> {
+              knowsTime = true;
+              return null;
+            })
+        .exceptionallyCompose(
+            failure -> {
+              if (!(FailureInspector.cause(failure) instanceof IndeterminateException lost)) {
+                return CompletableFuture.failedFuture(failure);
+              }
+              Duration left = left(patience, beganNanos);
+              return left.compareTo(LEAST_ATTEMPT) < 0 || scope.isClosed()
+                  ? CompletableFuture.failedFuture(new RefusedException(lost.getMessage(), lost))
+                  : enableScheduling(topic, left);
+            });
+  }
+
+  /**
+   * The query finds a running member first, since a command to a dead member would have an unknown
+   * outcome.
+   */
+  private CompletableFuture<List<Outcome>> throughMember(
+      TopicPattern topics, BrokerCommand command, Duration patience) {
+    long beganNanos = scope.nowNanos();
+    return members
+        .topics(topics)
+        .thenCompose(found -> members.submit(command, left(patience, beganNanos)));
+  }
+
+  private Duration left(Duration patience, long beganNanos) {
+    return Duration.ofNanos(Math.max(1, patience.toNanos() - (scope.nowNanos() - beganNanos)));
+  }
+
+  /** Only members can convert a point in time to log time. */
+  private CompletableFuture<List<Outcome>> subscribe(
+      BrokerCommand.Subscribe wish, Duration patience) {
+    return WallTimeConverter.startsInTime(wish)
+        ? throughMember(wish.pattern(), wish, patience)
+        : outbound.submit(wish, patience).exceptionallyCompose(RemoteBrokerClient::endIfDenied);
+  }
+
+  private static CompletableFuture<List<Outcome>> endIfDenied(Throwable failure) {
+    return FinalFailureClassifier.isDenied(failure)
+        ? CompletableFuture.completedFuture(
+            TopicRights.endOfSubscription(FailureInspector.reason(failure)))
+        : CompletableFuture.failedFuture(failure);
+  }
+
+  /** The mean size of the messages; 0 if the member does not answer at once. */
+  private CompletableFuture<Long> meanBytes(TopicPattern pattern) {
+    CompletableFuture<Long> bytes = new CompletableFuture<>();
+    topics(pattern)
+        .whenComplete(
+            (found, failure) ->
+                bytes.complete(failure == null ? SubscriptionCreditLimiter.meanBytes(found) : 0));
+    scope.finishAfter(SIZES_NANOS, () -> bytes.complete(0L));
+    return bytes;
+  }
+
+  @Override
+  public CompletableFuture<List<TopicStatus>> topics(TopicPattern pattern) {
+    return members.topics(pattern);
+  }
+
+  @Override
+  public long windowBytes() {
+    return outbound.windowBytes();
+  }
+
+  @Override
+  public void listen(String session, Listener listener) {
+    members.listen(session, listener);
+    sessions.follow(session, listener);
+  }
+
+  @Override
+  public void forget(String session) {
+    members.forget(session);
+    sessions.forget(session);
+  }
+
+  @Override
+  public void close() {
+    outbound.close(
+        () -> {
+          group.close();
+          members.close(() -> scope.finish(() -> released.complete(null)));
+          sessions.close();
+        });
+  }
+
+  /** Completes after {@link #close}, once the endpoints are free. */
+  CompletableFuture<Void> released() {
+    return released;
+  }
+}

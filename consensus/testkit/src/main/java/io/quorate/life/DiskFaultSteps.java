@@ -1,0 +1,223 @@
+package io.quorate.life;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.sim.SimDisk;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.random.RandomGenerator;
+
+/** Injects the loss of disks, and starts nodes with the wrong files. */
+final class DiskFaultSteps<S> {
+  private static final String STAGING = "staging-";
+
+  private final SimulatedSite<S> site;
+  private final ActiveFaults<S> faults;
+  private final SimulatedOperator<S> operator;
+
+  DiskFaultSteps(SimulatedSite<S> site, ActiveFaults<S> faults, SimulatedOperator<S> operator) {
+    this.site = site;
+    this.faults = faults;
+    this.operator = operator;
+  }
+
+  /** Destroys the disks of the founders, of a zone, or of a majority. */
+  void disaster(RandomGenerator random) {
+    List<SimulatedMachine<S>> living = site.living();
+    String zone = SimulatedSite.pick(living, random).zone;
+    List<SimulatedMachine<S>> founders = living.stream().filter(this::isFounder).toList();
+    int choice = random.nextInt(3);
+    destroy(
+        choice == 0 && !founders.isEmpty() && founders.size() < living.size()
+            ? founders
+            : choice == 1 && !zone.isEmpty()
+                ? living.stream().filter(machine -> machine.zone.equals(zone)).toList()
+                : SimulatedSite.pick(living, living.size() / 2 + 1, random),
+        random.nextInt(3) == 0);
+  }
+
+  /** Destroys one machine, if a majority stays. Returns whether it did. */
+  boolean deadMinority(RandomGenerator random) {
+    operator.treatment.cure();
+    if (site.members.size() < 3) {
+      return false;
+    }
+    destroy(SimulatedSite.pick(site.living(), 1, random), true);
+    return true;
+  }
+
+  private boolean isFounder(SimulatedMachine<S> machine) {
+    return site.program.founders().contains(machine.id);
+  }
+
+  /** Destroys disks. Their machines return empty, unless they are gone {@code forGood}. */
+  void destroy(List<SimulatedMachine<S>> victims, boolean forGood) {
+    site.story.tell(victims + (forGood ? " are gone for good" : " lose their disks"));
+    faults.disturb();
+    for (SimulatedMachine<S> victim : victims) {
+      victim.node.wipe();
+      victim.blank = true;
+      victim.dead |= forGood;
+      site.life.losses.diskDestroyed(site.disks());
+    }
+    if (site.living().stream().allMatch(machine -> machine.blank)) {
+      // No disk is left that could tell the founders of their cluster.
+      operator.backups.rebuild();
+    } else if (site.life.losses.exceedTolerance()
+        || site.living().stream().filter(this::isFounder).allMatch(victims::contains)) {
+      // Empty founders that reach no member cannot know that their cluster exists.
+      operator.treatment.cure();
+    }
+  }
+
+  /** Starts a member from an earlier copy of its disk, or lets a removed node return. */
+  void oldDirectory(RandomGenerator random) {
+    List<SimulatedMachine<S>> removed = List.copyOf(operator.changes.discarded.keySet());
+    if (!removed.isEmpty() && random.nextBoolean()) {
+      SimulatedMachine<S> ghost = SimulatedSite.pick(removed, random);
+      site.story.tell("the removed node " + ghost + " starts with its old directory");
+      ghost.node.replaceDisk(operator.changes.discarded.get(ghost));
+      ghost.dead = false;
+      ghost.start();
+      site.run(random.nextLong(3_000, 15_000));
+      ghost.switchOff();
+      ghost.dead = true;
+      return;
+    }
+    while (site.members.size() < 3) {
+      // Without a second copy, no node could notice that the directory is old.
+      operator.changes.add();
+    }
+    operator.treatment.cure();
+    SimulatedMachine<S> victim = SimulatedSite.pick(site.living(), random);
+    SimDisk copy = victim.node.copyOfDisk();
+    long replicatedNanos = site.life.losses.replicatedNanos();
+    long millis = random.nextLong(1_000, 10_000);
+    site.run(millis);
+    site.story.tell(victim + " starts from a copy of its disk that is " + millis + " ms old");
+    faults.disturb();
+    victim.node.replaceDisk(copy);
+    site.life.losses.rolledBack(replicatedNanos);
+    site.life.losses.diskDestroyed(site.disks());
+  }
+
+  /**
+   * Runs a member's machine for a while with the directory of another cluster, which has the same
+   * names. Neither cluster's data may change.
+   *
+   * @param alone whether the machine also has the settings of the other cluster, its only founder
+   */
+  void foreignNode(boolean alone, RandomGenerator random) {
+    SimulatedMachine<S> host = SimulatedSite.pick(site.living(), random);
+    List<NodeId> founders = new ArrayList<>(List.of(host.id));
+    site.members.stream()
+        .filter(other -> other != host)
+        .limit(alone ? 0 : 2)
+        .forEach(other -> founders.add(other.id));
+    try (SimulatedSite<S> staging = site.second(~site.plan.seed(), founders)) {
+      staging.found();
+      for (int i = 0; i < 40; i++) {
+        staging.request();
+        staging.run(25);
+      }
+      staging.loaded = false;
+      staging.run(1_000);
+      SimulatedMachine<S> twin = staging.members.get(0);
+      twin.stop();
+      faults.disturb();
+      host.stop();
+      SimDisk own = host.node.copyOfDisk();
+      site.story.tell(
+          host
+              + (alone
+                  ? " runs a second cluster with the same names"
+                  : " starts with the directory of another cluster"));
+
+      host.program =
+          new SimulatedMachine.Program<>(
+              guest(staging.life.effects), alone ? founders : site.program.founders());
+      host.node.replaceDisk(twin.node.disk());
+      host.start();
+      site.run(random.nextLong(3_000, 15_000));
+      host.switchOff();
+      twin.node.replaceDisk(host.node.disk());
+      giveBack(host, own);
+      checkUnchanged(staging);
+    }
+  }
+
+  /** The application of another cluster. Its checks are not read. */
+  private Application<S> guest(Set<String> effects) {
+    Life life = new Life(site.simulation, ~site.plan.seed(), 1);
+    life.effects = effects;
+    return site.applications.apply(life);
+  }
+
+  /**
+   * Stops some founders, and sends requests to copies of their directories at another site, whose
+   * settings name only that site's hosts. The cluster must not get these writes. Returns whether it
+   * did.
+   */
+  boolean stagingCopy(RandomGenerator random) {
+    if (site.members.stream().allMatch(this::isFounder)) {
+      // Only the directory has the address of a later member.
+      operator.changes.add();
+    }
+    operator.treatment.cure();
+    List<SimulatedMachine<S>> founders = site.living().stream().filter(this::isFounder).toList();
+    if (founders.isEmpty()) {
+      return false;
+    }
+    List<SimulatedMachine<S>> hosts =
+        random.nextBoolean()
+            ? founders
+            : SimulatedSite.pick(founders, 1 + random.nextInt(founders.size()), random);
+    faults.disturb();
+    hosts.forEach(SimulatedMachine::beginStop);
+    hosts.forEach(SimulatedMachine::stop);
+    site.story.tell("copies of the directories of " + hosts + " run with the settings of staging");
+    SimulatedMachine.Program<S> staging =
+        new SimulatedMachine.Program<>(guest(new TreeSet<>()), site.program.founders(), STAGING);
+    Map<SimulatedMachine<S>, SimDisk> originals = new LinkedHashMap<>();
+    for (SimulatedMachine<S> host : hosts) {
+      originals.put(host, host.node.copyOfDisk());
+      host.program = staging;
+      host.node.moveTo(STAGING + host);
+      host.start();
+    }
+    for (int i = 0; i < 60; i++) {
+      SimulatedMachine<S> host = SimulatedSite.pick(hosts, random);
+      if (host.runs()) {
+        host.work(random);
+      }
+      site.run(250);
+    }
+    hosts.forEach(SimulatedMachine::switchOff);
+    hosts.forEach(host -> host.node.moveTo(host.id.value()));
+    // The originals must not get the last packets between the copies.
+    site.run(1_000);
+    originals.forEach(this::giveBack);
+    return true;
+  }
+
+  private void giveBack(SimulatedMachine<S> host, SimDisk own) {
+    site.story.tell(host + " gets its own directory back");
+    faults.disturb();
+    host.node.replaceDisk(own);
+    host.program = site.program;
+    host.start();
+  }
+
+  private void checkUnchanged(SimulatedSite<S> staging) {
+    try {
+      staging.found();
+      staging.checkData();
+    } catch (AssertionError e) {
+      throw Check.DATA.violated(
+          "the other cluster is damaged: " + Violation.of(e, Check.DATA).getMessage());
+    }
+  }
+}

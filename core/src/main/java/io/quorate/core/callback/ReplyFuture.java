@@ -1,0 +1,287 @@
+package io.quorate.core.callback;
+
+import io.quorate.core.Environment;
+import io.quorate.core.OperationException;
+import io.quorate.core.RefusedException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicIntegerFieldUpdater;
+import java.util.function.BiConsumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+/**
+ * A future for users. Dependent actions run on the {@linkplain Environment#callbackExecutor
+ * callback executor}, so they may block. A thread that waits for the future is woken directly by
+ * the event loop.
+ *
+ * <p>The future always completes: if it is still open when the environment has closed, it fails.
+ *
+ * <p>Waiting on an event loop fails at once with an {@link IllegalStateException}, because that
+ * loop may be the one that has to complete this future. This can happen to users' code if it was
+ * added to the future at the very moment when the loop completed it.
+ */
+public class ReplyFuture<T> extends CompletableFuture<T> {
+  @SuppressWarnings("rawtypes")
+  private static final AtomicIntegerFieldUpdater<ReplyFuture> WAITING =
+      AtomicIntegerFieldUpdater.newUpdater(ReplyFuture.class, "waiting");
+
+  private final Environment environment;
+
+  /** Changes only before a dependent action is added, which publishes the change. */
+  private Executor executor;
+
+  /** The part that holds this reply while it is open; null if none ever did. */
+  OpenReplyRegistry.Part part;
+
+  /** Links to neighbours in the list, and membership in it: guarded by {@link #part}. */
+  ReplyFuture<?> newer;
+
+  ReplyFuture<?> older;
+  boolean listed;
+
+  /** Threads in {@link #get}, which the future counts among its dependents. */
+  private volatile int waiting;
+
+  /** Creates a reply; it has failed already if {@code environment} has closed. */
+  @SuppressWarnings("this-escape") // The list of open replies only fails them.
+  public ReplyFuture(Environment environment) {
+    this.environment = environment;
+    OpenReplyRegistry replies = OpenReplyRegistry.of(environment);
+    this.executor = replies.routes().ofCaller();
+    if (!replies.add(this)) {
+      super.completeExceptionally(
+          new RefusedException("the environment of node " + environment.self() + " is closed"));
+    }
+  }
+
+  /** Creates a dependent stage, which ends with {@code source} when the environment closes. */
+  ReplyFuture(ReplyFuture<?> source) {
+    this.environment = source.environment;
+    this.executor = source.executor;
+  }
+
+  /**
+   * Begins {@code call} as a step of the library: the dependent actions of its replies never wait
+   * for blocked callbacks. Wrap the result with {@link #of} before users get it.
+   */
+  public static <T> T asStep(Environment environment, Supplier<T> call) {
+    return CallbackRoutes.of(environment).asStep(call);
+  }
+
+  /** Returns a reply for users with the result of {@code steps}, begun by {@link #asStep}. */
+  public static <T> CompletableFuture<T> ofSteps(
+      Environment environment, Supplier<CompletableFuture<T>> steps) {
+    return of(environment, asStep(environment, steps));
+  }
+
+  /**
+   * As {@link #of}, with a {@code decoder} that is user code and must not run on an event loop. No
+   * other code may depend on {@code inner}.
+   */
+  public static <S, T> CompletableFuture<T> decoded(
+      Environment environment,
+      CompletableFuture<S> inner,
+      Function<? super S, ? extends T> decoder) {
+    if (inner.isDone()) {
+      return inner.thenApply(decoder);
+    }
+    if (inner instanceof ReplyFuture<S> source) {
+      source.executor = Runnable::run;
+    }
+    ReplyFuture<T> reply = new ReplyFuture<>(environment);
+    inner.whenComplete(
+        (value, failure) -> {
+          if (failure != null) {
+            reply.settle(null, failure);
+          } else if (reply.hasActions()) {
+            // One change of thread serves both the decoder and the actions.
+            reply.leave();
+            run(reply.executor, () -> decode(value, decoder, reply::settleHere));
+          } else {
+            reply.leave();
+            run(
+                CallbackRoutes.of(environment).extensions(),
+                () -> decode(value, decoder, reply::settle));
+          }
+        });
+    return reply;
+  }
+
+  private static <S, T> void decode(
+      S encoded, Function<? super S, ? extends T> decoder, BiConsumer<T, Throwable> outcome) {
+    CompletableFuture.completedFuture(encoded).<T>thenApply(decoder).whenComplete(outcome);
+  }
+
+  /** A reply whose callbacks run before all ordinary ones, for example about a lost lock. */
+  public static <T> ReplyFuture<T> urgent(Environment environment) {
+    return new ReplyFuture<>(environment) {
+      @Override
+      Executor executor() {
+        return environment.urgentCallbackExecutor();
+      }
+    };
+  }
+
+  /**
+   * Returns a reply for users with the result of {@code inner}, which may complete on an event
+   * loop.
+   */
+  public static <T> CompletableFuture<T> of(Environment environment, CompletableFuture<T> inner) {
+    if (inner.isDone()) {
+      return inner;
+    }
+    ReplyFuture<T> reply = new ReplyFuture<>(environment);
+    inner.whenComplete(reply::settle);
+    return reply;
+  }
+
+  /**
+   * As {@link #of}, for the end of a component. The reply also succeeds when the environment is
+   * closed, and fails when an error stops the environment.
+   */
+  public static CompletableFuture<Void> ofEnd(
+      Environment environment, CompletableFuture<Void> ended) {
+    OpenReplyRegistry replies = OpenReplyRegistry.of(environment);
+    ReplyFuture<Void> reply =
+        new ReplyFuture<>(environment) {
+          @Override
+          void abandon(OperationException reason) {
+            settle(null, replies.fatal());
+          }
+        };
+    if (!reply.isDone()) {
+      ended.whenComplete(
+          (done, failure) -> reply.settle(null, failure == null ? replies.fatal() : failure));
+      return reply;
+    } else if (ended.isCompletedExceptionally()) {
+      return ended;
+    }
+    return replies.fatal() == null
+        ? CompletableFuture.completedFuture(null)
+        : CompletableFuture.failedFuture(replies.fatal());
+  }
+
+  /** Completes this future because its environment has closed. */
+  void abandon(OperationException reason) {
+    settle(null, reason);
+  }
+
+  /** Completes this future with {@code failure}, or with {@code value} if that is null. */
+  public void settle(T value, Throwable failure) {
+    leave();
+    if (hasActions()) {
+      run(executor(), () -> settleHere(value, failure));
+    } else if (executor instanceof CallerContext context) {
+      // The caller may add an action at this very moment, which then runs on this thread.
+      context.runHere(() -> settleHere(value, failure));
+    } else {
+      settleHere(value, failure);
+    }
+  }
+
+  private boolean hasActions() {
+    return getNumberOfDependents() > waiting;
+  }
+
+  private static void run(Executor executor, Runnable completion) {
+    try {
+      executor.execute(completion);
+    } catch (RejectedExecutionException e) {
+      // The environment has closed: complete the future here rather than never.
+      completion.run();
+    }
+  }
+
+  /** Runs the dependent actions. */
+  Executor executor() {
+    return executor;
+  }
+
+  private void settleHere(T value, Throwable failure) {
+    if (failure == null) {
+      super.complete(value);
+    } else {
+      super.completeExceptionally(FailureInspector.cause(failure));
+    }
+  }
+
+  private void leave() {
+    if (part != null) {
+      part.remove(this);
+    }
+  }
+
+  @Override
+  public boolean complete(T value) {
+    leave();
+    return super.complete(value);
+  }
+
+  @Override
+  public boolean completeExceptionally(Throwable failure) {
+    leave();
+    return super.completeExceptionally(failure);
+  }
+
+  @Override
+  public boolean cancel(boolean mayInterruptIfRunning) {
+    leave();
+    return super.cancel(mayInterruptIfRunning);
+  }
+
+  /** Dependent futures run their actions where they are completed: no longer on an event loop. */
+  @Override
+  public <U> CompletableFuture<U> newIncompleteFuture() {
+    return new CompletableFuture<>();
+  }
+
+  @Override
+  public T get() throws InterruptedException, ExecutionException {
+    if (isDone()) {
+      return super.get();
+    }
+    beginWait();
+    try {
+      return super.get();
+    } finally {
+      WAITING.decrementAndGet(this);
+    }
+  }
+
+  @Override
+  public T get(long timeout, TimeUnit unit)
+      throws InterruptedException, ExecutionException, TimeoutException {
+    if (isDone()) {
+      return super.get(timeout, unit);
+    }
+    beginWait();
+    try {
+      return super.get(timeout, unit);
+    } finally {
+      WAITING.decrementAndGet(this);
+    }
+  }
+
+  @Override
+  public T join() {
+    if (isDone()) {
+      return super.join();
+    }
+    beginWait();
+    try {
+      return super.join();
+    } finally {
+      WAITING.decrementAndGet(this);
+    }
+  }
+
+  private void beginWait() {
+    BlockingWaitGuard.of(environment).require(environment);
+    WAITING.incrementAndGet(this);
+  }
+}

@@ -1,0 +1,71 @@
+package io.quorate.core.pubsub;
+
+import static io.quorate.core.codec.ByteWriter.varintBytes;
+
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.pubsub.broker.BrokerLimits;
+import io.quorate.core.pubsub.broker.BrokerMessageAccess;
+import io.quorate.core.pubsub.broker.Fields;
+import java.util.Collections;
+import java.util.SortedMap;
+import java.util.TreeMap;
+
+/** Gives brokers access to the internals of messages. */
+final class BrokerMessageCodec implements BrokerMessageAccess {
+  static final BrokerMessageCodec INSTANCE = new BrokerMessageCodec();
+
+  private BrokerMessageCodec() {}
+
+  @Override
+  public void write(ByteWriter out, Message message) {
+    out.text(message.rawKey()).varint(message.headers().size());
+    message.headers().forEach((name, value) -> out.text(name).text(value));
+    Fields.write(out, message.producer());
+    out.block(message.rawPayload());
+  }
+
+  @Override
+  public int minBytes(Message message) {
+    int bytes = message.sizeBytes() + varintBytes(message.rawKey().length());
+    bytes += varintBytes(message.headers().size()) + 1 + varintBytes(message.rawPayload().length);
+    if (!message.headers().isEmpty()) {
+      for (var header : message.headers().entrySet()) {
+        bytes += varintBytes(header.getKey().length()) + varintBytes(header.getValue().length());
+      }
+    }
+    if (message.producer().isPresent()) {
+      ProducerSequence id = message.producer().get();
+      bytes += varintBytes(id.producer().length()) + id.producer().length();
+      bytes += varintBytes(id.sequence());
+    }
+    return bytes;
+  }
+
+  @Override
+  public Message read(ByteReader in) {
+    String key = in.text(3 * BrokerLimits.MAX_KEY_LENGTH, "key");
+    int count = in.count(2, "headers");
+    // More than a publisher may add, since a dead letter also has its reason.
+    if (count > 2 * BrokerLimits.MAX_HEADERS) {
+      throw in.malformed(count + " headers");
+    }
+    SortedMap<String, String> headers = count == 0 ? Message.NO_HEADERS : headers(in, count);
+    ProducerSequence producer = Fields.producer(in).orElse(null);
+    return Message.owning(key, headers, in.block(), producer);
+  }
+
+  private static SortedMap<String, String> headers(ByteReader in, int count) {
+    SortedMap<String, String> headers = new TreeMap<>();
+    for (int i = 0; i < count; i++) {
+      String name = in.text(3 * BrokerLimits.MAX_HEADER_LENGTH, "header name");
+      headers.put(name, in.text(BrokerLimits.MAX_HEADER_BYTES, "header"));
+    }
+    return Collections.unmodifiableSortedMap(headers);
+  }
+
+  @Override
+  public Message asStored(Message message) {
+    return message.asStored();
+  }
+}

@@ -1,0 +1,434 @@
+package io.quorate.core.pubsub.broker;
+
+import io.quorate.core.pubsub.GroupStatus;
+import io.quorate.core.pubsub.Message;
+import io.quorate.core.pubsub.Outcome;
+import io.quorate.core.pubsub.Overflow;
+import io.quorate.core.pubsub.ProducerSequence;
+import io.quorate.core.pubsub.Receipt;
+import io.quorate.core.pubsub.Refusal;
+import io.quorate.core.pubsub.ReplyTo;
+import io.quorate.core.pubsub.Retention;
+import io.quorate.core.pubsub.StartPosition;
+import io.quorate.core.pubsub.TopicKind;
+import io.quorate.core.pubsub.TopicOptions;
+import io.quorate.core.pubsub.TopicStatus;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+
+/** One topic: its partitions, its groups, and the producers it knows. */
+final class BrokerTopic {
+  private static final long NO_FLOOR = Long.MAX_VALUE;
+
+  /** One partition; due when its oldest message is too old. */
+  static final class Partition extends Timed {
+    final PartitionLog log;
+    private long maxAgeMillis;
+    private final boolean compacted;
+
+    Partition(long serial, Retention retention, MessageMemory memory) {
+      super(serial);
+      this.log = new PartitionLog(retention.compacted(), memory);
+      this.maxAgeMillis = retention.maxAge().toMillis();
+      this.compacted = retention.compacted();
+    }
+
+    @Override
+    long dueMillis() {
+      if (compacted) {
+        PartitionEntry oldest = log.oldestTombstone();
+        return oldest == null ? NEVER : oldest.timestampMillis() + maxAgeMillis;
+      }
+      return log.isEmpty() ? NEVER : log.oldestMillis() + maxAgeMillis;
+    }
+
+    /** Drops expired messages. */
+    void timePassed(long nowMillis) {
+      while (dueMillis() <= nowMillis) {
+        if (compacted) {
+          log.dropTombstone();
+        } else {
+          log.dropOldest();
+        }
+      }
+    }
+  }
+
+  final String name;
+  TopicOptions options;
+
+  /** The creation time, which distinguishes this topic from others that have had its name. */
+  final long epoch;
+
+  final Turn turn;
+  long ackTimeoutMillis;
+  final List<Partition> partitions = new ArrayList<>();
+  final SortedMap<String, BrokerConsumerGroup> groups = new TreeMap<>();
+  final Dedup dedup;
+
+  /** The scheduled messages; null until the first one is published. */
+  ScheduledMessageQueue waiting;
+
+  /** The partition for the next message without a key. */
+  int roundRobin;
+
+  BrokerTopic(String name, TopicOptions options, long epoch, Turn turn) {
+    this.name = name;
+    this.options = options;
+    this.epoch = epoch;
+    this.turn = turn;
+    this.ackTimeoutMillis = options.redelivery().ackTimeout().toMillis();
+    this.dedup = new Dedup(options.dedupWindow(), options.maxProducers());
+  }
+
+  /**
+   * Applies the options {@code wish} to new messages. The maximum age applies to stored messages
+   * too.
+   */
+  void change(TopicOptions wish) {
+    options = wish;
+    ackTimeoutMillis = wish.redelivery().ackTimeout().toMillis();
+    dedup.resize(wish.dedupWindow(), wish.maxProducers());
+    for (Partition each : partitions) {
+      each.maxAgeMillis = wish.retention().maxAge().toMillis();
+      turn.agenda.update(each);
+    }
+  }
+
+  /** Creates a topic with empty partitions. */
+  static BrokerTopic create(String name, TopicOptions options, Turn turn) {
+    BrokerTopic topic = new BrokerTopic(name, options, turn.nowMillis, turn);
+    for (int i = 0; i < options.partitions(); i++) {
+      topic.partitions.add(new Partition(turn.serial(), options.retention(), turn.memory));
+    }
+    return topic;
+  }
+
+  /** The group called {@code key}; begins at {@code start} if it is new. */
+  BrokerConsumerGroup group(String key, StartPosition start) {
+    BrokerConsumerGroup known = groups.get(key);
+    if (known != null) {
+      return known;
+    }
+    BrokerConsumerGroup group = new BrokerConsumerGroup(key, this);
+    for (int i = 0; i < partitions.size(); i++) {
+      long next = startOf(i, start);
+      group.cursors.add(new Cursor(turn.serial(), this, group, i, next));
+    }
+    groups.put(key, group);
+    return group;
+  }
+
+  /** Adds {@code member} to its group, which begins at {@code start} if it is new. */
+  void join(BrokerSubscription member, StartPosition start) {
+    boolean isNew = !groups.containsKey(member.groupKey());
+    BrokerConsumerGroup group = group(member.groupKey(), start);
+    if (group.ofReaders && !member.readOnly) {
+      group.cursors.forEach(
+          cursor ->
+              ReadOnlySubscriberRules.beginWorkersAt(cursor, startOf(cursor.partition, start)));
+    }
+    group.ofReaders = member.readOnly && (isNew || group.ofReaders);
+    group.join(member);
+    member.noteAlive();
+    group.hasConsumers |= member.isWorker();
+  }
+
+  private long startOf(int partition, StartPosition start) {
+    PartitionLog log = partitions.get(partition).log;
+    if (start instanceof StartPosition.Latest) {
+      return log.end();
+    }
+    if (start instanceof StartPosition.Earliest) {
+      return log.start();
+    }
+    if (start instanceof StartPosition.Retained) {
+      boolean all = options.retention().compacted() || log.isEmpty();
+      return all ? log.start() : log.latestSequence();
+    }
+    if (start instanceof StartPosition.FromSequence from) {
+      return Math.min(from.sequence(), log.end());
+    }
+    if (start instanceof StartPosition.Since since) {
+      return log.since(turn.nowMillis - since.age().toMillis());
+    }
+    if (start instanceof StartPosition.Resume resume) {
+      StartPosition.Place place = resume.topics().get(name);
+      StartPosition.Spot spot =
+          place == null || place.epoch() != epoch ? null : place.partitions().get(partition);
+      if (spot == null) {
+        return log.start();
+      }
+      return Math.min(log.end(), options.kind() == TopicKind.MEMORY ? spot.next() : spot.floor());
+    }
+    throw new AssertionError("unhandled start " + start);
+  }
+
+  /** The position of the messages that were stored at {@code millis} or later. */
+  StartPosition.Place placeAt(long millis) {
+    SortedMap<Integer, StartPosition.Spot> spots = new TreeMap<>();
+    for (Partition each : partitions) {
+      long next = each.log.since(millis);
+      spots.put(spots.size(), new StartPosition.Spot(next, next));
+    }
+    return new StartPosition.Place(epoch, spots);
+  }
+
+  TopicStatus status() {
+    List<TopicStatus.Stored> stored = new ArrayList<>();
+    for (Partition each : partitions) {
+      PartitionLog log = each.log;
+      stored.add(new TopicStatus.Stored(log.start(), log.end(), log.count(), log.bytes()));
+    }
+    SortedMap<String, GroupStatus> named = new TreeMap<>();
+    for (BrokerConsumerGroup group : groups.values()) {
+      if (group.isNamed()) {
+        List<GroupStatus.Position> positions = group.cursors.stream().map(Cursor::status).toList();
+        named.put(group.publicName(), new GroupStatus(group.members.size(), positions));
+      }
+    }
+    return new TopicStatus(name, options, stored, named);
+  }
+
+  /** Returns whether a subscriber would get a message now or as soon as it can take one. */
+  boolean hasListener() {
+    return groups.values().stream().anyMatch(group -> !group.members.isEmpty());
+  }
+
+  /**
+   * Stores {@code message}, unless it is stored already or refused.
+   *
+   * @param stamp identifies the message for deduplication unless the message has its own id; null
+   *     if there is none
+   * @param replyTo null if no answer is wanted
+   */
+  Outcome store(Message message, ProducerSequence stamp, ReplyTo replyTo) {
+    ProducerSequence id = message.producer().orElse(stamp);
+    boolean recognise = options.kind() == TopicKind.DEDUP && id != null;
+    Outcome former = recognise ? dedup.former(id) : null;
+    if (former == null) {
+      former = objection(message);
+    }
+    if (former != null) {
+      return former;
+    }
+    Receipt receipt = put(message, replyTo);
+    if (receipt == null) {
+      int index = partitionOf(message);
+      Partition partition = partitions.get(index);
+      return Outcome.refused(
+          Refusal.Code.FULL,
+          "partition "
+              + index
+              + " of topic "
+              + name
+              + " is full: "
+              + partition.log.count()
+              + " messages of "
+              + partition.log.bytes()
+              + " bytes"
+              + laggard(index));
+    }
+    if (recognise) {
+      dedup.remember(id, receipt);
+    }
+    return new Outcome.Stored(receipt);
+  }
+
+  /** Appends {@code message} to its partition; null if that is full. */
+  private Receipt put(Message message, ReplyTo replyTo) {
+    int index = partitionWithRoom(message);
+    if (index < 0) {
+      return null;
+    }
+    Partition partition = partitions.get(index);
+    if (PartitionEntry.keyOf(message).isEmpty()) {
+      roundRobin = (index + 1) % partitions.size();
+    }
+    Receipt receipt = new Receipt(index, partition.log.end(), false);
+    partition.log.append(
+        new PartitionEntry(
+            receipt.sequence(), turn.nowMillis, turn.messages.asStored(message), replyTo));
+    turn.agenda.update(partition);
+    groups.values().forEach(group -> turn.markDirty(group.cursors.get(index)));
+    return receipt;
+  }
+
+  /**
+   * Makes room for {@code message}; returns the partition, or -1 if there is no room. A message
+   * without a key skips full partitions, except at level 1, where older releases must agree.
+   */
+  private int partitionWithRoom(Message message) {
+    int first = partitionOf(message);
+    int choices = turn.level > 1 && PartitionEntry.keyOf(message).isEmpty() ? partitions.size() : 1;
+    for (int i = 0; i < choices; i++) {
+      int index = (first + i) % partitions.size();
+      if (makeRoom(partitions.get(index).log, index, message)) {
+        return index;
+      }
+    }
+    return -1;
+  }
+
+  /**
+   * Keeps {@code message} until its time has come, unless it is stored already or refused. The
+   * receipt has its place among the messages that wait. Stores a message without a time at once.
+   */
+  Outcome schedule(Message message, ProducerSequence stamp) {
+    if (message.deliverAt().isEmpty()) {
+      return store(message, stamp, null);
+    }
+    ProducerSequence id = message.producer().orElse(stamp);
+    boolean recognise = options.kind() == TopicKind.DEDUP && id != null;
+    Outcome former = recognise ? dedup.former(id) : null;
+    if (former == null) {
+      former = objection(message);
+    }
+    if (former != null) {
+      return former;
+    }
+    if (waiting == null) {
+      waiting = new ScheduledMessageQueue(turn.serial(), this);
+    }
+    long atMillis = message.deliverAt().orElseThrow().toEpochMilli();
+    boolean othersAreDue = waiting.isDue();
+    long number = waiting.add(atMillis, turn.messages.asStored(message));
+    Receipt receipt = new Receipt(partitionOf(message), number, false);
+    if (!othersAreDue && waiting.isDue()) {
+      // Its time has passed, so the next message of the command must not overtake it.
+      waiting.timePassed(turn.nowMillis);
+    }
+    turn.agenda.update(waiting);
+    if (recognise) {
+      dedup.remember(id, receipt);
+    }
+    return new Outcome.Stored(receipt);
+  }
+
+  /** Stores a message whose time has come; false if its partition is full. */
+  boolean storeWaiting(Message message) {
+    return put(message, null) != null;
+  }
+
+  private Outcome objection(Message message) {
+    if (message.sizeBytes() > options.maxMessageBytes()) {
+      return Outcome.refused(
+          Refusal.Code.TOO_LARGE,
+          "message of "
+              + message.sizeBytes()
+              + " bytes for topic "
+              + name
+              + ", which takes at most "
+              + options.maxMessageBytes());
+    }
+    if (options.retention().compacted() && PartitionEntry.keyOf(message).isEmpty()) {
+      return Outcome.refused(
+          Refusal.Code.NO_KEY, "message without a key for topic " + name + ", which is compacted");
+    }
+    return null;
+  }
+
+  /**
+   * The partition for {@code message}; depends on the key's characters and the number of
+   * partitions.
+   */
+  int partitionOf(Message message) {
+    String key = PartitionEntry.keyOf(message);
+    if (key.isEmpty()) {
+      return roundRobin;
+    }
+    int hash = key.hashCode() * 0x9E3779B9;
+    return Math.floorMod(hash ^ (hash >>> 16), partitions.size());
+  }
+
+  /**
+   * Drops messages that no group needs, to make room for {@code message}; returns whether there is
+   * room.
+   */
+  private boolean makeRoom(PartitionLog log, int index, Message message) {
+    PartitionEntry replaced = log.replacedBy(message);
+    int freedCount = replaced == null ? 0 : 1;
+    long freedBytes = replaced == null ? 0 : replaced.message().sizeBytes();
+    Retention retention = options.retention();
+    while (log.count() - freedCount >= retention.maxMessages()
+        || log.bytes() - freedBytes + message.sizeBytes() > retention.maxBytes()) {
+      if (log.isEmpty()) {
+        // A scheduled message that was accepted when the topic allowed larger messages.
+        return true;
+      }
+      PartitionEntry tombstone = log.oldestTombstone();
+      if (tombstone != null && tombstone != replaced) {
+        log.dropTombstone();
+      } else if (options.overflow() == Overflow.DROP_OLDEST) {
+        if (replaced != null && log.oldestSequence() == replaced.sequence()) {
+          replaced = null;
+          freedCount = 0;
+          freedBytes = 0;
+        }
+        log.dropOldest();
+      } else if (isOldestSettled(log, index)) {
+        log.dropOldest();
+      } else {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  private boolean isOldestSettled(PartitionLog log, int index) {
+    return options.overflow() == Overflow.REFUSE
+        && !options.retention().compacted()
+        && log.oldestSequence() < floor(index);
+  }
+
+  /** Drops the messages beyond the limits that a new message could displace. */
+  void trim() {
+    Retention retention = options.retention();
+    for (int index = 0; index < partitions.size(); index++) {
+      PartitionLog log = partitions.get(index).log;
+      while (log.count() > retention.maxMessages() || log.bytes() > retention.maxBytes()) {
+        if (log.oldestTombstone() != null) {
+          log.dropTombstone();
+        } else if (options.overflow() == Overflow.DROP_OLDEST || isOldestSettled(log, index)) {
+          log.dropOldest();
+        } else {
+          break;
+        }
+      }
+      turn.agenda.update(partitions.get(index));
+    }
+  }
+
+  /** Names the group for which the oldest messages of a full partition are kept. */
+  private String laggard(int partition) {
+    if (options.retention().compacted()) {
+      return "";
+    }
+    return groups.values().stream()
+        .filter(BrokerConsumerGroup::isNamed)
+        .filter(ReadOnlySubscriberRules::holdsMessages)
+        .min(
+            Comparator.comparingLong(
+                group -> ReadOnlySubscriberRules.workersFloor(group.cursors.get(partition))))
+        .map(
+            group ->
+                "; group "
+                    + group.publicName()
+                    + " is the last to settle them, drop it if it is not needed any more")
+        .orElse("");
+  }
+
+  /** The sequence below which every group that holds back messages has settled them all. */
+  private long floor(int partition) {
+    long floor = NO_FLOOR;
+    for (BrokerConsumerGroup group : groups.values()) {
+      if (ReadOnlySubscriberRules.holdsMessages(group)) {
+        floor = Math.min(floor, ReadOnlySubscriberRules.workersFloor(group.cursors.get(partition)));
+      }
+    }
+    return floor;
+  }
+}

@@ -1,0 +1,63 @@
+package io.quorate.core.pubsub.broker;
+
+import io.quorate.core.pubsub.BrokerCommand.Settlement;
+import io.quorate.core.pubsub.BrokerCommand.Verdict;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * Encodes a {@link SubscriberNote} as a {@link Verdict#RELEASE} with tag 0. No delivery has this
+ * tag, so brokers that do not know the note answer it without any effect. The reason of the
+ * settlement is:
+ *
+ * <pre>
+ * BEGINS tag         Begins, with the tag in decimal
+ * RENEWS 0           Renews(true)
+ * RENEWS_NO_MORE 0   Renews(false)
+ * LOST 0             Lost
+ * </pre>
+ */
+public final class SubscriberNoteCodec {
+  private static final String BEGINS = "BEGINS";
+  private static final String RENEWS = "RENEWS";
+  private static final String RENEWS_NO_MORE = "RENEWS_NO_MORE";
+  private static final String LOST = "LOST";
+  private static final Pattern FORMAT = Pattern.compile("([A-Z_]+) (\\d{1,18})");
+
+  private SubscriberNoteCodec() {}
+
+  /** The settlement that carries {@code note} about {@code subscription}. */
+  public static Settlement encode(long subscription, SubscriberNote note) {
+    return new Settlement(subscription, 0, 1, Verdict.RELEASE, 0, reasonOf(note));
+  }
+
+  private static String reasonOf(SubscriberNote note) {
+    if (note instanceof SubscriberNote.Begins begins) {
+      return BEGINS + " " + begins.tag();
+    } else if (note instanceof SubscriberNote.Renews renews) {
+      return (renews.enabled() ? RENEWS : RENEWS_NO_MORE) + " 0";
+    } else if (note instanceof SubscriberNote.Lost) {
+      return LOST + " 0";
+    }
+    throw new AssertionError(note);
+  }
+
+  /** The note in {@code settlement}; empty if it has none, or one of a newer release. */
+  static Optional<SubscriberNote> decode(Settlement settlement) {
+    if (settlement.tag() != 0 || settlement.verdict() != Verdict.RELEASE) {
+      return Optional.empty();
+    }
+    Matcher words = FORMAT.matcher(settlement.reason());
+    if (!words.matches()) {
+      return Optional.empty();
+    }
+    return switch (words.group(1)) {
+      case BEGINS -> Optional.of(new SubscriberNote.Begins(Long.parseLong(words.group(2))));
+      case RENEWS -> Optional.of(new SubscriberNote.Renews(true));
+      case RENEWS_NO_MORE -> Optional.of(new SubscriberNote.Renews(false));
+      case LOST -> Optional.of(new SubscriberNote.Lost());
+      default -> Optional.empty();
+    };
+  }
+}

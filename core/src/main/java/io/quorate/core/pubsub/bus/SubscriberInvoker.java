@@ -1,0 +1,46 @@
+package io.quorate.core.pubsub.bus;
+
+import io.quorate.core.callback.FailureInspector;
+
+/**
+ * Calls users' code, one call at a time. An exception affects only that subscriber. Thread-safe.
+ */
+final class SubscriberInvoker {
+  /** A call of the subscriber's code. */
+  interface Call {
+    void run() throws Exception;
+  }
+
+  /** The thread that is working for the subscriber; null if none is. */
+  private volatile Thread caller;
+
+  /** The subscriber's thread: starts to check for calls. */
+  void begin() {
+    caller = Thread.currentThread();
+  }
+
+  /** The subscriber's thread: the call has returned, or there was none. */
+  void end() {
+    caller = null;
+  }
+
+  /** Any thread: whether a call is running or about to begin. */
+  boolean isUnderWay() {
+    return caller != null;
+  }
+
+  /** Returns whether the calling thread is the subscriber's. */
+  boolean isHere() {
+    return caller == Thread.currentThread();
+  }
+
+  /** Runs {@code call}; returns a description of any exception or error, or null. */
+  static String failureOf(Call call) {
+    try {
+      call.run();
+      return null;
+    } catch (Throwable e) {
+      return FailureInspector.text(e);
+    }
+  }
+}

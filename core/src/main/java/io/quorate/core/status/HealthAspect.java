@@ -1,0 +1,13 @@
+package io.quorate.core.status;
+
+/** An aspect of health that a component reports for its part on one node. */
+public enum HealthAspect {
+  /** No error has stopped the part. */
+  RUNNING,
+  /** The part has its data, and answers requests. */
+  SERVING,
+  /** Quorums may rely on the replica. */
+  CAUGHT_UP,
+  /** The disk accepts writes. */
+  WRITABLE
+}

@@ -1,0 +1,54 @@
+package io.quorate.examples.node;
+
+import io.quorate.core.Environment;
+import io.quorate.core.NodeId;
+import io.quorate.core.transport.Address;
+import io.quorate.core.transport.Endpoint;
+import io.quorate.core.transport.Handler;
+import java.nio.charset.StandardCharsets;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Receives the addresses that other members announce. Each member sends its address to those that
+ * it can reach, so that they can reach it after it has returned with another address.
+ */
+final class AddressAnnouncementHandler implements Handler, AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(AddressAnnouncementHandler.class);
+
+  private final byte[] own;
+  private final ConcurrentSkipListMap<NodeId, Address> said = new ConcurrentSkipListMap<>();
+  private final Endpoint endpoint;
+
+  AddressAnnouncementHandler(Environment environment) {
+    own = environment.transport().advertised().toString().getBytes(StandardCharsets.UTF_8);
+    endpoint = environment.transport().open("arrivals", environment.eventLoop("arrivals"), this);
+  }
+
+  /** The last announced address of each member. */
+  SortedMap<NodeId, Address> addresses() {
+    return new TreeMap<>(said);
+  }
+
+  @Override
+  public void onConnected(NodeId peer) {
+    endpoint.send(peer, own);
+  }
+
+  @Override
+  public void onMessage(NodeId from, byte[] payload) {
+    try {
+      said.put(from, Address.parse(new String(payload, StandardCharsets.UTF_8)));
+    } catch (IllegalArgumentException e) {
+      log.warn("address not readable peer={} problem={}", from, e.getMessage());
+    }
+  }
+
+  @Override
+  public void close() {
+    endpoint.close();
+  }
+}

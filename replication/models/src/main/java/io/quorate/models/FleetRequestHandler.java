@@ -1,0 +1,163 @@
+package io.quorate.models;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.cluster.ListedNode;
+import io.quorate.core.transport.Address;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+
+/**
+ * Answers the replicas and their callers during one term of the driver. A heartbeat is held until
+ * there is an update for its replica, so a change reaches all replicas within a round trip. Owned
+ * by the scope.
+ */
+final class FleetRequestHandler {
+  /** The longest time for which a heartbeat is held. */
+  static final long HOLD_NANOS = 2_000_000_000L;
+
+  /** Limits the heartbeats during a release to 500 a second. */
+  private static final long NANOS_PER_REPLICA = 2_000_000L;
+
+  /** The replicas that one caller gets. */
+  private static final int SUBSET = 20;
+
+  private static final int CONTACTS = 5;
+
+  private record Held(
+      Optional<RegistryMessage.Cursor> cursor, CompletableFuture<RegistryMessage> answer) {}
+
+  private final ModelCatalogCopy copy;
+  private final ReplicaLeaseTable roster;
+  private final DownloadSourceMatcher sources = new DownloadSourceMatcher();
+  private final Map<ReplicaLeaseTable.Lease, Held> held = new LinkedHashMap<>();
+  private List<Address> contacts = List.of();
+
+  FleetRequestHandler(ModelCatalogCopy copy, long nowNanos) {
+    this.copy = copy;
+    this.roster = new ReplicaLeaseTable(nowNanos);
+  }
+
+  ReplicaLeaseTable roster() {
+    return roster;
+  }
+
+  void useMembers(List<ListedNode> members) {
+    roster.useMembers(members.stream().map(ListedNode::id).collect(Collectors.toSet()));
+    contacts =
+        members.stream().flatMap(member -> member.address().stream()).limit(CONTACTS).toList();
+  }
+
+  CompletableFuture<RegistryMessage> answer(NodeId from, RegistryMessage request) {
+    if (request instanceof RegistryMessage.Heartbeat beat) {
+      return hold(from, beat);
+    } else if (request instanceof RegistryMessage.Resolve resolve) {
+      return CompletableFuture.completedFuture(targets(from, resolve));
+    } else if (request instanceof RegistryMessage.Leave leave) {
+      roster.leave(from, leave.process());
+      return CompletableFuture.completedFuture(leave);
+    }
+    throw new RefusedException(request.getClass().getSimpleName() + " is no request");
+  }
+
+  private CompletableFuture<RegistryMessage> hold(NodeId from, RegistryMessage.Heartbeat beat) {
+    boolean isNew = roster.find(beat.process()).filter(known -> !known.isLost()).isEmpty();
+    ReplicaLeaseTable.Lease lease = roster.renew(from, beat.process(), beat.state());
+    Held next = new Held(beat.cursor(), new CompletableFuture<>());
+    release(lease, List.of());
+    held.put(lease, next);
+    if (isNew || isBehind(next)) {
+      release(lease, isNew ? contacts : List.of());
+    }
+    return next.answer;
+  }
+
+  private boolean isBehind(Held beat) {
+    return beat.cursor.filter(cursor -> !cursor.equals(copy.cursor())).isPresent();
+  }
+
+  private void release(ReplicaLeaseTable.Lease lease, List<Address> members) {
+    Held beat = held.remove(lease);
+    if (beat != null) {
+      beat.answer.complete(
+          new RegistryMessage.Orders(
+              beat.cursor.filter(any -> isBehind(beat)).map(copy::pageAfter),
+              sources.of(lease, roster),
+              members));
+    }
+  }
+
+  private void releaseIf(Predicate<ReplicaLeaseTable.Lease> isDue) {
+    held.keySet().stream().filter(isDue).toList().forEach(lease -> release(lease, List.of()));
+  }
+
+  void onCatalogChanged() {
+    releaseIf(lease -> isBehind(held.get(lease)));
+  }
+
+  /**
+   * Ends leases, begins transfers, and asks for new heartbeats: more often if {@code isReleasing}.
+   */
+  void tick(long nowNanos, boolean isReleasing) {
+    roster.tick(nowNanos);
+    long holdNanos =
+        isReleasing ? Math.min(HOLD_NANOS, held.size() * NANOS_PER_REPLICA) : HOLD_NANOS;
+    sources.match(roster).forEach(lease -> release(lease, List.of()));
+    releaseIf(lease -> nowNanos - lease.heardNanos >= holdNanos);
+  }
+
+  /** Chooses by rendezvous hashing, so that callers spread evenly and keep their replicas. */
+  private RegistryMessage.Targets targets(NodeId caller, RegistryMessage.Resolve resolve) {
+    TreeMap<Double, RegistryMessage.Target> best = new TreeMap<>();
+    for (ReplicaLeaseTable.Lease lease : roster.running()) {
+      RegistryReplicaState state = lease.state;
+      if (!state.target().isEmpty()
+          && state.model(resolve.model()).filter(model -> !model.serving().isEmpty()).isPresent()) {
+        double distance = state.zone().equals(resolve.zone()) ? 0 : 1;
+        best.put(
+            distance + RolloutWave.rank(lease.node, caller.value()),
+            new RegistryMessage.Target(state.target(), state.zone()));
+        if (best.size() > SUBSET) {
+          best.pollLastEntry();
+        }
+      }
+    }
+    return new RegistryMessage.Targets(roster.isComplete(), List.copyOf(best.values()), contacts);
+  }
+
+  /** A model on each replica that serves it, and is in no survey because it is not a member. */
+  SortedMap<NodeId, RegistryReplicaState.OfModel> clientsOf(String name) {
+    SortedMap<NodeId, RegistryReplicaState.OfModel> clients = new TreeMap<>();
+    for (ReplicaLeaseTable.Lease lease : roster.running()) {
+      lease
+          .state
+          .model(name)
+          .filter(model -> model.served() && !roster.isMember(lease.node))
+          .ifPresent(model -> clients.put(lease.node, model));
+    }
+    return clients;
+  }
+
+  /** Returns whether no replica serves a model, although all have had time to report. */
+  boolean isUnserved(String name) {
+    return roster.isComplete()
+        && roster.hasAllMembers()
+        && roster.running().stream().noneMatch(lease -> lease.state.mayServe(name));
+  }
+
+  void close() {
+    List.copyOf(held.values())
+        .forEach(
+            beat ->
+                beat.answer.completeExceptionally(
+                    new RefusedException("this member is no longer the driver")));
+    held.clear();
+  }
+}

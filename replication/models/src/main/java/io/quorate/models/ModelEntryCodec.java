@@ -1,0 +1,105 @@
+package io.quorate.models;
+
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.Codec;
+import io.quorate.replication.checkpoint.CheckpointId;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * The value of a model in the store. An absent version is an empty text. {@link RolloutCodec} has
+ * the waves and the probation.
+ *
+ * <pre>
+ * int8 version, 1 | text name | text main | text previous | varint releases
+ * varint count, then for each version: text version, text checkpoint
+ * bool, then if there is a release: text version, bool stays, bool loading, float64 percent,
+ *   varint count, float64 for each step, varint stepTime (ns), varint minCalls,
+ *   float64 maxSlowdown, varint patience (ns)
+ * varint count, then for each event: int64 wallMillis, int8 kind, text version, text detail
+ * </pre>
+ */
+enum ModelEntryCodec implements Codec<ModelEntry> {
+  INSTANCE;
+
+  private static final int VERSION = 1;
+
+  @Override
+  public void write(ByteWriter out, ModelEntry entry) {
+    out.int8(VERSION).text(entry.name());
+    out.text(entry.main().orElse("")).text(entry.previous().orElse("")).varint(entry.releases());
+    out.varint(entry.versions().size());
+    entry.versions().forEach((version, files) -> out.text(version).text(files.toString()));
+    out.bool(entry.release().isPresent());
+    entry.release().ifPresent(release -> writeRelease(out, release));
+    out.varint(entry.history().size());
+    for (ModelEntry.Event event : entry.history()) {
+      out.int64(event.wallMillis()).int8(event.kind().ordinal());
+      out.text(event.version()).text(event.detail());
+    }
+  }
+
+  private static void writeRelease(ByteWriter out, VersionRollout release) {
+
+    out.text(release.version()).bool(release.stays()).bool(release.loading());
+    writeOptions(out.float64(release.percent()), release.options());
+  }
+
+  static void writeOptions(ByteWriter out, ReleaseOptions options) {
+    out.varint(options.steps().size());
+    options.steps().forEach(out::float64);
+    out.varint(options.stepTime().toNanos()).varint(options.minCalls());
+    out.float64(options.maxSlowdown()).varint(options.patience().toNanos());
+  }
+
+  @Override
+  public ModelEntry read(ByteReader in) {
+    in.expectVersion(VERSION, "model");
+    String name = in.text();
+    Optional<String> main = Optional.of(in.text()).filter(text -> !text.isEmpty());
+    Optional<String> previous = Optional.of(in.text()).filter(text -> !text.isEmpty());
+    long releases = in.varint();
+    Map<String, CheckpointId> versions = new LinkedHashMap<>();
+    for (int left = in.count(2, "versions"); left > 0; left--) {
+      versions.put(in.text(), CheckpointId.parse(in.text()));
+    }
+    Optional<VersionRollout> release =
+        in.bool() ? Optional.of(readRelease(in, releases)) : Optional.empty();
+    List<ModelEntry.Event> history = new ArrayList<>();
+    ModelEntry.Kind[] kinds = ModelEntry.Kind.values();
+    for (int left = in.count(11, "events"); left > 0; left--) {
+      history.add(
+          new ModelEntry.Event(
+              in.int64(), kinds[in.varint(kinds.length - 1, "kind")], in.text(), in.text()));
+    }
+    return new ModelEntry(
+        name, versions, main, previous, release, releases, history, Optional.empty());
+  }
+
+  private static VersionRollout readRelease(ByteReader in, long id) {
+    String version = in.text();
+    boolean stays = in.bool();
+    boolean loading = in.bool();
+    double percent = in.float64();
+    RolloutWave wave = percent > 0 ? RolloutWave.ALL : RolloutWave.NONE;
+    return new VersionRollout(id, version, readOptions(in), stays, loading, percent, wave);
+  }
+
+  static ReleaseOptions readOptions(ByteReader in) {
+    List<Double> steps = new ArrayList<>();
+    for (int left = in.count(8, "steps"); left > 0; left--) {
+      steps.add(in.float64());
+    }
+    return new ReleaseOptions(
+        steps,
+        Duration.ofNanos(in.varint()),
+        in.varint(Integer.MAX_VALUE, "minCalls"),
+        in.float64(),
+        Duration.ofNanos(in.varint()));
+  }
+}

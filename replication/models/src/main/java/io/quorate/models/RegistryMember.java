@@ -1,0 +1,48 @@
+package io.quorate.models;
+
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.codec.Codec;
+import io.quorate.replication.checkpoint.CheckpointStore;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.UnaryOperator;
+
+/**
+ * The parts of a registry that only a member of the cluster has: the store, the checkpoints and the
+ * election.
+ */
+final class RegistryMember {
+  final ModelCatalog catalog;
+  final ModelCatalogFollower reader;
+  final VersionCheckpointStore files;
+  final ReleaseDriver driver;
+  private final Scope scope;
+  private final CheckpointStore checkpoints;
+
+  RegistryMember(Cluster cluster, RegistryContext host, LocalModelFileStore local) {
+    this.scope = host.scope();
+    this.checkpoints = CheckpointStore.open(cluster, ModelRegistry.NAME);
+    this.catalog = new ModelCatalog(cluster.store(ModelRegistry.NAME, Codec.STRING, Codec.BYTES));
+    this.files = new VersionCheckpointStore(host, local, checkpoints, catalog);
+    this.reader = new ModelCatalogFollower(host.environment(), scope, catalog, host.copy());
+    scope.execute(reader::begin);
+    this.driver = new ReleaseDriver(cluster, scope, catalog, reader);
+    scope.every(RegistryReplica.SWEEP_NANOS, () -> files.sweep(host.copy().entries()));
+  }
+
+  /** Changes an entry, and waits until this node's copy of the catalog has the change. */
+  CompletableFuture<ModelEntry> update(String name, UnaryOperator<ModelEntry> change) {
+    return seen(catalog.update(name, change));
+  }
+
+  <T> CompletableFuture<T> seen(CompletableFuture<T> change) {
+    return change.thenCompose(result -> reader.refresh().thenApply(fresh -> result));
+  }
+
+  /** Any thread. */
+  CompletableFuture<Void> close() {
+    driver.close();
+    scope.finish(reader::close);
+    return checkpoints.shutdown();
+  }
+}

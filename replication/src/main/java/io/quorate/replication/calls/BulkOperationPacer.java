@@ -1,0 +1,127 @@
+package io.quorate.replication.calls;
+
+import io.quorate.core.Clock;
+import io.quorate.core.Environment;
+import io.quorate.core.MemoryBudget;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.FailureInspector;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import java.util.function.IntConsumer;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+
+/**
+ * Starts the operations of one {@link BulkOperationRunner} as fast as the node's budget takes them,
+ * so that their timeouts do not run out in a queue. Thread-safe.
+ */
+public final class BulkOperationPacer {
+  private static final int MAX_OPERATIONS = 8_192;
+  private static final int OPERATION_BYTES = 256;
+  private static final int MIN_BYTES = 128 << 10;
+  private static final long MAX_BYTES = 64 << 20;
+  private static final int PART_OF_MEMORY = 4;
+
+  /** A queue of this length in front of the budget keeps the link busy. */
+  private static final long QUEUE_NANOS = 50_000_000;
+
+  private final Clock clock;
+  private final LongSupplier delayNanos;
+  private final long timeoutNanos;
+  private final int most;
+  private final long maxBytes;
+
+  /** The values read so far. A first guess keeps a few small ones from causing a flood. */
+  private long readValues = 8;
+
+  private long readBytes = MIN_BYTES;
+
+  private long allowedBytes = MIN_BYTES;
+  private long startedBytes;
+  private long fastestNanos = Long.MAX_VALUE;
+
+  /**
+   * Creates a pace that leaves half of a store's {@code maxOperations} to other calls.
+   *
+   * @param timeoutNanos the timeout of each operation
+   * @param delayNanos returns the time for which operations wait for the budget at present
+   */
+  public BulkOperationPacer(
+      Environment environment, int maxOperations, long timeoutNanos, LongSupplier delayNanos) {
+    this.most = Math.min(MAX_OPERATIONS, maxOperations / 2);
+    this.clock = environment.clock();
+    this.timeoutNanos = timeoutNanos;
+    this.delayNanos = delayNanos;
+    this.maxBytes = Math.min(MAX_BYTES, MemoryBudget.of(environment).limitBytes() / PART_OF_MEMORY);
+  }
+
+  synchronized boolean hasRoom(int operations) {
+    return operations < most && startedBytes < allowedBytes;
+  }
+
+  /** The bytes that a caller may gather before it passes them on. */
+  public long batchBytes() {
+    return maxBytes / 2;
+  }
+
+  /** Starts and counts an operation that carries {@code bytes}. */
+  public <T> CompletableFuture<T> write(int bytes, Supplier<CompletableFuture<T>> operation) {
+    long startNanos = clock.monotonicNanos();
+    started(OPERATION_BYTES + bytes);
+    return operation
+        .get()
+        .whenComplete((value, failure) -> ended(OPERATION_BYTES + bytes, startNanos));
+  }
+
+  /** Starts and counts an operation, which reports the size of the value that it has read. */
+  public <T> CompletableFuture<T> read(Function<IntConsumer, CompletableFuture<T>> operation) {
+    return write(expectedBytes(), () -> operation.apply(this::saw));
+  }
+
+  /**
+   * As {@link #read}, but repeats a read that has failed while other values kept arriving. No guess
+   * of their sizes can rule out that they have delayed it beyond its timeout.
+   */
+  public <T> CompletableFuture<T> readPatiently(
+      Function<IntConsumer, CompletableFuture<T>> operation) {
+    long beforeBytes = readBytes();
+    return read(operation)
+        .exceptionallyCompose(
+            failure ->
+                readBytes() - beforeBytes >= MIN_BYTES
+                        && FailureInspector.cause(failure) instanceof RefusedException
+                    ? readPatiently(operation)
+                    : CompletableFuture.failedFuture(failure));
+  }
+
+  private synchronized long readBytes() {
+    return readBytes;
+  }
+
+  private synchronized int expectedBytes() {
+    return (int) (readBytes / readValues);
+  }
+
+  private synchronized void saw(int bytes) {
+    readValues++;
+    readBytes += bytes;
+  }
+
+  private synchronized void started(int bytes) {
+    startedBytes += bytes;
+  }
+
+  private synchronized void ended(int bytes, long startNanos) {
+    long tookNanos = clock.monotonicNanos() - startNanos;
+    fastestNanos = Math.min(fastestNanos, tookNanos);
+    // Disks and processors have queues too, which the budget does not see.
+    boolean isSlow = tookNanos - fastestNanos > (timeoutNanos - fastestNanos) / 4;
+    if (isSlow || delayNanos.getAsLong() > QUEUE_NANOS) {
+      allowedBytes = Math.max(MIN_BYTES, allowedBytes - bytes / 2);
+    } else if (2 * startedBytes >= allowedBytes) {
+      boolean isQuick = tookNanos - fastestNanos < QUEUE_NANOS;
+      allowedBytes = Math.min(maxBytes, allowedBytes + (isQuick ? bytes : bytes / 3));
+    }
+    startedBytes -= bytes;
+  }
+}

@@ -1,0 +1,364 @@
+package io.quorate.replication.checkpoint;
+
+import io.quorate.core.codec.MalformedException;
+import io.quorate.core.storage.StorageException;
+import java.io.FileNotFoundException;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The checkpoints in an archive, by job. {@link #newestFirst}, {@link #highestSequence}, {@link
+ * #info} and {@link #markIntact} are as thread-safe as the archive; the other methods belong to one
+ * thread at a time.
+ */
+final class ArchiveCheckpointIndex {
+  private static final Logger log = LoggerFactory.getLogger(ArchiveCheckpointIndex.class);
+
+  /** Each failure may take as long as the archive's time-out, and uploads wait meanwhile. */
+  private static final int MAX_FAILURES = 3;
+
+  /** Not a possible name of a job. */
+  private static final String UNREADABLE = " ";
+
+  private final CheckpointArchive archive;
+  private final ArchiveShardTransfer transfers;
+  private final int keepLast;
+
+  /** Job of each checkpoint in the archive whose manifest was read. */
+  private final Map<CheckpointId, String> jobs = new TreeMap<>();
+
+  /** Checkpoints in the archive whose unusable manifest was logged. */
+  private final Set<CheckpointId> reported = new TreeSet<>();
+
+  /**
+   * Attempts to delete checkpoints that may still have objects. The manifest is deleted first, so
+   * {@link CheckpointArchive#list} may no longer return them.
+   */
+  private final Map<CheckpointId, Integer> deletions = new TreeMap<>();
+
+  /** Checkpoints of the last list that this store has uploaded, or read and found intact. */
+  private final Map<CheckpointId, CheckpointInfo> intact = new ConcurrentSkipListMap<>();
+
+  /** The highest sequence in any list; 0 if all were empty, and -1 before the first. */
+  private final AtomicLong highestSequence = new AtomicLong(-1);
+
+  ArchiveCheckpointIndex(CheckpointArchive archive, ArchiveShardTransfer transfers, int keepLast) {
+    this.archive = archive;
+    this.transfers = transfers;
+    this.keepLast = keepLast;
+  }
+
+  ArchiveShardTransfer transfers() {
+    return transfers;
+  }
+
+  List<CheckpointId> newestFirst() throws IOException {
+    // Some servers list a key twice. The second entry would be deleted as an old checkpoint.
+    List<CheckpointId> ids =
+        archive.list().stream().distinct().sorted(Comparator.reverseOrder()).toList();
+    highestSequence.accumulateAndGet(ids.isEmpty() ? 0 : ids.get(0).sequence(), Math::max);
+    intact.keySet().retainAll(new TreeSet<>(ids));
+    return ids;
+  }
+
+  /** Returns the highest sequence ever listed, even if damaged; empty before the first list. */
+  OptionalLong highestSequence() {
+    long highest = highestSequence.get();
+    return highest < 0 ? OptionalLong.empty() : OptionalLong.of(highest);
+  }
+
+  /**
+   * Reads a manifest.
+   *
+   * @throws StorageException if the manifest is damaged or was written by a newer release
+   */
+  CheckpointInfo info(CheckpointId id) throws IOException {
+    byte[] manifest = archive.readManifest(id);
+    if (ManifestCodec.isNewer(manifest)) {
+      throw new StorageException(
+          "archived checkpoint " + id + " was written by a newer release; update this node");
+    }
+    CheckpointInfo info;
+    try {
+      info = ManifestCodec.INSTANCE.decode(manifest);
+    } catch (MalformedException e) {
+      throw damaged(
+          "manifest of archived checkpoint "
+              + id
+              + " is damaged; if this repeats, delete the manifest in the archive: "
+              + e.getMessage());
+    }
+    if (!info.id().equals(id)) {
+      throw damaged("archived checkpoint " + id + " has the manifest of " + info.id());
+    }
+    return info;
+  }
+
+  /**
+   * Writes the manifest of a checkpoint whose shards are uploaded.
+   *
+   * @return false if the archive has a different checkpoint with this id
+   */
+  boolean commit(CheckpointInfo info) throws IOException {
+    byte[] manifest = ManifestCodec.INSTANCE.encode(info);
+    if (archive.writeManifest(info.id(), manifest)) {
+      requireStored(info, manifest);
+    } else if (!isStored(info)) {
+      return false;
+    }
+    markIntact(info);
+    return true;
+  }
+
+  /** Records that all shards of a checkpoint were uploaded or downloaded. */
+  void markIntact(CheckpointInfo info) {
+    intact.put(info.id(), info);
+  }
+
+  /** Compares with an existing manifest. A damaged one throws: it may be damaged in transit. */
+  private boolean isStored(CheckpointInfo info) throws IOException {
+    boolean isSame = false;
+    try {
+      isSame = info(info.id()).equals(info);
+      return isSame;
+    } finally {
+      if (!isSame) {
+        // Another writer may be ahead, and later saves need larger ids.
+        newestFirst();
+      }
+    }
+  }
+
+  /**
+   * Reads back a manifest that was just written: some servers and proxies confirm an upload that
+   * they have altered or discarded.
+   *
+   * @throws IOException if the manifest is missing or differs
+   */
+  private void requireStored(CheckpointInfo info, byte[] manifest) throws IOException {
+    byte[] stored;
+    try {
+      stored = archive.readManifest(info.id());
+    } catch (FileNotFoundException | NoSuchFileException e) {
+      throw new IOException(
+          "the archive confirmed the manifest but does not have it; check its endpoint and proxy",
+          e);
+    } catch (IOException e) {
+      // The upload was confirmed. The deletion of old checkpoints reads again and reports this.
+      return;
+    }
+    if (!Arrays.equals(manifest, stored)) {
+      throw new IOException(
+          "the archive has altered the manifest; check that the server supports the encoding and"
+              + " checksums of the client");
+    }
+    jobs.put(info.id(), Retention.jobOf(info));
+  }
+
+  static void requireIntact(CheckpointId id, ShardInfo expected, ShardInfo found) {
+    if (!found.equals(expected)) {
+      throw damaged("shard " + expected.name() + " of archived checkpoint " + id + " is damaged");
+    }
+  }
+
+  private static StorageException damaged(String problem) {
+    return new StorageException(StorageException.Problem.DAMAGED, problem);
+  }
+
+  /** Returns true if a checkpoint cannot be read because its objects are damaged or missing. */
+  static boolean isDamage(Exception failure) {
+    return failure instanceof FileNotFoundException
+        || failure instanceof NoSuchFileException
+        || (failure instanceof StorageException storage
+            && storage.problem() == StorageException.Problem.DAMAGED);
+  }
+
+  /** Returns the checkpoint's job, or a name that no job has if the manifest cannot be used. */
+  String jobOf(CheckpointId id) throws IOException {
+    String job = jobs.get(id);
+    if (job == null) {
+      try {
+        job = Retention.jobOf(info(id));
+      } catch (FileNotFoundException | NoSuchFileException e) {
+        return UNREADABLE;
+      } catch (StorageException e) {
+        if (reported.add(id)) {
+          log.warn(
+              "archived checkpoint is not deleted while its manifest is unusable reason={}",
+              e.getMessage());
+        }
+        // Not remembered: the next download may be intact.
+        return UNREADABLE;
+      }
+      jobs.put(id, job);
+    }
+    return job;
+  }
+
+  /**
+   * Deletes all but the newest {@code keepLast} checkpoints of the job of {@code uploaded}, and
+   * continues deletions that have failed before. A checkpoint that cannot be read or deleted does
+   * not keep others.
+   *
+   * @param isPinned selects older checkpoints that stay
+   * @throws IOException the first failure
+   */
+  void deleteOld(CheckpointInfo uploaded, Predicate<CheckpointId> isPinned) throws IOException {
+    String job = Retention.jobOf(uploaded);
+    List<CheckpointId> ids = newestFirst();
+    List<IOException> failures = new ArrayList<>();
+    List<CheckpointId> own = select(job, ids, failures);
+    own.stream().skip(keepLast).forEach(old -> deletions.putIfAbsent(old, 0));
+    // A checkpoint may have been pinned since its deletion failed.
+    deletions.keySet().removeIf(old -> isPinned.test(old) && ids.contains(old));
+    CheckpointId id = uploaded.id();
+    CheckpointId newest = own.isEmpty() ? id : own.get(0);
+    if (deletions.containsKey(id)) {
+      log.warn(
+          "deleting a checkpoint right after its upload because the archive has newer ones; check"
+              + " whether another node saves the same job id={} newest={}",
+          id,
+          newest);
+    } else if (newest.compareTo(id) > 0
+        && !newest.origin().equals(id.origin())
+        && !isPinned.test(id)) {
+      log.warn(
+          "another node has archived a newer checkpoint of this job, from which a restart will"
+              + " resume; stop one of the writers and save again id={} newest={}",
+          id,
+          newest);
+    }
+    continueDeletions(failures);
+  }
+
+  /**
+   * Frees space in a full archive: deletes the oldest checkpoint of {@code job}, and all beyond
+   * {@code keepLast}. The newest intact checkpoint, newer ones and pinned ones stay.
+   */
+  void deleteOldest(String job, Predicate<CheckpointId> isPinned) throws IOException {
+    List<IOException> failures = new ArrayList<>();
+    List<CheckpointId> own = select(job, newestFirst(), failures);
+    int newestIntact = 0;
+    while (newestIntact < own.size() - 1 && !isIntact(own.get(newestIntact))) {
+      newestIntact++;
+    }
+    deletions.keySet().removeAll(own);
+    boolean isFirst = true;
+    for (int i = own.size() - 1; i > newestIntact; i--) {
+      if (!isPinned.test(own.get(i)) && (isFirst || i >= keepLast)) {
+        log.warn("deleting an old checkpoint because the archive is full id={}", own.get(i));
+        deletions.put(own.get(i), 0);
+        isFirst = false;
+      }
+    }
+    deletions.keySet().removeIf(isPinned);
+    continueDeletions(failures);
+  }
+
+  /** Reads every byte of a checkpoint, unless it is known to be intact. */
+  private boolean isIntact(CheckpointId id) throws IOException {
+    if (intact.containsKey(id)) {
+      return true;
+    }
+    try {
+      CheckpointInfo info = info(id);
+      for (ShardInfo shard : info.shards()) {
+        ShardDigest digest = new ShardDigest();
+        transfers.download(id, shard, digest);
+        requireIntact(id, shard, digest.finish(shard.name()));
+      }
+      markIntact(info);
+      return true;
+    } catch (FileNotFoundException | NoSuchFileException | StorageException e) {
+      log.error("archived checkpoint unusable id={}", id, e);
+      return false;
+    }
+  }
+
+  /**
+   * Returns whether a listed checkpoint is an intact copy of {@code local}. The id may belong to
+   * another writer, and the archive may have lost objects.
+   *
+   * @param isOwn true if this node has saved the checkpoint. Then a shard that cannot be read
+   *     counts as damaged. Other nodes may lack the right to upload, and get the exception
+   * @throws IOException if the manifest cannot be read: an upload would not replace it
+   */
+  boolean hasIntact(CheckpointInfo local, boolean isOwn) throws IOException {
+    if (local.equals(intact.get(local.id()))) {
+      return true;
+    }
+    try {
+      if (!info(local.id()).equals(local)) {
+        return false;
+      }
+    } catch (FileNotFoundException | NoSuchFileException e) {
+      return false;
+    }
+    try {
+      return isIntact(local.id());
+    } catch (IOException e) {
+      if (!isOwn) {
+        throw e;
+      }
+      log.warn("archived checkpoint not verified id={} reason={}", local.id(), e.toString());
+      return false;
+    }
+  }
+
+  /** Returns the ids that belong to {@code job}, and adds failed reads to {@code failures}. */
+  private List<CheckpointId> select(
+      String job, List<CheckpointId> ids, List<IOException> failures) {
+    Set<CheckpointId> listed = new TreeSet<>(ids);
+    jobs.keySet().retainAll(listed);
+    reported.retainAll(listed);
+    List<CheckpointId> own = new ArrayList<>();
+    for (CheckpointId id : ids) {
+      try {
+        if (jobOf(id).equals(job)) {
+          own.add(id);
+        }
+      } catch (IOException e) {
+        failures.add(e);
+        if (failures.size() == MAX_FAILURES) {
+          break;
+        }
+      }
+    }
+    return own;
+  }
+
+  /** Runs the pending deletions, and then throws the first of all {@code failures}. */
+  private void continueDeletions(List<IOException> failures) throws IOException {
+    List<CheckpointId> leastTriedFirst = new ArrayList<>(deletions.keySet());
+    leastTriedFirst.sort(Comparator.comparing(deletions::get));
+    for (CheckpointId id : leastTriedFirst) {
+      deletions.merge(id, 1, Integer::sum);
+      try {
+        archive.delete(id);
+        deletions.remove(id);
+      } catch (IOException e) {
+        failures.add(e);
+        if (failures.size() >= MAX_FAILURES) {
+          break;
+        }
+      }
+    }
+    if (!failures.isEmpty()) {
+      throw failures.get(0);
+    }
+  }
+}

@@ -1,0 +1,456 @@
+package io.quorate.replication.checkpoint;
+
+import io.quorate.core.Environment;
+import io.quorate.core.EventLoop;
+import io.quorate.core.Metrics;
+import io.quorate.core.RefusedException;
+import io.quorate.core.Text;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.storage.StorageException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.function.BiPredicate;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Schedules the work with an archive: uploads of the newest checkpoint of each job and of pinned
+ * ones, their repetition, and downloads. If the archive is slower than training, checkpoints in
+ * between are skipped. Belongs to the event loop; {@link ArchiveUploader} and {@link
+ * ArchiveDownloader} do the work on executors.
+ */
+final class ArchiveScheduler {
+  private static final Logger log = LoggerFactory.getLogger(ArchiveScheduler.class);
+  private static final long RETRY_NANOS = 1_000_000_000L;
+  private static final int MAX_DOUBLINGS = 4;
+  private static final int MAX_RESUMPTIONS = 5;
+
+  /** Attempts after which the wait for another store's download is logged. */
+  private static final int LOCKED_ATTEMPTS = 10;
+
+  private static final long PATIENCE_NANOS = 5_000_000_000L;
+  private static final long HOUR_NANOS = 3_600_000_000_000L;
+  private static final String STEP = "checkpoint_archived_step";
+
+  /** The time in hundredths of a second has the 12 digits of an id until the year 2286. */
+  private static final long MILLIS_PER_SEQUENCE = 10;
+
+  private final ArchiveCheckpointIndex archived;
+  private final ArchiveUploader uploads;
+  private final ArchiveDownloader downloads;
+  private final CheckpointFiles files;
+  private final Scope scope;
+  private final Executor uploading;
+  private final Executor downloading;
+  private final Metrics metrics;
+  private final String[] labels;
+
+  /** The archived checkpoint with the largest id; null before the first. Jobs upload in turns. */
+  private volatile CheckpointInfo newestArchived;
+
+  /** Saves that wait for the first list, in their order, which becomes the order of their ids. */
+  private final Queue<CompletableFuture<Void>> waitingSaves = new ArrayDeque<>();
+
+  private boolean savesMayBegin;
+
+  /**
+   * Checkpoints that the archive does not have yet: the newest of each job under the job's name,
+   * and pinned ones under their {@link #pinKey}. A checkpoint may have both entries.
+   */
+  private final NavigableMap<String, Upload> waiting = new TreeMap<>();
+
+  /** Key of the last attempt. Entries take turns, so that one that fails blocks no other. */
+  private String lastKey = "";
+
+  /** True during an upload, and during the pause after one that has failed. */
+  private boolean isUploading;
+
+  /** Uploads that have failed since the last successful one. */
+  private int failures;
+
+  /** Attempts of the current upload since a newer save has replaced it. */
+  private int resumptions;
+
+  /** Calls of {@link #whenArchived} that wait for the next comparison of disk and archive. */
+  private final List<CompletableFuture<Void>> uncompared = new ArrayList<>();
+
+  /** True during a comparison, and during the pause after one that has failed. */
+  private boolean isComparing;
+
+  /** True if a comparison was requested since the last one began. */
+  private boolean isComparisonDue;
+
+  private final List<Waiter> waiters = new ArrayList<>();
+
+  /** Uploads that have failed and are not repeated, under their keys in {@link #waiting}. */
+  private final NavigableMap<String, CheckpointId> lost = new TreeMap<>();
+
+  /** Running deletions. Waiters wait for them, or a job that saves once would never delete. */
+  private int deletions;
+
+  private boolean isDeletionFailing;
+  private boolean closed;
+
+  /** A checkpoint for the archive, and the listener of its save. */
+  private record Upload(CheckpointInfo info, SaveProgress progress) {}
+
+  /** A call of {@link #whenArchived}, and the entries of {@link #waiting} that it still needs. */
+  private record Waiter(NavigableMap<String, Upload> needed, CompletableFuture<Void> result) {}
+
+  /** Lists the archive, so that later saves on this node have larger ids. */
+  ArchiveScheduler(
+      Environment environment,
+      CheckpointOptions options,
+      Scope scope,
+      CheckpointArchive archive,
+      CheckpointFiles files) {
+    String name = Text.nameOfPath(options.directory());
+    ArchiveShardTransfer transfers = new ArchiveShardTransfer(archive, environment.clock());
+    this.archived = new ArchiveCheckpointIndex(archive, transfers, options.keepLast());
+    this.uploads = new ArchiveUploader(archive, archived, files, environment);
+    this.downloads = new ArchiveDownloader(archive, archived, files);
+    this.files = files;
+    this.scope = scope;
+    this.uploading = environment.blockingExecutor(name + "-archive");
+    this.downloading =
+        archive.isThreadSafe() ? environment.blockingExecutor(name + "-download") : uploading;
+    this.metrics = environment.metrics();
+    this.labels = new String[] {"directory", options.directory()};
+    metrics.describe(STEP, "Step of the newest checkpoint that was archived here since the start.");
+    metrics.gauge(STEP, () -> newestArchived == null ? 0 : newestArchived.step(), labels);
+    // Saves do not wait longer for an archive that hangs.
+    scope.schedule(PATIENCE_NANOS, this::releaseSaves);
+    compare(0);
+  }
+
+  /**
+   * Finds checkpoints on this node that the archive lacks, such as those of earlier runs and copies
+   * from peers. Repeats until the archive answers.
+   */
+  private void compare(int attempts) {
+    if (closed) {
+      return;
+    }
+    isComparing = true;
+    isComparisonDue = false;
+    int served = uncompared.size();
+    // One task, so that no upload ends between the list and the comparison.
+    watch("comparison", uploading, () -> uploads.missingIn(archived.newestFirst(), served > 0))
+        .whenComplete(
+            (missing, failure) -> {
+              releaseSaves();
+              if (failure == null) {
+                compared(missing, served);
+              } else if (!closed) {
+                String reason = FailureInspector.cause(failure).toString();
+                log.warn("cannot read the checkpoint archive, will retry reason={}", reason);
+                scope.schedule(pauseNanos(attempts), () -> compare(attempts + 1));
+              }
+            });
+  }
+
+  /** Queues the missing checkpoints; the first {@code served} calls now wait for their upload. */
+  private void compared(ArchiveUploader.Missing missing, int served) {
+    missing.newest().forEach(info -> add(new Upload(info, SaveProgress.NONE)));
+    missing.pinned().forEach(this::pinned);
+    List<CompletableFuture<Void>> calls = uncompared.subList(0, served);
+    calls.forEach(result -> waiters.add(new Waiter(new TreeMap<>(waiting), result)));
+    calls.clear();
+    settle((key, upload) -> false);
+    next();
+    isComparing = false;
+    if (isComparisonDue) {
+      compare(0);
+    }
+  }
+
+  /** Runs {@code work}, and logs a warning if it has not ended after an hour. */
+  private <T> CompletableFuture<T> watch(String task, Executor executor, Callable<T> work) {
+    CompletableFuture<T> result = scope.blocking(executor, work);
+    if (!closed) {
+      String text = "checkpoint archive has taken an hour; check the client's time-out task={}";
+      EventLoop.Timer overdue = scope.schedule(HOUR_NANOS, () -> log.warn(text, task));
+      result.whenComplete((value, failure) -> overdue.cancel());
+    }
+    return result;
+  }
+
+  private static long pauseNanos(int failures) {
+    return RETRY_NANOS << Math.min(failures, MAX_DOUBLINGS);
+  }
+
+  /** Completes once the archive was listed, or has failed to answer. */
+  CompletableFuture<Void> known() {
+    if (savesMayBegin) {
+      return CompletableFuture.completedFuture(null);
+    }
+    CompletableFuture<Void> known = new CompletableFuture<>();
+    waitingSaves.add(known);
+    return known;
+  }
+
+  private void releaseSaves() {
+    savesMayBegin = true;
+    while (!waitingSaves.isEmpty()) {
+      waitingSaves.remove().complete(null);
+    }
+  }
+
+  /**
+   * Returns a sequence that the next save must exceed. While the ids in the archive are unknown,
+   * this is the time: a counted id might be taken there, or be deleted as an old one.
+   */
+  long sequenceFloor(long wallMillis) {
+    return archived.highestSequence().orElse(wallMillis / MILLIS_PER_SEQUENCE);
+  }
+
+  /** Uploads a checkpoint that is complete on this node. */
+  void saved(CheckpointInfo info, SaveProgress progress) {
+    Upload upload = new Upload(info, progress);
+    // A comparison may have found the checkpoint on the disk first, without its listener.
+    waiting.replaceAll((key, other) -> other.info.equals(info) ? upload : other);
+    add(upload);
+    next();
+  }
+
+  private void add(Upload upload) {
+    // Concurrent saves may end in any order.
+    waiting.merge(
+        Retention.jobOf(upload.info),
+        upload,
+        (before, now) -> now.info.id().compareTo(before.info.id()) > 0 ? now : before);
+  }
+
+  /** Uploads a pinned checkpoint, even if newer ones follow. */
+  private void pinned(CheckpointInfo info) {
+    Upload newest = waiting.get(Retention.jobOf(info));
+    boolean isNewest = newest != null && newest.info.id().equals(info.id());
+    waiting.putIfAbsent(pinKey(info.id()), isNewest ? newest : new Upload(info, SaveProgress.NONE));
+  }
+
+  void unpinned(CheckpointId id) {
+    waiting.remove(pinKey(id));
+    lost.remove(pinKey(id));
+    settle((key, upload) -> key.equals(pinKey(id)));
+  }
+
+  /** Completes {@code result} once the archive has this node's newest and pinned checkpoints. */
+  void whenArchived(CompletableFuture<Void> result) {
+    uncompared.add(result);
+    compareAgain();
+  }
+
+  /** Uploads the checkpoints that the archive lacks by now. */
+  void compareAgain() {
+    isComparisonDue = true;
+    if (!isComparing) {
+      compare(0);
+    }
+  }
+
+  /** Removes the entries that have ended from all waiters, and answers those without others. */
+  private void settle(BiPredicate<String, Upload> hasEnded) {
+    for (Waiter waiter : List.copyOf(waiters)) {
+      waiter.needed.entrySet().removeIf(entry -> hasEnded.test(entry.getKey(), entry.getValue()));
+      if (!waiter.needed.isEmpty() || deletions > 0) {
+        continue;
+      }
+      if (lost.isEmpty()) {
+        waiter.result.complete(null);
+      } else {
+        waiter.result.completeExceptionally(
+            new RefusedException(
+                "checkpoints "
+                    + new TreeSet<>(lost.values())
+                    + " are damaged or deleted on this node, or another writer has used their ids;"
+                    + " save again, and unpin those that are pinned"));
+      }
+    }
+    waiters.removeIf(waiter -> waiter.result.isDone());
+  }
+
+  /** Differs from the names of jobs, which have no spaces. */
+  private static String pinKey(CheckpointId id) {
+    return "pinned " + id;
+  }
+
+  private void next() {
+    if (isUploading || closed || waiting.isEmpty()) {
+      return;
+    }
+    lastKey = Optional.ofNullable(waiting.higherKey(lastKey)).orElseGet(waiting::firstKey);
+    Upload upload = waiting.get(lastKey);
+    isUploading = true;
+    resumptions = 0;
+    files.busy().reserve(upload.info.id());
+    attempt(upload, upload.equals(waiting.get(Retention.jobOf(upload.info))));
+  }
+
+  private void attempt(Upload upload, boolean isNewest) {
+    CheckpointId id = upload.info.id();
+    files.busy().hold(id);
+    watch("upload of " + id, uploading, () -> uploads.upload(upload.info))
+        .whenComplete(
+            (isArchived, failure) -> {
+              // Only reserved during a pause: a save on a full disk may need the space.
+              files.busy().release(id);
+              if (failure != null) {
+                String reason = FailureInspector.cause(failure).toString();
+                log.warn("checkpoint not archived id={} reason={}", id, reason);
+                scope.schedule(pauseNanos(failures++), () -> afterPause(upload, isNewest));
+                return;
+              }
+              failures = 0;
+              ended(withListener(upload), isNewest, isArchived);
+              proceed(upload);
+            });
+  }
+
+  /**
+   * Resumes a failed upload a few times even if a newer save has replaced it. Otherwise, on an
+   * unreliable link, each failure would start a new upload and none would end. A caller of {@link
+   * #whenArchived} may have little time, and gets the newest checkpoint at once.
+   */
+  private void afterPause(Upload upload, boolean isNewest) {
+    boolean isReplaced =
+        isNewest && waiting.values().stream().noneMatch(other -> other.info.equals(upload.info));
+    boolean isAwaited = !waiters.isEmpty() || !uncompared.isEmpty();
+    if (!isReplaced || resumptions++ == MAX_RESUMPTIONS || isAwaited || closed) {
+      proceed(upload);
+      return;
+    }
+    scope
+        .blocking(uploading, () -> files.isCommitted(upload.info.id()))
+        .whenComplete(
+            (isHere, failure) -> {
+              if (failure == null && isHere && !closed) {
+                attempt(upload, true);
+              } else {
+                proceed(upload);
+              }
+            });
+  }
+
+  /** Returns the entry that {@link #saved} has put in the place of a running upload, if any. */
+  private Upload withListener(Upload upload) {
+    return waiting.values().stream()
+        .filter(other -> other.info.equals(upload.info) && other.progress != SaveProgress.NONE)
+        .findFirst()
+        .orElse(upload);
+  }
+
+  /**
+   * Records the end of an upload that is not repeated.
+   *
+   * @param isNewest true if it was the newest checkpoint of its job when the upload began
+   */
+  private void ended(Upload upload, boolean isNewest, boolean isArchived) {
+    CheckpointId id = upload.info.id();
+    String job = Retention.jobOf(upload.info);
+    if (isNewest && isArchived) {
+      if (newestArchived == null || id.compareTo(newestArchived.id()) > 0) {
+        newestArchived = upload.info;
+      }
+      lost.remove(job);
+    } else if (isNewest) {
+      lost.put(job, id);
+    }
+    if (!isArchived && waiting.containsKey(pinKey(id))) {
+      lost.put(pinKey(id), id);
+    }
+    if (isArchived) {
+      lost.remove(pinKey(id));
+      upload.progress.archived(upload.info);
+      deleteOld(upload.info);
+    }
+    BiPredicate<String, Upload> hasEnded =
+        (key, other) ->
+            other.info.id().equals(id) || (key.equals(job) && other.info.id().compareTo(id) < 0);
+    waiting.entrySet().removeIf(entry -> hasEnded.test(entry.getKey(), entry.getValue()));
+    settle(hasEnded);
+  }
+
+  private void proceed(Upload ended) {
+    files.busy().unreserve(ended.info.id());
+    isUploading = false;
+    next();
+  }
+
+  /** Runs after the checkpoint was reported: the right to delete may be missing. */
+  private void deleteOld(CheckpointInfo uploaded) {
+    deletions++;
+    watch("deletion", uploading, () -> uploads.deleteOld(uploaded))
+        .whenComplete(
+            (done, failure) -> {
+              if (failure != null && !isDeletionFailing && !closed) {
+                log.warn(
+                    "old checkpoints not deleted from the archive, will retry after each save",
+                    FailureInspector.cause(failure));
+              }
+              isDeletionFailing = failure != null;
+              deletions--;
+              settle((key, upload) -> false);
+            });
+  }
+
+  /** Downloads the newest checkpoint, of one job or of all, if it is newer than {@code local}. */
+  CompletableFuture<Optional<CheckpointInfo>> newerThan(
+      Optional<CheckpointInfo> local, Optional<String> job) {
+    CompletableFuture<Optional<CheckpointInfo>> result = new CompletableFuture<>();
+    download(() -> downloads.newerThan(local, job), result, 0);
+    return result;
+  }
+
+  private <T> void download(Callable<T> work, CompletableFuture<T> result, long attempts) {
+    watch("download", downloading, work)
+        .whenComplete(
+            (found, failure) -> {
+              if (failure == null) {
+                result.complete(found);
+              } else if (isLocked(FailureInspector.cause(failure)) && !closed) {
+                if (attempts == LOCKED_ATTEMPTS) {
+                  String reason = FailureInspector.cause(failure).getMessage();
+                  log.warn("download waits for another store in this directory reason={}", reason);
+                }
+                scope.schedule(RETRY_NANOS, () -> download(work, result, attempts + 1));
+              } else {
+                result.completeExceptionally(
+                    new RefusedException(
+                        "cannot get the newest checkpoint from the archive: "
+                            + FailureInspector.cause(failure).getMessage(),
+                        FailureInspector.cause(failure)));
+              }
+            });
+  }
+
+  /** Returns whether another store in this directory is downloading the same checkpoint. */
+  private static boolean isLocked(Throwable failure) {
+    return failure instanceof StorageException storage
+        && storage.problem() == StorageException.Problem.LOCKED;
+  }
+
+  /** Checkpoints that are not archived yet follow after the next start. */
+  void close() {
+    closed = true;
+    archived.transfers().close();
+    metrics.remove(STEP, labels);
+    List<CheckpointId> ids =
+        waiting.values().stream().map(upload -> upload.info.id()).distinct().toList();
+    for (CheckpointId id : ids) {
+      log.warn(
+          "store closed before checkpoint was archived; wait for whenArchived() if this"
+              + " disk is temporary id={}",
+          id);
+    }
+  }
+}

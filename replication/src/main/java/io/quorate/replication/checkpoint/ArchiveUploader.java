@@ -1,0 +1,178 @@
+package io.quorate.replication.checkpoint;
+
+import io.quorate.core.Environment;
+import io.quorate.core.storage.NoSpaceException;
+import io.quorate.core.storage.StorageException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Copies checkpoints of this node to an archive, and deletes old ones there. All methods block and
+ * belong to one thread at a time.
+ */
+final class ArchiveUploader {
+  private static final Logger log = LoggerFactory.getLogger(ArchiveUploader.class);
+
+  /** Some servers need this long to count the space of a deleted checkpoint as free. */
+  private static final long QUOTA_LAG_NANOS = Duration.ofMinutes(5).toNanos();
+
+  private final CheckpointArchive archive;
+  private final ArchiveCheckpointIndex archived;
+  private final CheckpointFiles files;
+  private final Environment environment;
+
+  /** For each job whose last upload found the archive full: the time of its next deletion. */
+  private final Map<String, Long> nextDeletionNanos = new TreeMap<>();
+
+  /**
+   * Checkpoints of this node that the archive lacks.
+   *
+   * @param newest at most one for each job
+   */
+  record Missing(List<CheckpointInfo> newest, List<CheckpointInfo> pinned) {}
+
+  ArchiveUploader(
+      CheckpointArchive archive,
+      ArchiveCheckpointIndex archived,
+      CheckpointFiles files,
+      Environment environment) {
+    this.archive = archive;
+    this.archived = archived;
+    this.files = files;
+    this.environment = environment;
+  }
+
+  /**
+   * Returns the checkpoints to upload to an archive that has {@code ids}, newest first.
+   *
+   * @param isRequested true if the user waits for them; then deleted and damaged ones are uploaded
+   *     again
+   */
+  Missing missingIn(List<CheckpointId> ids, boolean isRequested) throws IOException {
+    Missing missing = new Missing(new ArrayList<>(), new ArrayList<>());
+    for (Map.Entry<String, List<CheckpointId>> job : Retention.byJob(files).entrySet()) {
+      List<CheckpointInfo> here = readable(job.getValue());
+      for (CheckpointInfo info : here) {
+        boolean isNewest = info.equals(here.get(0));
+        boolean isPinned = files.pinned(info.id());
+        if (!(isNewest || isPinned)
+            || (ids.contains(info.id())
+                && (!isRequested || archived.hasIntact(info, isOwn(info))))) {
+          continue;
+        }
+        boolean isDeleted = !isRequested && files.wasArchived(info.id());
+        if (isNewest && isMissingAsNewest(info, isDeleted, ids)) {
+          missing.newest.add(info);
+        }
+        if (isPinned && (!isDeleted || isOwn(info))) {
+          missing.pinned.add(info);
+        }
+      }
+    }
+    return missing;
+  }
+
+  private boolean isOwn(CheckpointInfo info) {
+    return info.id().origin().equals(environment.self());
+  }
+
+  private List<CheckpointInfo> readable(List<CheckpointId> ids) {
+    List<CheckpointInfo> infos = new ArrayList<>();
+    for (CheckpointId id : ids) {
+      try {
+        infos.add(files.info(id));
+      } catch (StorageException e) {
+        // A collection may have deleted the checkpoint meanwhile.
+        if (files.isCommitted(id)) {
+          log.warn("checkpoint not archivable id={}", id, e);
+        }
+      }
+    }
+    return infos;
+  }
+
+  /**
+   * A checkpoint that was archived once is taken to be deleted on purpose. The exception is an
+   * archive without any checkpoint of the job: it may be new, and gets this node's own save.
+   */
+  private boolean isMissingAsNewest(CheckpointInfo info, boolean isDeleted, List<CheckpointId> ids)
+      throws IOException {
+    if (isDeleted && !isOwn(info)) {
+      return false;
+    }
+    for (CheckpointId id : ids) {
+      // Older manifests are read only if necessary: there may be thousands.
+      if ((isDeleted || id.compareTo(info.id()) > 0)
+          && archived.jobOf(id).equals(Retention.jobOf(info))) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /** Uploads a checkpoint; returns false if that has failed and another attempt would not help. */
+  boolean upload(CheckpointInfo info) throws IOException {
+    CheckpointId id = info.id();
+    if (!files.isCommitted(id)) {
+      log.warn("checkpoint was deleted before it was archived id={}", id);
+      return false;
+    }
+    try {
+      for (ShardInfo shard : info.shards()) {
+        archived.transfers().upload(id, shard, out -> files.copy(id, shard, out));
+      }
+      if (!archived.commit(info)) {
+        // Saved by another node of this name, or by this one before it lost its disk.
+        log.error("archive has a different checkpoint with this id id={}", id);
+        return false;
+      }
+    } catch (IOException e) {
+      if (e.getCause() instanceof NoSpaceException) {
+        makeRoom(info);
+      }
+      throw e;
+    } catch (StorageException e) {
+      CheckpointVerdict verdict = files.judge(id);
+      if (verdict.isGood() || verdict.state() == CheckpointVerdict.State.UNREADABLE) {
+        throw e;
+      }
+      log.error("checkpoint is damaged on this node and is not archived id={}", id, e);
+      return false;
+    }
+    nextDeletionNanos.remove(Retention.jobOf(info));
+    files.markArchived(id);
+    return true;
+  }
+
+  /** Deletes unfinished uploads, and a checkpoint if that has not helped the last attempt. */
+  private void makeRoom(CheckpointInfo refused) {
+    String job = Retention.jobOf(refused);
+    long now = environment.clock().monotonicNanos();
+    Long due = nextDeletionNanos.putIfAbsent(job, now);
+    try {
+      archive.deleteUnfinishedExcept(refused.id());
+      if (due != null && now - due >= 0) {
+        nextDeletionNanos.put(job, now + QUOTA_LAG_NANOS);
+        archived.deleteOldest(job, files::pinned);
+      }
+    } catch (IOException e) {
+      log.warn("cannot free space in the full checkpoint archive reason={}", e.toString());
+    }
+  }
+
+  /** Deletes the checkpoints that {@code uploaded} replaces, and abandoned uploads. */
+  Void deleteOld(CheckpointInfo uploaded) throws IOException {
+    try {
+      archived.deleteOld(uploaded, files::pinned);
+    } finally {
+      archive.deleteUnfinished();
+    }
+    return null;
+  }
+}

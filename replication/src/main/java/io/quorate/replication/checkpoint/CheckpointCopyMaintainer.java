@@ -1,0 +1,367 @@
+package io.quorate.replication.checkpoint;
+
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.callback.Scope;
+import io.quorate.replication.cluster.BackgroundFailureLogger;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.function.Function;
+import java.util.function.IntSupplier;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Maintains the replication factor of checkpoints while the membership changes: fetches the
+ * checkpoints that have lost copies, and hands all checkpoints over when this node leaves. Owned by
+ * the event loop.
+ */
+final class CheckpointCopyMaintainer {
+  private static final Logger log = LoggerFactory.getLogger(CheckpointCopyMaintainer.class);
+
+  private static final long ROUND_NANOS = 30_000_000_000L;
+  private static final int DELETION_ROUNDS = 3;
+  private static final CompletableFuture<Void> DONE = CompletableFuture.completedFuture(null);
+
+  private final NodeId self;
+  private final Scope scope;
+  private final CheckpointFiles files;
+  private final CheckpointPeers peers;
+  private final CheckpointZonePolicy spread;
+  private final Supplier<CheckpointPeerSet> keepers;
+  private final IntSupplier keepLast;
+
+  /** The jobs of the checkpoints that some node still has. */
+  private final Map<CheckpointId, String> jobs = new TreeMap<>();
+
+  /** For each checkpoint with too few copies, the number of rounds that have found this. */
+  private Map<CheckpointId, Integer> shortRounds = new TreeMap<>();
+
+  /** The end of the last round; rounds do not overlap. */
+  private CompletableFuture<?> last = DONE;
+
+  /** True once a round has left nothing for this node to fetch. */
+  private boolean hasData;
+
+  CheckpointCopyMaintainer(
+      NodeId self,
+      Scope scope,
+      CheckpointFiles files,
+      CheckpointPeers peers,
+      CheckpointZonePolicy spread,
+      Supplier<CheckpointPeerSet> keepers,
+      IntSupplier keepLast) {
+    this.self = self;
+    this.scope = scope;
+    this.files = files;
+    this.peers = peers;
+    this.spread = spread;
+    this.keepers = keepers;
+    this.keepLast = keepLast;
+    scope.every(ROUND_NANOS, this::restoreUnlessBusy);
+  }
+
+  boolean hasData() {
+    return hasData;
+  }
+
+  private void restoreUnlessBusy() {
+    if (last.isDone() && !keepers.get().peers().isEmpty()) {
+      restoreSoon();
+    }
+  }
+
+  /** As {@link #restore()}; a later round follows a failure. */
+  void restoreSoon() {
+    BackgroundFailureLogger.watch(scope, "copy checkpoints", restore());
+  }
+
+  /** Fetches the checkpoints that lack copies, as far as it is this node's turn. */
+  CompletableFuture<Void> restore() {
+    // A node that has kept its disk still has its checkpoints, even if a fetch fails.
+    return round(
+        holders ->
+            restore(holders)
+                .whenComplete(
+                    (done, failure) ->
+                        hasData |= failure == null ? isInformed(holders) : holders.includes(self)));
+  }
+
+  /** An empty disk in a cluster must hear from a majority, or from a holder of each checkpoint. */
+  private boolean isInformed(CheckpointHolderSurvey holders) {
+    CheckpointPeerSet now = keepers.get();
+    return !now.followsList()
+        || holders.answered().size() > Math.min(now.witnesses(), (now.peers().size() + 1) / 2)
+        || holders.includes(self);
+  }
+
+  /** Fetches or repairs the newest and the pinned checkpoints, and fails if some may be unknown. */
+  CompletableFuture<Void> fetchAll() {
+    return round(
+        holders -> {
+          spread.requireWitnesses(holders.answered());
+          return peers
+              .onDisk(this::damaged)
+              .thenCompose(
+                  damaged -> {
+                    damaged.forEach(id -> holders.discount(self, id));
+                    return fetchCurrent(holders, holders.byId().keySet());
+                  });
+        });
+  }
+
+  /**
+   * Deletes all checkpoints except {@code kept} on all nodes, even pinned ones. Repeats that until
+   * a survey finds none, since a peer may have been copying one.
+   */
+  CompletableFuture<Void> deleteExcept(List<CheckpointId> kept) {
+    return round(holders -> deleteExcept(kept, holders, DELETION_ROUNDS));
+  }
+
+  private CompletableFuture<Void> deleteExcept(
+      List<CheckpointId> kept, CheckpointHolderSurvey holders, int rounds) {
+    List<CheckpointId> others =
+        holders.byId().keySet().stream().filter(id -> !kept.contains(id)).toList();
+    if (!holders.answered().containsAll(keepers.get().peers())) {
+      throw new IndeterminateException(
+          "only " + holders.answered() + " have listed their checkpoints");
+    } else if (others.isEmpty()) {
+      return DONE;
+    } else if (rounds == 0) {
+      throw new IndeterminateException("checkpoints " + others + " keep appearing; stop their job");
+    }
+    return FutureCombinators.each(
+            others, id -> FutureCombinators.each(holders.of(id), node -> deleteOn(node, id)))
+        // Retention may have deleted one since the survey. The next survey finds any that is left.
+        .exceptionallyCompose(
+            failure -> rounds > 1 ? DONE : CompletableFuture.failedFuture(failure))
+        .thenComposeAsync(deleted -> survey(), scope)
+        .thenCompose(later -> deleteExcept(kept, later, rounds - 1));
+  }
+
+  private CompletableFuture<Void> deleteOn(NodeId node, CheckpointId id) {
+    return node.equals(self)
+        ? peers.onDisk(
+            () -> {
+              files.delete(id);
+              return null;
+            })
+        : peers.describe(node, id).thenCompose(info -> peers.delete(node, info));
+  }
+
+  /** Reads all checkpoints of this node. Blocks. */
+  private List<CheckpointId> damaged() {
+    return files.committed().stream()
+        .filter(id -> files.judge(id).state() == CheckpointVerdict.State.DAMAGED)
+        .toList();
+  }
+
+  private CompletableFuture<Void> round(
+      Function<CheckpointHolderSurvey, CompletableFuture<Void>> work) {
+    CompletableFuture<Void> round =
+        last.thenCompose(earlier -> spread.learn())
+            .thenCompose(zones -> survey())
+            .thenCompose(work);
+    last = round.handle((done, seenByTheCaller) -> null);
+    return round;
+  }
+
+  private CompletableFuture<CheckpointHolderSurvey> survey() {
+    List<NodeId> others = keepers.get().peers();
+    return CheckpointHolderSurvey.ask(peers, others, others.size(), scope)
+        .thenCompose(
+            holders ->
+                peers
+                    .onDisk(() -> CheckpointHolderSurvey.Listed.of(files))
+                    .thenApply(
+                        own -> {
+                          holders.add(self, own);
+                          jobs.keySet().retainAll(holders.byId().keySet());
+                          return holders;
+                        }));
+  }
+
+  /** The candidates take turns, so that a full disk or an older release blocks nothing. */
+  private CompletableFuture<Void> restore(CheckpointHolderSurvey holders) {
+    Map<CheckpointId, Integer> rounds = new TreeMap<>();
+    Set<CheckpointId> wanted = new TreeSet<>();
+    holders
+        .byId()
+        .forEach(
+            (id, nodes) -> {
+              List<NodeId> candidates = spread.inTurn(holders.without(id), nodes);
+              int missing =
+                  Math.max(
+                      keepers.get().copies() - nodes.size(),
+                      spread.isWidenedBy(self, nodes) ? 1 : 0);
+              if (missing > 0 && candidates.contains(self) && !peers.isReceiving(id)) {
+                int earlier = shortRounds.getOrDefault(id, 0);
+                rounds.put(id, earlier + 1);
+                // A node that has just started must not be ready before the copy exists.
+                if (!hasData || candidates.indexOf(self) < missing + earlier) {
+                  wanted.add(id);
+                }
+              }
+            });
+    shortRounds = rounds;
+    return wanted.isEmpty() ? DONE : fetchCurrent(holders, wanted);
+  }
+
+  /** Fetches those of {@code wanted} that a collection would keep, the newest first. */
+  private CompletableFuture<Void> fetchCurrent(
+      CheckpointHolderSurvey holders, Set<CheckpointId> wanted) {
+    Map<String, Integer> newer = new TreeMap<>();
+    CompletableFuture<Void> all = DONE;
+    for (CheckpointId id : holders.byId().keySet()) {
+      List<NodeId> nodes = holders.of(id);
+      all =
+          all.thenComposeAsync(done -> jobOf(id, nodes), scope)
+              .thenCompose(
+                  job -> {
+                    boolean isCurrent =
+                        job.isPresent()
+                            && newer.merge(job.get(), 1, Integer::sum) <= keepLast.getAsInt();
+                    boolean isKept = isCurrent || holders.pins().containsKey(id);
+                    return isKept && wanted.contains(id) ? fetchWithPin(id, holders) : DONE;
+                  });
+    }
+    return all;
+  }
+
+  private CompletableFuture<Void> fetchWithPin(CheckpointId id, CheckpointHolderSurvey holders) {
+    CompletableFuture<Void> fetched =
+        holders.of(id).contains(self) ? DONE : fetch(id, holders.of(id));
+    String holder = holders.pins().get(id);
+    return holder == null || !keepers.get().followsList()
+        ? fetched
+        : fetched.thenCompose(done -> peers.onDisk(() -> pinIfPresent(id, holder)));
+  }
+
+  private Void pinIfPresent(CheckpointId id, String holder) {
+    if (files.isCommitted(id)) {
+      files.pin(id, holder);
+    }
+    return null;
+  }
+
+  /** Empty if no holder can describe the checkpoint any more. */
+  private CompletableFuture<Optional<String>> jobOf(CheckpointId id, List<NodeId> nodes) {
+    if (jobs.containsKey(id) || nodes.isEmpty()) {
+      return CompletableFuture.completedFuture(Optional.ofNullable(jobs.get(id)));
+    }
+    NodeId last = nodes.get(nodes.size() - 1);
+    return (last.equals(self) ? peers.onDisk(() -> files.info(id)) : peers.describe(last, id))
+        .handleAsync(
+            (info, gone) -> gone == null ? jobs.put(id, Retention.jobOf(info)) : null, scope)
+        .thenCompose(known -> jobOf(id, nodes.subList(0, nodes.size() - 1)));
+  }
+
+  /** A checkpoint that is damaged on every holder is skipped, since no later round could help. */
+  private CompletableFuture<Void> fetch(CheckpointId id, List<NodeId> nodes) {
+    CompletableFuture<?> fetched = peers.fetch(nodes.get(0), id);
+    for (NodeId other : nodes.subList(1, nodes.size())) {
+      fetched =
+          fetched
+              .thenRun(() -> {})
+              .exceptionallyComposeAsync(
+                  failure -> peers.fetch(other, id).thenRun(() -> {}), scope);
+    }
+    return fetched.handleAsync(
+        (done, failure) -> {
+          if (failure != null && !CheckpointPeers.isDamage(failure)) {
+            throw new CompletionException(FailureInspector.cause(failure));
+          } else if (failure != null) {
+            log.warn("checkpoint not copied, it is damaged id={} nodes={}", id, nodes);
+          }
+          return null;
+        },
+        scope);
+  }
+
+  /** Copies every intact checkpoint of this node, with its pin, to enough of {@code nodes}. */
+  CompletableFuture<Void> handOver(List<NodeId> nodes, int copies) {
+    return CheckpointHolderSurvey.ask(peers, nodes, nodes.size(), scope)
+        .thenCompose(
+            holders ->
+                peers
+                    .onDisk(files::committed)
+                    .thenCompose(
+                        own -> {
+                          CompletableFuture<Void> all = DONE;
+                          for (CheckpointId id : own) {
+                            all =
+                                all.thenComposeAsync(done -> handOver(id, holders, copies), scope);
+                          }
+                          return all;
+                        }));
+  }
+
+  private CompletableFuture<Void> handOver(
+      CheckpointId id, CheckpointHolderSurvey holders, int copies) {
+    files.busy().hold(id);
+    Deque<NodeId> candidates = new ArrayDeque<>(holders.of(id));
+    candidates.addAll(spread.inTurn(holders.without(id), holders.of(id)));
+    return peers
+        .onDisk(
+            () ->
+                files.judge(id).isGood()
+                    ? Optional.of(files.info(id))
+                    : Optional.<CheckpointInfo>empty())
+        .thenCompose(
+            info -> info.isEmpty() ? DONE : new Giving(info.get(), candidates, copies).next())
+        .whenComplete((done, failure) -> files.busy().release(id));
+  }
+
+  /** The hand-over of one checkpoint. A node that has a copy only verifies it. */
+  private final class Giving {
+    private final CheckpointInfo info;
+    private final Deque<NodeId> candidates;
+    private final int copies;
+    private final List<NodeId> holders = new ArrayList<>();
+    private String problem = "none of the remaining nodes answers for these checkpoints";
+
+    Giving(CheckpointInfo info, Deque<NodeId> candidates, int copies) {
+      this.info = info;
+      this.candidates = candidates;
+      this.copies = copies;
+    }
+
+    CompletableFuture<Void> next() {
+      candidates.removeIf(node -> holders.size() >= copies && !spread.isWidenedBy(node, holders));
+      NodeId node = candidates.poll();
+      if (node == null) {
+        return holders.isEmpty()
+            ? CompletableFuture.failedFuture(
+                new RefusedException("checkpoint " + info.id() + " was not copied: " + problem))
+            : DONE;
+      }
+      return peers
+          .push(node, info)
+          .thenCompose(pushed -> peers.copyPin(node, info.id()))
+          .handleAsync((done, failure) -> given(node, failure), scope)
+          .thenCompose(Giving::next);
+    }
+
+    private Giving given(NodeId node, Throwable failure) {
+      if (failure == null) {
+        holders.add(node);
+      } else {
+        problem = node + ": " + FailureInspector.reason(failure);
+      }
+      return this;
+    }
+  }
+}

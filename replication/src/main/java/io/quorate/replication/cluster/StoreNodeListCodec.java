@@ -1,0 +1,46 @@
+package io.quorate.replication.cluster;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.cluster.ListedNode;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/** Writes and reads a list of nodes: a count (varint), then the names (texts). */
+public final class StoreNodeListCodec {
+  private StoreNodeListCodec() {}
+
+  public static ByteWriter write(ByteWriter out, Collection<NodeId> nodes) {
+    out.varint(nodes.size());
+    nodes.forEach(node -> out.text(node.value()));
+    return out;
+  }
+
+  public static List<NodeId> read(ByteReader in) {
+    List<NodeId> nodes = new ArrayList<>();
+    for (int left = in.count(2, "nodes"); left > 0; left--) {
+      try {
+        nodes.add(NodeId.of(in.text(64, "node")));
+      } catch (IllegalArgumentException e) {
+        throw in.malformed(e.getMessage());
+      }
+    }
+    return List.copyOf(nodes);
+  }
+
+  /** The names of {@code nodes}. */
+  public static List<NodeId> idsOf(List<ListedNode> nodes) {
+    return nodes.stream().map(ListedNode::id).toList();
+  }
+
+  /** The zones of those {@code nodes} that have stated one. */
+  public static Map<NodeId, String> zonesOf(List<ListedNode> nodes) {
+    Map<NodeId, String> zones = new TreeMap<>();
+    nodes.forEach(node -> node.zone().ifPresent(zone -> zones.put(node.id(), zone)));
+    return zones;
+  }
+}

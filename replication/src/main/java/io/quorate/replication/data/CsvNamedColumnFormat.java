@@ -1,0 +1,67 @@
+package io.quorate.replication.data;
+
+import io.quorate.core.Text;
+import java.io.IOException;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** A format of rows whose columns are named in the first line of their file. */
+record CsvNamedColumnFormat<E>(String separators, Parser<CsvRow, E> parser)
+    implements CsvDialect.Table<E> {
+  private static final int MAX_EXCERPT = 100;
+
+  /** Converts the rows of one file to examples. */
+  private final class Rows implements Parser<String, E> {
+    private final CsvDialect dialect;
+    private final Map<String, Integer> columns;
+    private final int width;
+    private final String first;
+
+    Rows(CsvDialect dialect, String header) throws IOException {
+      this.dialect = dialect;
+      List<String> names;
+      try {
+        names = CsvCellSplitter.parse(header, dialect.separator());
+      } catch (IllegalArgumentException e) {
+        throw new IOException("the column names have " + e.getMessage(), e);
+      }
+      Map<String, Integer> places = new LinkedHashMap<>();
+      for (int i = 0; i < names.size(); i++) {
+        String name = names.get(i).strip();
+        if (!name.isEmpty() && places.put(name, i) != null) {
+          throw new IOException("two columns have the name " + name);
+        }
+      }
+      columns = places;
+      width = names.size();
+      first = Text.excerpt(header, MAX_EXCERPT);
+    }
+
+    @Override
+    public E parse(String text) throws Exception {
+      List<String> cells = CsvCellSplitter.parse(text, dialect.separator(), true);
+      boolean tooMany = cells.stream().skip(width).anyMatch(cell -> !cell.isBlank());
+      if (cells.size() < width || tooMany) {
+        throw new IllegalArgumentException(
+            "expected "
+                + width
+                + " cells as in the first line, found "
+                + cells.size()
+                + "; the first line is: "
+                + first);
+      }
+      return parser.parse(new CsvRow(columns, cells, dialect));
+    }
+  }
+
+  @Override
+  public boolean skipsHeader(CsvDialect dialect) {
+    return true;
+  }
+
+  @Override
+  public Parser<String, E> parser(CsvDialect dialect, String header) throws IOException {
+    return new Rows(dialect, header);
+  }
+}

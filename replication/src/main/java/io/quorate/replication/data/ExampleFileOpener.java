@@ -1,0 +1,380 @@
+package io.quorate.replication.data;
+
+import java.io.BufferedInputStream;
+import java.io.Closeable;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.FileSystemException;
+import java.nio.file.FileSystemLoopException;
+import java.nio.file.NoSuchFileException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.UnaryOperator;
+import java.util.zip.CRC32C;
+import java.util.zip.CheckedInputStream;
+import java.util.zip.ZipException;
+
+/** Opens files of examples, compressed with gzip or not, and counts their examples. */
+final class ExampleFileOpener<E> {
+  private static final int MAX_HEADS = 256;
+
+  private final DataFolder folder;
+  private final ExampleFormat<E> format;
+  private final Map<String, FileHead> heads =
+      Collections.synchronizedMap(new RecentEntryCache<>(MAX_HEADS, head -> {}));
+
+  private final DecompressedFileCache unpackedFiles;
+  private final ExampleIndex index;
+
+  /** The latest revision of each file that is known to have the counted content. */
+  private final Map<String, String> verified;
+
+  ExampleFileOpener(DataFolder folder, ExampleFormat<E> format) {
+    this(folder, format, 0, new ExampleIndex(List.of(), 0, Map.of()));
+  }
+
+  /** Reads the files of {@code index}, and keeps up to {@code unpackedBytes} of them for seeks. */
+  ExampleFileOpener(
+      DataFolder folder, ExampleFormat<E> format, long unpackedBytes, ExampleIndex index) {
+    this.index = index;
+    this.verified = new ConcurrentHashMap<>(index.revisions());
+    this.unpackedFiles = new DecompressedFileCache(unpackedBytes);
+    this.folder = folder;
+    this.format = format;
+  }
+
+  /** An open file. */
+  static final class Open<E> {
+    private final String file;
+    private final Closeable bytes;
+    private final ExampleReader<E> reader;
+    private FilePosition begin = FilePosition.BEGIN;
+
+    private Open(String file, Closeable bytes, ExampleReader<E> reader) {
+      this.file = file;
+      this.bytes = bytes;
+      this.reader = reader;
+    }
+
+    ExampleReader<E> reader() {
+      return reader;
+    }
+
+    /** The position of the last example. */
+    FilePosition begin() {
+      return begin;
+    }
+
+    /** Returns the next valid example; broken ones were excluded from the count. */
+    Optional<E> next() throws IOException {
+      while (true) {
+        begin = reader.position();
+        try {
+          return reader.next();
+        } catch (BrokenExampleException e) {
+          if (reader instanceof IndexedFormat.Reader) {
+            throw named(file, begin, e);
+          }
+        } catch (IOException e) {
+          throw named(file, begin, e);
+        }
+      }
+    }
+
+    void close() {
+      try {
+        bytes.close();
+      } catch (IOException e) {
+        // The stream was read as far as needed.
+        return;
+      }
+    }
+  }
+
+  /** Opens {@code file} at an example. */
+  Open<E> open(String file, FilePosition at) throws IOException {
+    if (format instanceof IndexedFormat<E> indexed) {
+      try {
+        IndexedFormat.Reader<E> reader = indexed.read(folder, file, at.line() - 1);
+        return new Open<>(file, reader, reader);
+      } catch (IOException e) {
+        throw named(file, at, e);
+      }
+    }
+    return open(file, at, bytes -> bytes);
+  }
+
+  /** The nearest position at or before an example from which {@code file} can be read. */
+  ExampleIndex.Mark markBefore(ExampleIndex.File file, long number) {
+    if (format instanceof IndexedFormat) {
+      return new ExampleIndex.Mark(number, new FilePosition(0, number + 1));
+    }
+    ExampleIndex.Mark nearest = file.marks().get(0);
+    for (ExampleIndex.Mark later : file.marks()) {
+      nearest = later.number() <= number ? later : nearest;
+    }
+    return nearest;
+  }
+
+  /** As above; the file is read through {@code filter}. */
+  private Open<E> open(String file, FilePosition at, UnaryOperator<InputStream> filter)
+      throws IOException {
+    try {
+      InputStream bytes = filter.apply(unpacked(file, at.offset()));
+      try {
+        return new Open<>(file, bytes, format.openPart(bytes, at, head(file)));
+      } catch (IOException | RuntimeException e) {
+        bytes.close();
+        throw e;
+      }
+    } catch (IOException e) {
+      throw named(file, at, e);
+    }
+  }
+
+  private FileHead head(String file) {
+    return heads.computeIfAbsent(file, any -> new FileHead(() -> unpacked(file, 0)));
+  }
+
+  /** The files of the table, sorted. The folder may be a user's, so logs are refused here too. */
+  List<String> names() throws IOException {
+    try {
+      return TableFiles.select(folder.files(), any -> true);
+    } catch (IOException e) {
+      throw new IOException("files of examples in " + folder + ": " + reason(e), e);
+    }
+  }
+
+  /** Reads {@code file} from {@code offset} on, decompressed if necessary. */
+  InputStream unpacked(String file, long offset) throws IOException {
+    InputStream raw = new BufferedInputStream(folder.open(file, 0));
+    try {
+      raw.mark(2);
+      boolean packed = (raw.read() << 8 | raw.read()) == GzipInput.MAGIC;
+      raw.reset();
+      if (packed) {
+        Optional<InputStream> kept =
+            offset == 0 ? Optional.empty() : unpackedFiles.open(file, offset, head(file));
+        if (kept.isPresent()) {
+          raw.close();
+          return kept.get();
+        }
+        InputStream all = new GzipInput(raw);
+        all.skipNBytes(offset);
+        return all;
+      }
+      if (offset == 0) {
+        return raw;
+      }
+    } catch (IOException | RuntimeException e) {
+      raw.close();
+      throw e;
+    }
+    raw.close();
+    return folder.open(file, offset);
+  }
+
+  /**
+   * Reads all files once.
+   *
+   * @param maxBroken limit for skipped lines
+   * @throws IOException if more lines are broken, or a file cannot be read; names file and line
+   */
+  ExampleIndex count(long maxBroken) throws IOException {
+    return count(names(), maxBroken);
+  }
+
+  ExampleIndex count(List<String> files, long maxBroken) throws IOException {
+    List<ExampleIndex.File> counted = new ArrayList<>();
+    Map<String, Long> checksums = new TreeMap<>();
+    BrokenLineCounter broken = new BrokenLineCounter(maxBroken);
+    if (files.isEmpty()) {
+      throw new IOException("no files of examples in " + folder);
+    }
+    TableColumnChecker columns = new TableColumnChecker();
+    Map<String, String> revisions = new TreeMap<>();
+    for (String file : files) {
+      revisions.put(file, revision(file));
+      counted.add(
+          format instanceof IndexedFormat<E> indexed
+              ? summarize(indexed, file, checksums, columns)
+              : count(file, new SparseSeekIndex(files.size()), broken, checksums));
+      columns.requireOrder(file, head(file).columns());
+    }
+    return new ExampleIndex(
+        counted, broken.count(), checksums, bufferedColumns(columns, counted), revisions);
+  }
+
+  private int bufferedColumns(TableColumnChecker columns, List<ExampleIndex.File> files)
+      throws IOException {
+    List<String> filled =
+        files.stream().filter(file -> file.examples() > 0).map(ExampleIndex.File::name).toList();
+    boolean isShuffled =
+        columns.bufferedColumns() > 0
+            && !filled.isEmpty()
+            && InterleavePlanner.groups(files) <= 1
+            && format instanceof IndexedFormat<E> indexed
+            && indexed.isShuffled(folder, filled);
+    return isShuffled ? columns.bufferedColumns() : 0;
+  }
+
+  private ExampleIndex.File summarize(
+      IndexedFormat<E> indexed,
+      String file,
+      Map<String, Long> checksums,
+      TableColumnChecker columns)
+      throws IOException {
+    long bytes = bytes(file);
+    IndexedFormat.Summary summary;
+    try {
+      summary = indexed.summarize(folder, file);
+    } catch (IOException e) {
+      throw new IOException(file + ": " + reason(e), e);
+    }
+    columns.requireKinds(file, summary.kinds());
+    columns.addRanges(summary.ranges());
+    checksums.put(file, summary.checksum());
+    SparseSeekIndex marks = new SparseSeekIndex();
+    marks.add(0, FilePosition.BEGIN);
+    return new ExampleIndex.File(file, bytes, summary.examples(), marks.all(), summary.sorted());
+  }
+
+  private ExampleIndex.File count(
+      String file, SparseSeekIndex marks, BrokenLineCounter broken, Map<String, Long> checksums)
+      throws IOException {
+    CRC32C checksum = new CRC32C();
+    long bytes = bytes(file);
+    long examples = 0;
+    SortedCellDetector sample = new SortedCellDetector();
+    Open<E> open =
+        open(file, FilePosition.BEGIN, content -> new CheckedInputStream(content, checksum));
+    try {
+      while (true) {
+        FilePosition position = open.reader().position();
+        try {
+          if (open.reader().next().isEmpty()) {
+            if (open.bytes instanceof InputStream rest && readsToEnd(rest)) {
+              checksums.put(file, checksum.getValue());
+            }
+            return new ExampleIndex.File(file, bytes, examples, marks.all(), sample.values());
+          }
+          if (examples % SortedCellDetector.STRIDE == 0
+              && open.reader() instanceof TextReader<E> text) {
+            text.addLineTo(sample);
+          }
+          marks.add(examples++, position);
+        } catch (BrokenExampleException e) {
+          broken.add(file, e);
+        } catch (IOException e) {
+          throw named(file, position, e);
+        }
+      }
+    } finally {
+      open.close();
+    }
+  }
+
+  /** Reads what the format has left; returns false if the format has closed the stream. */
+  private static boolean readsToEnd(InputStream content) {
+    try {
+      content.transferTo(OutputStream.nullOutputStream());
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private long bytes(String file) throws IOException {
+    try {
+      return folder.bytes(file);
+    } catch (IOException e) {
+      throw new IOException(file + ": " + reason(e), e);
+    }
+  }
+
+  private String revision(String file) throws IOException {
+    try {
+      return folder.revision(file);
+    } catch (IOException e) {
+      throw new IOException(file + ": " + reason(e), e);
+    }
+  }
+
+  /** Adds the file and the line to {@code problem}. */
+  private static IOException named(String file, FilePosition at, IOException problem) {
+    boolean damaged = problem instanceof EOFException || problem instanceof ZipException;
+    return new IOException(
+        file
+            + " from line "
+            + at.line()
+            + " on: "
+            + (damaged ? "damaged gzip: " : "")
+            + reason(problem),
+        problem);
+  }
+
+  /**
+   * A description of the problem. For most exceptions of the file system the message is only a
+   * path.
+   */
+  private static String reason(IOException problem) {
+    if (problem instanceof FileSystemException known) {
+      String text = known.getReason();
+      if (known instanceof NoSuchFileException) {
+        text = "no such file";
+      } else if (known instanceof AccessDeniedException) {
+        text = "access denied";
+      } else if (known instanceof FileSystemLoopException) {
+        text = "a link to a directory above it";
+      }
+      return (text == null ? known.getClass().getSimpleName() : text) + ": " + known.getFile();
+    }
+    return problem.getMessage() == null ? problem.toString() : problem.getMessage();
+  }
+
+  /** Rejects a file that has changed since it was counted. */
+  void requireSame(ExampleIndex.File file) throws IOException {
+    long bytes = bytes(file.name());
+    if (bytes != file.bytes()) {
+      throw new IOException(
+          file.name()
+              + " has changed since it was counted: it had "
+              + file.bytes()
+              + " bytes, now "
+              + bytes);
+    }
+    requireSameContent(file.name());
+  }
+
+  private void requireSameContent(String file) throws IOException {
+    String revision = revision(file);
+    Optional<Long> counted = index.checksumOf(file);
+    if (counted.isEmpty() || revision.equals(verified.getOrDefault(file, revision))) {
+      return;
+    }
+    if (checksum(file) != counted.get()) {
+      throw new IOException(
+          file + " has changed since it was counted: it has the same length, but other content");
+    }
+    verified.put(file, revision);
+  }
+
+  private long checksum(String file) throws IOException {
+    if (format instanceof IndexedFormat<E> indexed) {
+      return indexed.summarize(folder, file).checksum();
+    }
+    CRC32C checksum = new CRC32C();
+    try (InputStream content = new CheckedInputStream(unpacked(file, 0), checksum)) {
+      content.transferTo(OutputStream.nullOutputStream());
+    }
+    return checksum.getValue();
+  }
+}

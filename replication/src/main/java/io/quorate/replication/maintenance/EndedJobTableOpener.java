@@ -1,0 +1,71 @@
+package io.quorate.replication.maintenance;
+
+import io.quorate.core.Lifecycle;
+import io.quorate.core.catalog.ComponentId;
+import io.quorate.core.catalog.Phase;
+import io.quorate.core.cluster.ClusterNode;
+import io.quorate.replication.cluster.SharedOptions;
+import io.quorate.replication.parameters.ParameterOptions;
+import io.quorate.replication.parameters.ParameterStore;
+import io.quorate.replication.parameters.ParameterTable;
+import io.quorate.replication.parameters.RowOptimizer;
+import io.quorate.replication.parameters.core.RowLayout;
+import io.quorate.replication.parameters.node.TableShape;
+import io.quorate.replication.training.TrainingOptions;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+
+/**
+ * Opens the tables of an ended job so that their files can be maintained. The tables load no rows
+ * into memory.
+ */
+final class EndedJobTableOpener {
+  private static final long MEMORY_BYTES = 1 << 20;
+
+  /** The floats of a row that hold its last step. */
+  private static final int STEP_FLOATS = 2;
+
+  private EndedJobTableOpener() {}
+
+  /** Completes empty unless the job has ended, and this release has opened its tables. */
+  static CompletableFuture<Optional<Supplier<Lifecycle>>> prepare(ClusterNode cluster, String job) {
+    return cluster
+        .job(new ComponentId("training", job))
+        .read()
+        .thenCombine(
+            cluster.agreed(TableShape.valueName(job)).read(),
+            (record, shared) ->
+                shared
+                    .filter(
+                        any ->
+                            record.filter(its -> its.value().phase() != Phase.ACTIVE).isPresent())
+                    .map(found -> TableShape.of(SharedOptions.decode(found.value())))
+                    .map(shape -> () -> open(cluster, job, shape)));
+  }
+
+  private static Lifecycle open(ClusterNode cluster, String job, TableShape shape) {
+    RowLayout layout = shape.layout();
+    return ParameterStore.open(
+        cluster,
+        TrainingOptions.of(job, "closed", layout.shards(), 0),
+        ParameterOptions.of(
+                layout.tables().stream()
+                    .map(EndedJobTableOpener::tableLike)
+                    .toArray(ParameterTable[]::new))
+            .withDirectory(shape.directory())
+            .withSlots(layout.slots())
+            .withMemoryBytes(MEMORY_BYTES));
+  }
+
+  /** The optimizer never runs, and only determines the length of a row. */
+  private static ParameterTable tableLike(RowLayout.Table table) {
+    RowOptimizer optimizer =
+        switch (table.floats() - table.width() - STEP_FLOATS) {
+          case 0 -> RowOptimizer.sgd(1);
+          case 1 -> RowOptimizer.adagrad(1);
+          default -> RowOptimizer.adam(1);
+        };
+    return ParameterTable.of(table.name(), table.width()).withOptimizer(optimizer);
+  }
+}

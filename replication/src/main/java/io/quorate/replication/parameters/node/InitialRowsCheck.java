@@ -1,0 +1,194 @@
+package io.quorate.replication.parameters.node;
+
+import io.quorate.core.NodeId;
+import io.quorate.replication.parameters.core.CutId;
+import io.quorate.replication.parameters.core.ParameterJobSettings;
+import io.quorate.replication.parameters.core.ParameterRequest;
+import io.quorate.replication.parameters.core.ParameterResponse;
+import io.quorate.replication.parameters.core.RowLayout;
+import io.quorate.replication.parameters.core.SlotLeaderCore;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/**
+ * Limits a leader's wait for the initial rows of its job: asks the nodes how they have stored the
+ * rows, and reports the reason if rows are not available. Owned by the leader's event loop.
+ */
+final class InitialRowsCheck {
+  /** Time to hear from further nodes that have the rows. */
+  private static final long GATHERING_NANOS = 1_000_000_000;
+
+  /** The wait for enough nodes, in step time-outs; nodes may take long to start. */
+  private static final int TIMEOUTS_FOR_NODES = 20;
+
+  private final ParameterJobSettings job;
+  private final ParameterMessenger exchange;
+  private final SlotLeaderCore core;
+  private final boolean trains;
+  private final long patienceNanos;
+  private final Map<NodeId, String> refused = new TreeMap<>();
+  private final Map<NodeId, ParameterResponse.Described> described = new TreeMap<>();
+  private CutId base = CutId.BEGIN;
+
+  /**
+   * Start of the current wait. Valid once {@code waits} is set, since clocks begin at any value.
+   */
+  private long changedNanos;
+
+  private boolean waits;
+  private int present;
+  private boolean asking;
+  private Optional<String> outcome = Optional.empty();
+
+  InitialRowsCheck(
+      ParameterJobSettings job,
+      ParameterMessenger exchange,
+      SlotLeaderCore core,
+      boolean trains,
+      Duration stepTimeout) {
+    this.job = job;
+    this.exchange = exchange;
+    this.core = core;
+    this.trains = trains;
+    this.patienceNanos = stepTimeout.toNanos();
+  }
+
+  void begin(CutId newest, long nowNanos) {
+    base = newest;
+    changedNanos = nowNanos;
+    waits = true;
+  }
+
+  /** Records that {@code node} has other options than the leader. */
+  void refused(NodeId node, String reason) {
+    refused.put(node, reason);
+  }
+
+  /**
+   * Empty while the rows may still arrive; then the problem, or an empty text if the rows are
+   * available.
+   */
+  Optional<String> outcome() {
+    return outcome;
+  }
+
+  /** Checks the present state; called repeatedly until there is an outcome. */
+  void look(long nowNanos) {
+    List<NodeId> nodes = core.present();
+    if (nodes.size() != present || !waits) {
+      waits = true;
+      present = nodes.size();
+      changedNanos = nowNanos;
+      described.keySet().retainAll(nodes);
+    }
+    long waitedNanos = nowNanos - changedNanos;
+    if (core.isRunning()) {
+      judgeTables(nodes);
+    } else if (core.lacksRows()) {
+      judgeRows(nodes, waitedNanos);
+    } else if (waitedNanos / (refused.isEmpty() ? TIMEOUTS_FOR_NODES : 1) > patienceNanos) {
+      outcome =
+          Optional.of("no step can be taken: the job waited for " + core.waitingFor() + why());
+    }
+  }
+
+  /** Rows of tables that the options no longer contain would be lost with the next checkpoints. */
+  private void judgeTables(List<NodeId> nodes) {
+    if (base.equals(CutId.BEGIN) || !trains) {
+      outcome = Optional.of("");
+    } else if (described.keySet().containsAll(nodes)) {
+      outcome =
+          Optional.of(
+              described.values().stream()
+                  .filter(one -> !one.layout().isEmpty())
+                  .map(one -> RowLayout.parse(one.layout()).missingFrom(job.layout()))
+                  .filter(missing -> !missing.isEmpty())
+                  .findFirst()
+                  .map(
+                      missing ->
+                          "the newest checkpoint has rows of tables "
+                              + missing
+                              + ", which are not in the options: training without them would lose"
+                              + " these rows")
+                  .orElse(""));
+    } else {
+      ask(nodes);
+    }
+  }
+
+  private void judgeRows(List<NodeId> nodes, long waitedNanos) {
+    if (!described.keySet().containsAll(nodes)) {
+      ask(nodes);
+      return;
+    }
+    // All nodes have the same options, so no other node could read such rows.
+    boolean differs = described.values().stream().anyMatch(this::differs);
+    if (waitedNanos > (differs ? GATHERING_NANOS : patienceNanos)) {
+      outcome =
+          Optional.of(
+              "the rows of the newest checkpoint, "
+                  + base
+                  + ", cannot be restored: the nodes here, "
+                  + nodes
+                  + ", do not have all of them; start the nodes that have them, or delete this"
+                  + " checkpoint to resume from the previous one"
+                  + why());
+    }
+  }
+
+  /**
+   * Returns whether the checkpoint has rows of {@code table}. Assumed if only nodes of release 0.1
+   * have the checkpoint, since that release has no additional tables.
+   */
+  boolean hasStored(String table) {
+    List<RowLayout> layouts =
+        described.values().stream()
+            .filter(one -> !one.layout().isEmpty())
+            .map(one -> RowLayout.parse(one.layout()))
+            .toList();
+    return !base.equals(CutId.BEGIN)
+        && (layouts.isEmpty() || layouts.stream().anyMatch(one -> one.table(table).isPresent()));
+  }
+
+  private boolean differs(ParameterResponse.Described one) {
+    return !one.layout().isEmpty()
+        && !RowLayout.parse(one.layout()).differences(job.layout()).isEmpty();
+  }
+
+  private String why() {
+    StringBuilder reasons = new StringBuilder();
+    described.forEach(
+        (node, one) -> {
+          if (!one.problem().isEmpty()) {
+            reasons.append("; ").append(node).append(": ").append(one.problem());
+          }
+        });
+    refused.values().forEach(reason -> reasons.append("; ").append(reason));
+    return reasons.toString();
+  }
+
+  private void ask(List<NodeId> nodes) {
+    if (asking) {
+      return;
+    }
+    asking = true;
+    int[] left = {nodes.size()};
+    for (NodeId node : nodes) {
+      exchange
+          .ask(node, new ParameterRequest.Describe(base))
+          .whenComplete(
+              (answer, failure) -> {
+                // A node of release 0.1 refuses the question.
+                described.put(
+                    node,
+                    answer instanceof ParameterResponse.Described one
+                        ? one
+                        : new ParameterResponse.Described("", ""));
+                asking = --left[0] > 0;
+              });
+    }
+  }
+}

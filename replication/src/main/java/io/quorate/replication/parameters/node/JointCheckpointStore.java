@@ -1,0 +1,211 @@
+package io.quorate.replication.parameters.node;
+
+import io.quorate.core.EventLoop;
+import io.quorate.replication.checkpoint.CheckpointId;
+import io.quorate.replication.checkpoint.CheckpointInfo;
+import io.quorate.replication.checkpoint.CheckpointStore;
+import io.quorate.replication.checkpoint.SaveProgress;
+import io.quorate.replication.checkpoint.ShardSource;
+import io.quorate.replication.parameters.core.CutId;
+import io.quorate.replication.training.TrainingException;
+import io.quorate.replication.training.node.ScheduledCheckpointStore;
+import io.quorate.replication.training.node.StateShardCodec;
+import java.io.OutputStream;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.LongFunction;
+
+/**
+ * The checkpoints of a job with tables. Each names the corresponding cut of the rows. The rows are
+ * made durable before the checkpoint is created, so every checkpoint is complete.
+ */
+final class JointCheckpointStore implements ScheduledCheckpointStore {
+  /** The key in the metadata, hidden from the job. */
+  private static final String ROWS = "rows";
+
+  private final CheckpointStore store;
+  private final SlotLeaderDriver leader;
+  private final EventLoop loop;
+  private final String job;
+  private final LongFunction<CompletableFuture<Void>> imports;
+
+  /** The step of the last save; accessed by the thread that saves. */
+  private long lastStep = -1;
+
+  private int again;
+
+  /**
+   * Creates the checkpoints of {@code job}.
+   *
+   * @param imports adds imported rows before the given step, after the stored ones are restored
+   */
+  JointCheckpointStore(
+      CheckpointStore store,
+      SlotLeaderDriver leader,
+      EventLoop loop,
+      String job,
+      LongFunction<CompletableFuture<Void>> imports) {
+    this.store = store;
+    this.leader = leader;
+    this.loop = loop;
+    this.job = job;
+    this.imports = imports;
+  }
+
+  @Override
+  public CheckpointStore dense() {
+    return store;
+  }
+
+  /** Completes once the rows are restored from the newest checkpoint. */
+  @Override
+  public CompletableFuture<Optional<CheckpointInfo>> latest() {
+    return StateShardCodec.newestOf(store, job)
+        .thenCompose(newest -> store.list().thenComposeAsync(all -> begin(newest, all), loop));
+  }
+
+  private CompletableFuture<Optional<CheckpointInfo>> begin(
+      Optional<CheckpointInfo> newest, List<CheckpointInfo> all) {
+    CutId base = newest.map(this::cutOf).orElse(CutId.BEGIN);
+    return leader
+        .begin(base, cutsOf(all))
+        .thenCompose(running -> imports.apply(base.step()))
+        .thenApply(running -> newest.map(JointCheckpointStore::plain));
+  }
+
+  private CutId cutOf(CheckpointInfo checkpoint) {
+    String rows = checkpoint.metadata().get(ROWS);
+    if (rows == null) {
+      throw new TrainingException(
+          "checkpoint "
+              + checkpoint.id()
+              + " is of a job without tables: "
+              + checkpoint.metadata());
+    }
+    String other = StateShardCodec.jobOf(checkpoint).filter(name -> !name.equals(job)).orElse("");
+    if (!other.isEmpty()) {
+      throw new TrainingException(
+          "checkpoint "
+              + checkpoint.id()
+              + " is of another job: job="
+              + other
+              + " there, job="
+              + job
+              + " here; the rows of that job are kept");
+    }
+    return CutId.parse(rows);
+  }
+
+  /** The cuts of the checkpoints that belong to this job. */
+  private List<CutId> cutsOf(List<CheckpointInfo> checkpoints) {
+    return checkpoints.stream()
+        .filter(info -> StateShardCodec.jobOf(info).filter(name -> !name.equals(job)).isEmpty())
+        .map(info -> info.metadata().get(ROWS))
+        .filter(Objects::nonNull)
+        .map(CutId::parse)
+        .toList();
+  }
+
+  private static CheckpointInfo plain(CheckpointInfo info) {
+    TreeMap<String, String> metadata = new TreeMap<>(info.metadata());
+    metadata.remove(ROWS);
+    return new CheckpointInfo(
+        info.id(), info.step(), info.savedAtMillis(), metadata, info.shards());
+  }
+
+  @Override
+  public CompletableFuture<CheckpointInfo> save(
+      long step,
+      Map<String, String> metadata,
+      Map<String, ShardSource> shards,
+      SaveProgress progress) {
+    again = step == lastStep ? again + 1 : 0;
+    lastStep = step;
+    CutId cut = new CutId(leader.term(), step, again);
+    Map<String, String> all = new TreeMap<>(metadata);
+    all.put(ROWS, cut.toString());
+    return leader
+        .cut(cut)
+        .thenCompose(done -> store.save(step, all, shards, progress))
+        .thenApply(
+            info -> {
+              leader.published(cut);
+              return plain(info);
+            });
+  }
+
+  @Override
+  public CompletableFuture<Void> read(CheckpointInfo checkpoint, String shard, OutputStream out) {
+    return store.read(checkpoint, shard, out);
+  }
+
+  @Override
+  public CompletableFuture<List<CheckpointInfo>> list() {
+    return store.list().thenApply(all -> all.stream().map(JointCheckpointStore::plain).toList());
+  }
+
+  @Override
+  public CompletableFuture<Void> pin(CheckpointId id) {
+    return store.pin(id);
+  }
+
+  @Override
+  public CompletableFuture<Void> unpin(CheckpointId id) {
+    return store.unpin(id);
+  }
+
+  @Override
+  public CompletableFuture<Void> pin(CheckpointId id, String holder) {
+    return store.pin(id, holder);
+  }
+
+  @Override
+  public CompletableFuture<Void> unpin(CheckpointId id, String holder) {
+    return store.unpin(id, holder);
+  }
+
+  @Override
+  public CompletableFuture<List<CheckpointId>> pinnedBy(String holder) {
+    return store.pinnedBy(holder);
+  }
+
+  @Override
+  public CompletableFuture<Void> whenArchived() {
+    return store.whenArchived();
+  }
+
+  /** Afterwards, rows that no checkpoint needs are deleted as well. */
+  @Override
+  public CompletableFuture<List<CheckpointId>> collect() {
+    return store
+        .collect()
+        .thenCompose(
+            deleted ->
+                store
+                    .list()
+                    .thenApply(
+                        left -> {
+                          leader.kept(cutsOf(left));
+                          return deleted;
+                        }));
+  }
+
+  @Override
+  public CompletableFuture<Void> ended() {
+    return store.ended();
+  }
+
+  @Override
+  public void close() {
+    store.close();
+  }
+
+  @Override
+  public CompletableFuture<Void> shutdown() {
+    return store.shutdown();
+  }
+}

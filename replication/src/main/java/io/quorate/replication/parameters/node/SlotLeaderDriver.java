@@ -1,0 +1,331 @@
+package io.quorate.replication.parameters.node;
+
+import io.quorate.core.Environment;
+import io.quorate.core.EventLoop;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.FutureCombinators;
+import io.quorate.replication.parameters.core.CutId;
+import io.quorate.replication.parameters.core.ParameterJobSettings;
+import io.quorate.replication.parameters.core.ParameterRequest;
+import io.quorate.replication.parameters.core.ParameterResponse;
+import io.quorate.replication.parameters.core.SlotAssignmentPlan;
+import io.quorate.replication.parameters.core.SlotLeaderCore;
+import io.quorate.replication.training.TrainingException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Drives the placement of a job's rows in one term. Owned by its event loop. */
+final class SlotLeaderDriver implements ParameterMessenger.Role {
+  private static final Logger log =
+      LoggerFactory.getLogger("io.quorate.replication.parameters.Leader");
+  private static final long TICK_NANOS = 50_000_000;
+  private static final long SAY_NANOS = 5_000_000_000L;
+  private static final long ZONE_NANOS = 5_000_000_000L;
+  private static final int CUT_ATTEMPTS = 100;
+
+  /** Time limit for a cut; a slower disk is unusable for checkpoints. */
+  private static final long CUT_NANOS = 300_000_000_000L;
+
+  /**
+   * Refused connections after which a process counts as ended; a single one may have other reasons.
+   */
+  private static final int REFUSALS = 3;
+
+  private final Environment environment;
+  private final ParameterJobSettings job;
+  private final EventLoop loop;
+  private final ParameterMessenger exchange;
+  private final SlotLeaderCore core;
+  private final Consumer<CutId> announcement;
+  private final InitialRowsCheck start;
+  private final CompletableFuture<Void> running = new CompletableFuture<>();
+  private final Set<NodeId> pinged = new TreeSet<>();
+  private final Map<NodeId, Integer> refusals = new TreeMap<>();
+
+  /** The first question for the zone of each server. */
+  private final Map<NodeId, CompletableFuture<?>> located = new TreeMap<>();
+
+  private long zonesAskedNanos;
+  private String said = "";
+  private long saidNanos;
+
+  /** The term of the cuts; known once the rows are restored. */
+  private volatile long term;
+
+  private boolean closed;
+
+  /**
+   * Creates a driver for {@code core}.
+   *
+   * @param trains whether steps are taken, or rows only served
+   * @param stepTimeout limit for the wait for rows
+   * @param announcement receives each cut that a checkpoint contains
+   */
+  SlotLeaderDriver(
+      Environment environment,
+      ParameterJobSettings job,
+      EventLoop loop,
+      ParameterMessenger exchange,
+      SlotLeaderCore core,
+      boolean trains,
+      Duration stepTimeout,
+      Consumer<CutId> announcement) {
+    this.announcement = announcement;
+    this.environment = environment;
+    this.job = job;
+    this.loop = loop;
+    this.exchange = exchange;
+    this.core = core;
+    this.start = new InitialRowsCheck(job, exchange, core, trains, stepTimeout);
+  }
+
+  /**
+   * Starts from {@code base}. Completes once all rows are at their owners, and fails with the
+   * reason if rows are not available. Call this on the loop.
+   *
+   * @param kept the cuts of all checkpoints
+   */
+  CompletableFuture<Void> begin(CutId base, List<CutId> kept) {
+    saidNanos = nowNanos();
+    zonesAskedNanos = saidNanos;
+    core.begin(base, kept, nowNanos());
+    start.begin(base, nowNanos());
+    tick();
+    return running;
+  }
+
+  long term() {
+    return term;
+  }
+
+  private void tick() {
+    if (closed) {
+      return;
+    }
+    core.tick(nowNanos());
+    core.quiet(nowNanos()).forEach(this::ping);
+    if (nowNanos() - zonesAskedNanos >= ZONE_NANOS) {
+      // A server may have restarted in another zone.
+      zonesAskedNanos = nowNanos();
+      locate(core.present());
+    }
+    look();
+    loop.schedule(TICK_NANOS, this::tick);
+  }
+
+  private CompletableFuture<?> locate(List<NodeId> servers) {
+    return exchange.zones().ask(servers).thenAccept(core::inZones);
+  }
+
+  /**
+   * Checks whether a silent server is alive. A server whose process has ended refuses connections,
+   * and is removed at once. A server that is paused, disconnected or busy has the time set in the
+   * options.
+   */
+  private void ping(NodeId node) {
+    if (!pinged.add(node)) {
+      return;
+    }
+    exchange
+        .ask(node, new ParameterRequest.Ping())
+        .whenComplete(
+            (answer, failure) -> {
+              pinged.remove(node);
+              boolean refused =
+                  failure != null && FailureInspector.cause(failure) instanceof RefusedException;
+              if (!refused) {
+                refusals.remove(node);
+              } else if (refusals.merge(node, 1, Integer::sum) == REFUSALS) {
+                refusals.remove(node);
+                core.gone(node, nowNanos());
+                look();
+              }
+            });
+  }
+
+  private void look() {
+    if (!running.isDone()) {
+      term = core.term();
+      start.look(nowNanos());
+      start
+          .outcome()
+          .ifPresent(
+              problem -> {
+                if (problem.isEmpty()) {
+                  running.complete(null);
+                } else {
+                  closed = true;
+                  running.completeExceptionally(new TrainingException(problem));
+                }
+              });
+    }
+    if (core.isRunning()) {
+      saidNanos = nowNanos();
+    } else if (nowNanos() - saidNanos > SAY_NANOS) {
+      saidNanos = nowNanos();
+      log.info("training is waiting for rows job={} for={}", job.name, core.waitingFor());
+    }
+    if (!core.problem().equals(said)) {
+      said = core.problem();
+      log.error("rows lost job={} problem={}", job.name, said);
+    }
+  }
+
+  @Override
+  public void answer(ParameterRequest question, NodeId from, Consumer<ParameterResponse> reply) {
+    if (question instanceof ParameterRequest.GaveUp gaveUp) {
+      core.gaveUp(from, gaveUp.reason(), nowNanos());
+      reply.accept(new ParameterResponse.Taken());
+      look();
+      return;
+    }
+    ParameterRequest.Hello hello = (ParameterRequest.Hello) question;
+    if (!hello.description().equals(job.description())) {
+      String reason =
+          from
+              + " has other options for the tables: "
+              + hello.description()
+              + "; expected "
+              + job.description();
+      start.refused(from, reason);
+      reply.accept(new ParameterResponse.Refused(reason));
+      return;
+    }
+    if (hello.status().serves()
+        && !located.computeIfAbsent(from, node -> locate(List.of(node))).isDone()) {
+      // Otherwise rows would move to the server, and again once its zone is known.
+      reply.accept(new ParameterResponse.Later("the leader waits for the zone of " + from));
+      return;
+    }
+    SlotAssignmentPlan plan = core.hello(from, hello.status(), nowNanos());
+    reply.accept(
+        core.hasTerm()
+            ? new ParameterResponse.Planned(plan)
+            : new ParameterResponse.Later("the leader waits for " + core.waitingFor()));
+    look();
+  }
+
+  /** Makes the rows as of {@code cut} durable; afterwards at least one node has each slot. */
+  CompletableFuture<Void> cut(CutId cut) {
+    CompletableFuture<Void> done = new CompletableFuture<>();
+    loop.execute(() -> cut(cut, nowNanos(), CUT_ATTEMPTS, done));
+    return done;
+  }
+
+  private void cut(CutId cut, long beganNanos, int attempts, CompletableFuture<Void> done) {
+    Set<NodeId> members = core.members();
+    List<CompletableFuture<Optional<BitSet>>> all = new ArrayList<>();
+    List<String> problems = new ArrayList<>();
+    boolean[] busy = {false};
+    for (NodeId member : members) {
+      all.add(
+          exchange
+              .ask(member, core.question(cut, member))
+              .handle(
+                  (answer, failure) -> {
+                    if (answer instanceof ParameterResponse.Written written) {
+                      return Optional.of(written.slots());
+                    }
+                    busy[0] |= answer instanceof ParameterResponse.Later;
+                    problems.add(member + ": " + reason(answer, failure));
+                    return Optional.empty();
+                  }));
+    }
+    FutureCombinators.all(all)
+        .thenRun(
+            () -> {
+              BitSet slots = new BitSet();
+              all.forEach(one -> one.join().ifPresent(slots::or));
+              if (!core.problem().isEmpty()) {
+                // The rows may belong to an earlier step by now.
+                done.completeExceptionally(new TrainingException(core.problem()));
+                return;
+              }
+              // Nodes that died meanwhile are excluded.
+              boolean heard = problems.isEmpty() || !core.members().equals(members);
+              if (heard && slots.cardinality() == job.slots) {
+                done.complete(null);
+              } else if (attempts == 1 || closed || nowNanos() - beganNanos > CUT_NANOS) {
+                done.completeExceptionally(
+                    new RefusedException(
+                        "rows of cut "
+                            + cut
+                            + " are not saved, "
+                            + slots.cardinality()
+                            + " of "
+                            + job.slots
+                            + " slots are: "
+                            + problems));
+              } else {
+                int left = busy[0] ? attempts : attempts - 1;
+                loop.schedule(TICK_NANOS, () -> cut(cut, beganNanos, left, done));
+              }
+            });
+  }
+
+  private static String reason(ParameterResponse answer, Throwable failure) {
+    if (answer instanceof ParameterResponse.Refused refused) {
+      return refused.reason();
+    }
+    return answer instanceof ParameterResponse.Later later
+        ? later.reason()
+        : "" + FailureInspector.cause(failure);
+  }
+
+  void published(CutId cut) {
+    loop.execute(
+        () -> {
+          core.published(cut);
+          announcement.accept(cut);
+        });
+  }
+
+  /** The newest version. */
+  CutId newest() {
+    return core.published();
+  }
+
+  /** Makes servers keep this version until it is released. */
+  void hold(CutId cut) {
+    core.hold(cut);
+  }
+
+  void release(CutId cut) {
+    core.release(cut);
+  }
+
+  boolean isClosed() {
+    return closed;
+  }
+
+  /** Returns whether the initial checkpoint has rows of {@code table}. */
+  boolean hasStored(String table) {
+    return start.hasStored(table);
+  }
+
+  void kept(List<CutId> cuts) {
+    loop.execute(() -> core.kept(cuts));
+  }
+
+  void close() {
+    closed = true;
+    running.completeExceptionally(new RefusedException("parameter store was closed"));
+  }
+
+  private long nowNanos() {
+    return environment.clock().monotonicNanos();
+  }
+}

@@ -1,0 +1,40 @@
+package io.quorate.replication.quorum.node;
+
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.RefusedException;
+import io.quorate.replication.Tag;
+import io.quorate.replication.local.Cell;
+import io.quorate.replication.quorum.core.CoordinatorCore;
+import java.util.Optional;
+
+/** Converts outcomes of operations for callers. */
+final class QuorumOutcomeConverter {
+  private QuorumOutcomeConverter() {}
+
+  /**
+   * The cell that was read or written.
+   *
+   * @throws RefusedException if the operation had no effect
+   * @throws IndeterminateException if the operation may have taken effect
+   */
+  static Cell cellOf(CoordinatorCore.Outcome outcome) {
+    if (outcome instanceof CoordinatorCore.Outcome.Done done) {
+      return done.cell();
+    }
+    if (outcome instanceof CoordinatorCore.Outcome.Refused refused) {
+      throw new RefusedException(refused.reason());
+    }
+    if (outcome instanceof CoordinatorCore.Outcome.Indeterminate indeterminate) {
+      throw new IndeterminateException(indeterminate.reason());
+    }
+    throw new AssertionError("unhandled outcome " + outcome);
+  }
+
+  /** The version of a deletion; empty if the key was absent. */
+  static Optional<Tag> deletedTag(CoordinatorCore.Outcome outcome) {
+    Cell cell = cellOf(outcome);
+    return ((CoordinatorCore.Outcome.Done) outcome).changed()
+        ? Optional.of(cell.tag())
+        : Optional.empty();
+  }
+}

@@ -1,0 +1,361 @@
+package io.quorate.replication.training.core;
+
+import io.quorate.core.NodeId;
+import io.quorate.replication.training.TrainingOptions;
+import io.quorate.replication.training.core.TrainingMessage.Work;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.IntStream;
+
+/**
+ * The assignment of workers to the shards of the current step: each shard is open, in progress or
+ * done. An idle worker gets its own shard if it has one, or else any unassigned shard, or else a
+ * speculative copy of a straggler's shard.
+ */
+final class ShardAssignmentTable {
+  /**
+   * Work that was assigned.
+   *
+   * @param slow the straggler whose work this is a copy of, if any
+   */
+  record Assigned(Work work, Optional<NodeId> slow) {}
+
+  /** One computation under way. */
+  private record Attempt(NodeId worker, Work work, long beganNanos)
+      implements Stragglers.UnderWay {}
+
+  private static final class Shard {
+    final List<Attempt> attempts = new ArrayList<>();
+    Optional<NodeId> owner = Optional.empty();
+    boolean done;
+    int crc;
+    int begun;
+
+    /** The result, while it waits for its turn at the reducer. */
+    ShardResult early;
+
+    /** True if {@link #owner} has the result, and delivers it when it is given this shard. */
+    boolean recalled;
+
+    /** The duration of the last result, which the quick delivery after a recall must not hide. */
+    long nanos;
+  }
+
+  /** The board's decision about a result. */
+  enum Verdict {
+    COUNTS,
+    WASTED,
+    DISAGREES
+  }
+
+  private final TrainingOptions options;
+  private final boolean sticky;
+  private final Shard[] shards;
+  private final long[] durations;
+  private int done;
+
+  /** All shards before this one have gone to the reducer. */
+  private int reduced;
+
+  /** The number of {@link #durations} that are known, of this step or an earlier one. */
+  private int measured;
+
+  /** Only shards before this one get work, since their results must wait in memory. */
+  private int limit = Integer.MAX_VALUE;
+
+  /** The time from which other workers may compute recalled shards, since none has come. */
+  private long reservedNanos;
+
+  ShardAssignmentTable(TrainingOptions options) {
+    this.options = options;
+    this.sticky = options.codec().isStateful();
+    this.shards = new Shard[options.shards()];
+    Arrays.setAll(shards, i -> new Shard());
+    this.durations = new long[shards.length];
+  }
+
+  /** Begins another step; shards stay with their owners. */
+  void nextStep() {
+    for (Shard shard : shards) {
+      shard.attempts.clear();
+      shard.done = false;
+      shard.early = null;
+      shard.begun = 0;
+      shard.recalled = false;
+    }
+    done = 0;
+    reduced = 0;
+  }
+
+  /** From now on any worker may take any shard. */
+  void disown() {
+    for (Shard shard : shards) {
+      shard.owner = Optional.empty();
+    }
+  }
+
+  /** Lets work begin on at most {@code results} shards that have not gone to the reducer. */
+  void limit(long results) {
+    limit = (int) Math.min(Integer.MAX_VALUE, reduced + results);
+  }
+
+  boolean isDone(int shard) {
+    return shards[shard].done;
+  }
+
+  /** The shards that {@code worker} owns. */
+  List<Integer> shardsOf(NodeId worker) {
+    return IntStream.range(0, shards.length)
+        .filter(shard -> shards[shard].owner.filter(worker::equals).isPresent())
+        .boxed()
+        .toList();
+  }
+
+  /** From now on any worker may take {@code shard}. */
+  void release(int shard) {
+    shards[shard].owner = Optional.empty();
+  }
+
+  /** The workers that have delivered the results, by shard. All results must be waiting. */
+  List<NodeId> holders() {
+    return Arrays.stream(shards).map(shard -> shard.early.worker()).toList();
+  }
+
+  /** Returns whether {@code worker} has one of the waiting results. */
+  boolean isHolder(NodeId worker) {
+    return Arrays.stream(shards).anyMatch(shard -> isHolder(worker, shard));
+  }
+
+  private static boolean isHolder(NodeId worker, Shard shard) {
+    return shard.early != null && shard.early.worker().equals(worker);
+  }
+
+  /** Discards the waiting results of {@code worker}, so that their shards are computed again. */
+  void reopen(NodeId worker) {
+    for (Shard shard : shards) {
+      if (isHolder(worker, shard)) {
+        shard.early = null;
+        shard.done = false;
+        done--;
+      }
+    }
+  }
+
+  /** Reopens all held shards for their holders. Others may take those that are left for long. */
+  void recall(long nowNanos) {
+    reservedNanos = nowNanos + Arrays.stream(durations, 0, done).max().orElse(0);
+    for (Shard shard : shards) {
+      if (shard.early != null) {
+        shard.owner = Optional.of(shard.early.worker());
+        shard.recalled = true;
+        shard.early = null;
+        shard.done = false;
+      }
+    }
+    done = 0;
+  }
+
+  /** Recalls the result of {@code work}, which was assigned before {@link #recall(long)}. */
+  void recall(NodeId worker, Work work, long nowNanos) {
+    shards[work.shard()].nanos = nanosOf(work, nowNanos);
+    fail(worker, work);
+    shards[work.shard()].owner = Optional.of(worker);
+    shards[work.shard()].recalled = true;
+  }
+
+  /** Assigns to a leaving worker the delivery of its recalled results, as far as they have room. */
+  List<Work> deliveries(NodeId worker, long term, long step, long nowNanos) {
+    List<Work> works = new ArrayList<>();
+    for (int index : shardsOf(worker)) {
+      Shard shard = shards[index];
+      if (shard.recalled && !shard.done && index < limit) {
+        // A lane that no poll names, since a poll ends the earlier work of its lane.
+        Work work = new Work(term, step, index, shard.begun++, Integer.MAX_VALUE);
+        shard.attempts.add(new Attempt(worker, work, nowNanos));
+        works.add(work);
+      }
+    }
+    return works;
+  }
+
+  /** Ends the attempts of {@code worker}, which keeps its shards. */
+  void interrupt(NodeId worker) {
+    for (Shard shard : shards) {
+      shard.attempts.removeIf(attempt -> attempt.worker().equals(worker));
+    }
+  }
+
+  int done() {
+    return done;
+  }
+
+  /**
+   * Takes out the results that are next in the order of shards.
+   *
+   * @param all whether nothing more will come, so that gaps do not matter
+   */
+  List<ShardResult> inOrder(boolean all) {
+    List<ShardResult> results = new ArrayList<>();
+    while (reduced < shards.length && (all || shards[reduced].done)) {
+      Shard shard = shards[reduced++];
+      if (shard.early != null) {
+        results.add(shard.early);
+        shard.early = null;
+      }
+    }
+    return results;
+  }
+
+  /** Assigns work to {@code worker}, and marks the work as in progress. */
+  Optional<Assigned> assign(
+      NodeId worker, int lane, long term, long step, int fairShare, long nowNanos) {
+    Optional<Integer> chosen = choose(worker, fairShare, nowNanos);
+    return chosen.map(
+        index -> {
+          Shard shard = shards[index];
+          Optional<NodeId> slow = shard.attempts.stream().map(Attempt::worker).findFirst();
+          Work work = new Work(term, step, index, shard.begun++, lane);
+          shard.recalled &= shard.owner.filter(worker::equals).isPresent();
+          shard.owner = Optional.of(worker);
+          shard.attempts.add(new Attempt(worker, work, nowNanos));
+          return new Assigned(work, slow);
+        });
+  }
+
+  private Optional<Integer> choose(NodeId worker, int fairShare, long nowNanos) {
+    Optional<Integer> free = Optional.empty();
+    int owned = 0;
+    for (int i = 0; i < shards.length; i++) {
+      Shard shard = shards[i];
+      boolean mine = shard.owner.isPresent() && shard.owner.get().equals(worker);
+      owned += mine ? 1 : 0;
+      if (shard.done || !shard.attempts.isEmpty() || i >= limit) {
+        continue;
+      }
+      if (mine) {
+        return Optional.of(i);
+      }
+      boolean reserved = sticky || isReserved(shard, nowNanos);
+      if (free.isEmpty() && (!reserved || shard.owner.isEmpty())) {
+        free = Optional.of(i);
+      }
+    }
+    if (sticky) {
+      // A residual is bound to its worker: take no more than a fair share of them.
+      return owned < fairShare ? free : Optional.empty();
+    }
+    return free.isPresent() ? free : suspiciouslySlow(worker, nowNanos);
+  }
+
+  private boolean isReserved(Shard shard, long nowNanos) {
+    return shard.recalled && nowNanos - reservedNanos < 0;
+  }
+
+  private Optional<Integer> suspiciouslySlow(NodeId worker, long nowNanos) {
+    // At the limit, the first missing shard holds up all others, however few are done.
+    boolean blocked = limit < shards.length;
+    boolean early = done < options.speculation().quantile() * shards.length || done == 0;
+    if (blocked ? measured == 0 : early) {
+      return Optional.empty();
+    }
+    return Stragglers.find(
+        blocked ? Math.min(reduced + 1, limit) : shards.length,
+        i -> isReserved(shards[i], nowNanos) ? List.of() : shards[i].attempts,
+        worker,
+        options.speculation().multiple(),
+        durations,
+        blocked ? measured : done,
+        nowNanos);
+  }
+
+  /** Returns whether {@code work} is still wanted from {@code worker}. */
+  boolean isWanted(NodeId worker, Work work) {
+    return work.shard() < shards.length
+        && !shards[work.shard()].done
+        && shards[work.shard()].attempts.stream()
+            .anyMatch(a -> a.worker().equals(worker) && a.work().equals(work));
+  }
+
+  /** Returns whether a result of {@code work} can be judged: it is of a shard of this step. */
+  boolean isKnown(Work work) {
+    return work.shard() < shards.length && shards[work.shard()].begun > work.attempt();
+  }
+
+  Verdict deliver(Work work, ShardResult result, long nowNanos) {
+    Shard shard = shards[work.shard()];
+    if (shard.done) {
+      return shard.crc == result.crc() ? Verdict.WASTED : Verdict.DISAGREES;
+    }
+    shard.done = true;
+    shard.crc = result.crc();
+    shard.early = result;
+    long nanos = nanosOf(work, nowNanos);
+    shard.nanos = shard.recalled ? shard.nanos + nanos : nanos;
+    durations[done++] = shard.nanos;
+    if (shard.recalled) {
+      reservedNanos = nowNanos + Stragglers.median(durations, done);
+    }
+    measured = Math.max(measured, done);
+    shard.attempts.clear();
+    return Verdict.COUNTS;
+  }
+
+  /** The time since {@code work} was assigned; 0 if its worker was lost in between. */
+  private long nanosOf(Work work, long nowNanos) {
+    return shards[work.shard()].attempts.stream()
+        .filter(attempt -> attempt.work().equals(work))
+        .findFirst()
+        .map(attempt -> nowNanos - attempt.beganNanos())
+        .orElse(0L);
+  }
+
+  /** {@code worker} cannot do {@code work}. */
+  void fail(NodeId worker, Work work) {
+    Shard shard = shards[work.shard()];
+    shard.attempts.removeIf(a -> a.worker().equals(worker) && a.work().equals(work));
+    shard.owner = Optional.empty();
+  }
+
+  /**
+   * Releases the attempts and shards of a lost worker; returns whether the worker owned any shard.
+   */
+  boolean abandon(NodeId worker) {
+    boolean owned = false;
+    for (Shard shard : shards) {
+      shard.attempts.removeIf(attempt -> attempt.worker().equals(worker));
+      if (shard.owner.isPresent() && shard.owner.get().equals(worker)) {
+        shard.owner = Optional.empty();
+        owned = true;
+      }
+    }
+    return owned;
+  }
+
+  /** The same worker asks again for its lane's work: the former answer must have been lost. */
+  void forgetLane(NodeId worker, int lane) {
+    for (Shard shard : shards) {
+      shard.attempts.removeIf(a -> a.worker().equals(worker) && a.work().lane() == lane);
+    }
+  }
+
+  /** Describes the shards and workers that hold up the step, as readable text. */
+  String culprits() {
+    StringBuilder text = new StringBuilder();
+    for (int i = 0; i < shards.length; i++) {
+      if (!shards[i].done) {
+        text.append(text.length() == 0 ? "" : ", ").append("shard ").append(i);
+        if (shards[i].attempts.isEmpty()) {
+          text.append(" (no worker)");
+        } else {
+          shards[i].attempts.forEach(attempt -> text.append(" of ").append(attempt.worker()));
+        }
+      }
+      if (text.length() > 400) {
+        return text.append(", ...").toString();
+      }
+    }
+    return text.toString();
+  }
+}

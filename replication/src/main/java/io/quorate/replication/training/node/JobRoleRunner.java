@@ -1,0 +1,288 @@
+package io.quorate.replication.training.node;
+
+import io.quorate.core.Environment;
+import io.quorate.core.Lifecycle;
+import io.quorate.core.NodeId;
+import io.quorate.core.OperationException;
+import io.quorate.core.Registration;
+import io.quorate.core.admin.Report;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.callback.StepRetryRule;
+import io.quorate.core.catalog.Phase;
+import io.quorate.core.cluster.ClusterNode;
+import io.quorate.replication.checkpoint.CheckpointStore;
+import io.quorate.replication.cluster.BackgroundFailureLogger;
+import io.quorate.replication.training.TrainingException;
+import io.quorate.replication.training.TrainingReport;
+import io.quorate.replication.training.core.JobState;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs the master or a worker of one attempt, as the job's election decides, and records the
+ * master's outcome. The state belongs to the job's loop.
+ */
+final class JobRoleRunner {
+  private static final Logger log =
+      LoggerFactory.getLogger("io.quorate.replication.training.TrainingJob");
+
+  /** The pause before a master that could not begin resigns, or a dismissed worker starts again. */
+  private static final long PAUSE_NANOS = 1_000_000_000L;
+
+  /** The longest wait for a last checkpoint. A closing cluster gives its jobs 30 s in all. */
+  private static final long SUSPEND_NANOS = 20_000_000_000L;
+
+  /** The longest wait of a closing node for a write to the record. */
+  static final long RECORD_NANOS = 2_000_000_000L;
+
+  /** The attempt in which this node takes part. */
+  record Attempt(String job, long number, JobState.Plan plan, RunData<?> data) {}
+
+  /** A running master; {@code recorded} completes once its end has been handled. */
+  private record Leading(
+      MasterDriver driver, FencedJournal journal, CompletableFuture<JobState> recorded) {}
+
+  private final Environment environment;
+  private final Scope scope;
+  private final JobLedger ledger;
+  private final JobFactory factory;
+  private final Attempt attempt;
+
+  /** Empty on a node that only assists as a worker. */
+  private final Optional<ClusterNode.Election> election;
+
+  private final Registration listening;
+  private final CompletableFuture<Void> started = new CompletableFuture<>();
+  private final CompletableFuture<Throwable> broken = new CompletableFuture<>();
+
+  /** At most one of these two is present. */
+  private volatile Optional<Leading> leading = Optional.empty();
+
+  private Optional<Lifecycle> worker = Optional.empty();
+  private Optional<TrainingReport> report = Optional.empty();
+
+  /** The token of the newest election result; empty if this node does not lead. */
+  private OptionalLong token = OptionalLong.empty();
+
+  /** The end of the last change of the role. */
+  private CompletableFuture<?> changed = CompletableFuture.completedFuture(null);
+
+  JobRoleRunner(
+      ClusterNode cluster, JobLedger ledger, JobFactory factory, Attempt attempt, boolean mayLead) {
+    this.environment = cluster.environment();
+    this.scope = new Scope(environment.eventLoop(JobLedger.LOOP), environment.clock(), "the job");
+    this.ledger = ledger;
+    this.factory = factory;
+    this.attempt = attempt;
+    this.election =
+        mayLead
+            ? Optional.of(factory.election(cluster, "training." + attempt.job))
+            : Optional.empty();
+    this.listening =
+        election.map(own -> own.listen(next -> scope.execute(() -> become(next)))).orElse(() -> {});
+    if (!mayLead) {
+      scope.execute(() -> become(OptionalLong.empty()));
+    }
+  }
+
+  /** Thread-safe. */
+  private Optional<NodeId> leader() {
+    return election.isPresent() ? election.get().leader() : ledger.state().master().node();
+  }
+
+  /** Completes once the first role runs. */
+  CompletableFuture<Void> started() {
+    return started;
+  }
+
+  /** Completes with an error that affects only this node. */
+  CompletableFuture<Throwable> broken() {
+    return broken;
+  }
+
+  /** Thread-safe. */
+  Optional<MasterDriver> master() {
+    return leading.map(Leading::driver);
+  }
+
+  /** The report of the last master on this node that has taken all steps. */
+  Optional<TrainingReport> report() {
+    return report;
+  }
+
+  /** Thread-safe. */
+  Report describe() {
+    return Report.of("role", leading.isPresent() ? "master" : "worker")
+        .with("leader", leader())
+        .with("step", master().map(MasterDriver::stepsDone).filter(steps -> steps > 0));
+  }
+
+  private void become(OptionalLong next) {
+    if (scope.isClosed()) {
+      return;
+    }
+    token = next;
+    changed =
+        changed
+            .thenCompose(earlier -> stopRole())
+            .thenCompose(stopped -> start(next))
+            .handle(
+                (done, failure) ->
+                    failure != null && broken.complete(FailureInspector.cause(failure)));
+  }
+
+  /** The outcome of a role that this node ends by itself does not matter. */
+  private CompletableFuture<Void> stopRole() {
+    Optional<Lifecycle> last = worker.or(() -> master().map(MasterDriver::view));
+    leading = Optional.empty();
+    worker = Optional.empty();
+    return last.map(Lifecycle::shutdown)
+        .orElseGet(CompletableFuture::allOf)
+        .handleAsync((done, failure) -> null, scope::finish);
+  }
+
+  private CompletableFuture<Void> start(OptionalLong term) {
+    if (scope.isClosed()) {
+      return CompletableFuture.completedFuture(null);
+    }
+    Executor users = environment.callbackExecutor();
+    CompletableFuture<Void> running =
+        term.isPresent()
+            ? scope.blocking(users, () -> openMaster(term.getAsLong())).thenAccept(this::lead)
+            : scope
+                .blocking(users, () -> attempt.data.worker(attempt.plan.run(), this::leader))
+                .thenAccept(this::work);
+    return running.thenRun(() -> started.complete(null));
+  }
+
+  private Leading openMaster(long term) {
+    CheckpointStore store =
+        Objects.requireNonNull(factory.checkpoints(term), "checkpoints returned null");
+    FencedJournal journal =
+        new FencedJournal(
+            environment,
+            ledger,
+            new FencedJournal.Tenure(attempt.job, attempt.number, term, attempt.plan),
+            store);
+    return new Leading(
+        factory.master(term, attempt.plan, store, journal), journal, new CompletableFuture<>());
+  }
+
+  private void lead(Leading master) {
+    leading = Optional.of(master);
+    scope.then(
+        master.driver.report(),
+        (result, failure) -> {
+          if (leading.equals(Optional.of(master))) {
+            FutureCombinators.pipe(record(master.journal, result, failure), master.recorded);
+          }
+        });
+    scope.then(
+        master.recorded,
+        (state, failure) -> {
+          if (failure != null) {
+            broken.complete(failure);
+          } else if (state.phase() == Phase.ACTIVE) {
+            scope.later(PAUSE_NANOS, this::resign);
+          }
+        });
+  }
+
+  private CompletableFuture<JobState> record(
+      FencedJournal journal, TrainingReport result, Throwable failure) {
+    if (failure == null) {
+      report = Optional.of(result);
+      return result
+          .saveFailure()
+          .map(
+              reason ->
+                  journal.report(Phase.FAILED, "its last checkpoint was not saved: " + reason))
+          .orElseGet(() -> journal.report(Phase.SUCCEEDED, result.digest()));
+    } else if (failure instanceof TrainingException) {
+      return journal.report(Phase.FAILED, FailureInspector.reason(failure));
+    } else if (failure instanceof OperationException) {
+      log.warn("master not started, another node will try reason={}", failure.getMessage());
+      return journal.report(
+          Phase.ACTIVE, "its master cannot start: " + FailureInspector.reason(failure));
+    }
+    return CompletableFuture.failedFuture(failure);
+  }
+
+  private void resign() {
+    BackgroundFailureLogger.watch(
+        scope,
+        "resign",
+        scope.repeat(
+            election.orElseThrow()::resign, StepRetryRule.pausing(PAUSE_NANOS, PAUSE_NANOS)));
+  }
+
+  private void work(Lifecycle own) {
+    worker = Optional.of(own);
+    scope.then(
+        own.ended(),
+        (done, failure) -> {
+          if (failure == null) {
+            // Only the record ends the job: the master may die before it has written the outcome.
+            scope.later(PAUSE_NANOS, () -> restart(own));
+          } else if (worker.equals(Optional.of(own))) {
+            broken.complete(failure);
+          }
+        });
+  }
+
+  private void restart(Lifecycle dismissed) {
+    if (worker.equals(Optional.of(dismissed)) && token.isEmpty()) {
+      become(token);
+    }
+  }
+
+  /** Ends the role and leaves the election. With {@code saving}, a master first saves its state. */
+  CompletableFuture<Void> stop(boolean saving) {
+    scope.close();
+    listening.close();
+    return changed
+        .thenCompose(
+            earlier ->
+                leading
+                    .filter(any -> saving)
+                    .map(this::suspend)
+                    .orElseGet(CompletableFuture::allOf))
+        .thenCompose(saved -> stopRole())
+        .thenCompose(
+            stopped ->
+                within(
+                    scope,
+                    RECORD_NANOS,
+                    election.map(Lifecycle::shutdown).orElseGet(CompletableFuture::allOf)));
+  }
+
+  private CompletableFuture<Void> suspend(Leading master) {
+    scope.finishAfter(RECORD_NANOS, master.journal::hurry);
+    return within(
+        scope,
+        SUSPEND_NANOS,
+        master
+            .driver
+            .suspend()
+            .thenCompose(
+                hadEnded ->
+                    hadEnded
+                        ? within(scope, RECORD_NANOS, master.recorded)
+                        : CompletableFuture.allOf()));
+  }
+
+  /** Completes on the loop when {@code work} has ended in any way, or after {@code nanos}. */
+  static CompletableFuture<Void> within(Scope scope, long nanos, CompletableFuture<?> work) {
+    CompletableFuture<Void> over = new CompletableFuture<>();
+    scope.finishAfter(nanos, () -> over.complete(null));
+    scope.then(work, (done, failure) -> over.complete(null));
+    return over;
+  }
+}

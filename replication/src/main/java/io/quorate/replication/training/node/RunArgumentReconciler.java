@@ -1,0 +1,331 @@
+package io.quorate.replication.training.node;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.catalog.Phase;
+import io.quorate.core.cluster.ClusterNode;
+import io.quorate.replication.cluster.BackgroundFailureLogger;
+import io.quorate.replication.training.TrainingException;
+import io.quorate.replication.training.core.DataDescription;
+import io.quorate.replication.training.core.JobState;
+import io.quorate.replication.training.core.RunInputs;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Compares the arguments of one node with its job's record. The node enters the recorded run with
+ * the recorded steps and data. Any difference is only a request, which takes effect if a majority
+ * of the job's nodes make one too. Owned by the job's loop.
+ */
+final class RunArgumentReconciler {
+  private static final Logger log =
+      LoggerFactory.getLogger("io.quorate.replication.training.TrainingJob");
+
+  /** The time for which a request to retry or to change the recorded run waits for a majority. */
+  static final long REQUEST_NANOS = 30_000_000_000L;
+
+  /** The node's part in the job. */
+  interface Outcomes {
+    /** The node belongs to the attempt of {@code state}, or to its retry. */
+    void enter(JobState state, RunData<?> data);
+
+    /** The node waits for a later run, and can compute gradients for the active one meanwhile. */
+    void assist(JobState state, RunData<?> data);
+
+    /** The request for a later run is recorded. */
+    void waiting();
+
+    /** The node cannot take part in the attempt of {@code state}. */
+    void refuse(JobState state, Throwable error);
+  }
+
+  /**
+   * This node's view of a run's data.
+   *
+   * @param difference the reason why the node cannot take part; empty if it can
+   */
+  private record Opened(RunData<?> data, Optional<RunInputs> inputs, String difference) {}
+
+  private final NodeId self;
+  private final Scope scope;
+  private final JobLedger ledger;
+  private final DataReader reader;
+  private final RunArguments arguments;
+  private final RunData<?> data;
+  private final Outcomes outcomes;
+  private RunInputs own;
+
+  /** The attempt and phase that were compared last; empty if the next state must be compared. */
+  private Optional<List<Object>> compared = Optional.empty();
+
+  /** The attempt and nodes for which the request was last counted. A removal may complete it. */
+  private Optional<List<Object>> counted = Optional.empty();
+
+  /** Counts the comparisons, so that the late result of an earlier one is ignored. */
+  private long round;
+
+  /** The attempt that this node has requested to change, or 0. It makes one such request. */
+  private long challenged;
+
+  private boolean requestExpired;
+  private boolean hasRequested;
+  private volatile boolean waitsForRun;
+
+  RunArgumentReconciler(
+      ClusterNode cluster,
+      DataReader reader,
+      JobLedger ledger,
+      JobFactory factory,
+      Outcomes outcomes) {
+    this.self = cluster.environment().self();
+    this.scope = reader.scope();
+    this.ledger = ledger;
+    this.reader = reader;
+    this.arguments = factory.arguments();
+    this.data = factory.data();
+    this.outcomes = outcomes;
+  }
+
+  /** Describes the node's own data. Must complete before the first {@link #compare}. */
+  CompletableFuture<?> open() {
+    return scope
+        .<RunInputs>blocking(reader.executor(), data::describe)
+        .thenAccept(described -> own = described)
+        .thenCompose(described -> ledger.decide((run, state) -> run.open(self)));
+  }
+
+  /** The run for which this node waits. Thread-safe. */
+  Optional<Long> awaitedRun() {
+    return Optional.of(arguments.plan().run()).filter(any -> waitsForRun);
+  }
+
+  /** Withdraws this node's request, and ignores comparisons that are under way. */
+  CompletableFuture<?> close() {
+    round++;
+    requestExpired = true;
+    return hasRequested ? withdraw() : CompletableFuture.allOf();
+  }
+
+  private CompletableFuture<JobState> withdraw() {
+    return ledger.decide((run, state) -> run.withdraw(self));
+  }
+
+  /** Makes the next {@link #compare} act even on the same attempt. */
+  void reset() {
+    compared = Optional.empty();
+  }
+
+  /** Acts on {@code state}, whose run is at most the last one that the node accepts. */
+  void compare(JobState state) {
+    boolean isEarlier = !arguments.accepts(state);
+    if (isEarlier) {
+      requestRun();
+    }
+    waitsForRun = isEarlier;
+    List<Object> key = List.of(state.attempt(), state.phase());
+    if (compared.equals(Optional.of(key))) {
+      return;
+    }
+    compared = Optional.of(key);
+    long number = ++round;
+    if (!isEarlier) {
+      then(number, state, openData(state), opened -> decide(state, opened));
+    } else if (state.phase() == Phase.ACTIVE && state.nodes().participants().contains(self)) {
+      assist(number, state);
+    }
+  }
+
+  private <T> void then(long number, JobState state, CompletableFuture<T> step, Consumer<T> next) {
+    scope.then(
+        step,
+        (value, failure) -> {
+          if (number == round && failure == null) {
+            next.accept(value);
+          } else if (number == round) {
+            outcomes.refuse(state, FailureInspector.cause(failure));
+          }
+        });
+  }
+
+  private void requestRun() {
+    List<Object> key = List.of(ledger.state().attempt(), ledger.state().nodes());
+    if (counted.equals(Optional.of(key))) {
+      return;
+    }
+    if (!hasRequested) {
+      scope.later(REQUEST_NANOS, this::warnIfWaiting);
+    }
+    counted = Optional.of(key);
+    hasRequested = true;
+    scope.then(
+        ledger.decide(
+            (run, now) ->
+                now.attempt() == 0 || now.plan().run() < arguments.plan().run()
+                    ? run.request(now, self, arguments.newRun(now, own), Optional.of(own))
+                    : run),
+        (state, failure) -> {
+          if (failure != null) {
+            outcomes.refuse(JobState.NONE, failure);
+          } else if (waitsForRun) {
+            outcomes.waiting();
+          }
+        });
+  }
+
+  private void warnIfWaiting() {
+    if (waitsForRun && !requestExpired) {
+      log.warn(
+          "run waits until a majority of the job's nodes open it job={} run={} nodes={}",
+          arguments.options().job(),
+          arguments.plan().run(),
+          ledger.state().nodes().participants());
+    }
+  }
+
+  /** Without this, a job of two nodes would lose its only worker. */
+  private void assist(long number, JobState state) {
+    scope.then(
+        openData(state),
+        (opened, failure) -> {
+          String obstacle = failure == null ? opened.difference : FailureInspector.reason(failure);
+          if (number == round && obstacle.isEmpty()) {
+            outcomes.assist(state, opened.data);
+          } else if (number == round) {
+            log.info("node does not assist the earlier run reason={}", obstacle);
+          }
+        });
+  }
+
+  private CompletableFuture<Opened> openData(JobState state) {
+    Optional<RunInputs> recorded = ledger.run().inputsOf(state);
+    if (state.phase() == Phase.SUCCEEDED) {
+      return CompletableFuture.completedFuture(new Opened(data, Optional.of(own), ""));
+    }
+    String settings =
+        state.plan().settings().equals(arguments.plan().settings())
+            ? ""
+            : "the settings "
+                + arguments.plan().settings()
+                + ", but the run has "
+                + state.plan().settings();
+    if (recorded.isEmpty() || state.step() >= state.plan().steps()) {
+      return CompletableFuture.completedFuture(new Opened(data, recorded, settings));
+    }
+    return reader
+        .read(() -> pin(recorded.get(), settings))
+        .exceptionally(
+            failure -> {
+              throw new TrainingException(
+                  "the data of the job, with "
+                      + DataDescription.pinned(recorded.get().data())
+                      + ", cannot be opened: "
+                      + FailureInspector.text(FailureInspector.cause(failure)),
+                  FailureInspector.cause(failure));
+            });
+  }
+
+  private Opened pin(RunInputs recorded, String settings) throws IOException {
+    RunData<?> pinned = data.pinnedTo(recorded);
+    RunInputs found = pinned.describe();
+    String difference =
+        recorded.data().isEmpty() || found.data().isEmpty()
+            ? ""
+            : DataDescription.differences(recorded.data(), found.data());
+    return difference.isEmpty()
+        ? new Opened(pinned, Optional.of(recorded), settings)
+        : new Opened(
+            pinned,
+            Optional.of(found),
+            "other data than the run: " + difference.replace(" there", " in the run"));
+  }
+
+  private void decide(JobState state, Opened opened) {
+    Optional<RunInputs> recorded = ledger.run().inputsOf(state);
+    boolean differs = !opened.difference.isEmpty() || arguments.changesSteps(state, recorded);
+    if (recorded.isEmpty() && arguments.hasOtherEpochs(state, own)) {
+      log.warn(
+          "epochs cannot change a run that was restored, or begun by an earlier release: set steps"
+              + " or a run number instead job={} steps={} stepsOfEpochs={}",
+          arguments.options().job(),
+          state.plan().steps(),
+          arguments.steps(own));
+    }
+    if (differs && challenged == 0) {
+      challenged = state.attempt();
+      requestChange(state, opened);
+    }
+    boolean waits = differs && challenged == state.attempt() && !requestExpired;
+    if (opened.difference.isEmpty() && (!waits || state.phase() == Phase.ACTIVE)) {
+      if (differs && state.phase() == Phase.FAILED) {
+        outcomes.refuse(state, ledger.failureOf(state));
+      } else {
+        outcomes.enter(state, opened.data);
+      }
+    } else if (!waits) {
+      outcomes.refuse(
+          state,
+          state.phase() == Phase.FAILED
+              ? ledger.failureOf(state)
+              : new TrainingException(
+                  "node "
+                      + self
+                      + " has "
+                      + opened.difference
+                      + "; to change the run, open it in this way on a majority of its nodes"));
+    }
+  }
+
+  private void requestChange(JobState state, Opened opened) {
+    long steps =
+        state.plan().run() > 0 ? state.plan().steps() : arguments.steps(opened.inputs.orElse(own));
+    JobState.Plan plan = arguments.with(state.plan().run(), steps);
+    hasRequested = true;
+    BackgroundFailureLogger.watch(
+        scope,
+        "request a change of job " + arguments.options().job(),
+        ledger.decide(
+            (run, now) -> {
+              // The parameters continue, so their inputs must keep their scale.
+              Optional<Map<String, String>> fitted =
+                  run.inputsOf(now)
+                      .flatMap(RunInputs::preprocessing)
+                      .filter(any -> now.checkpoint().isPresent());
+              return now.attempt() == state.attempt()
+                  ? run.request(
+                      now, self, plan, opened.inputs.map(next -> next.withPreprocessing(fitted)))
+                  : run;
+            }));
+    scope.later(REQUEST_NANOS, this::expire);
+  }
+
+  private void expire() {
+    if (!requestExpired) {
+      scope.then(
+          withdraw(),
+          (state, failure) -> {
+            if (failure != null) {
+              outcomes.refuse(JobState.NONE, failure);
+            } else if (!requestExpired) {
+              requestExpired = true;
+              if (state.attempt() == challenged) {
+                log.warn(
+                    "run keeps its recorded arguments: to change them, open the job on a majority"
+                        + " of its nodes within 30 s job={} steps={} nodes={}",
+                    arguments.options().job(),
+                    state.plan().steps(),
+                    state.nodes().participants());
+              }
+              reset();
+              ledger.announce();
+            }
+          });
+    }
+  }
+}

@@ -1,0 +1,233 @@
+package io.quorate.onnx;
+
+import io.quorate.resilience.serving.Tensor;
+import io.quorate.resilience.serving.Tensors;
+import java.lang.reflect.Array;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.UnaryOperator;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Computes several requests in one batch, provided that each request gets the same answer as it
+ * would alone. The shapes that a model declares do not show this: the first dimension of an output
+ * may be the number of objects that were found in all images, and a model may compare its rows or
+ * quantise them with one scale. So two different requests are first computed alone and together.
+ * Until two different requests have arrived, one request is batched with a copy of itself.
+ * Thread-safe.
+ */
+final class VerifiedRequestBatcher {
+  private static final Logger log = LoggerFactory.getLogger(VerifiedRequestBatcher.class);
+
+  /** Sums may be rounded differently for another number of rows. */
+  private static final double RELATIVE_ERROR = 0.01;
+
+  private static final double ABSOLUTE_ERROR = 0.001;
+
+  /** A factor that is not round, since quantisation may represent round multiples exactly. */
+  static final float OUTLIER = (float) (10 * Math.PI);
+
+  /** False until the first trial. */
+  private volatile boolean agree;
+
+  /** True once a trial has used different requests. */
+  private volatile boolean proven;
+
+  /** Requests may agree by accident, so the trial is repeated for batch 2, 4, 8 and so on. */
+  private final AtomicLong batches = new AtomicLong();
+
+  /** True once a trial has failed. A concurrent trial that passes must not undo that. */
+  private volatile boolean isDisproved;
+
+  List<Tensors> predict(UnaryOperator<Tensors> model, List<Tensors> requests) {
+    List<Tensors> answers = new ArrayList<>(requests);
+    List<Integer> left = new ArrayList<>();
+    for (int i = 0; i < requests.size(); i++) {
+      left.add(i);
+    }
+    while (!left.isEmpty()) {
+      Tensors first = requests.get(left.get(0));
+      List<Integer> alike =
+          left.size() > 1 && consistsOfRows(first) && !isDisproved
+              ? left.stream().filter(i -> isAlike(first, requests.get(i))).toList()
+              : List.of(left.get(0));
+      if (alike.size() > 1 && (Long.bitCount(batches.incrementAndGet()) == 1 || !proven)) {
+        tryTogether(model, alike.stream().map(requests::get).toList());
+        alike = isDisproved ? alike.subList(0, 1) : alike;
+      }
+      left.removeAll(alike);
+      compute(model, requests, alike, answers);
+    }
+    return answers;
+  }
+
+  /** Inputs may have different numbers of rows, such as one query and many documents. */
+  private static boolean consistsOfRows(Tensors request) {
+    return request.rows() > 0 && haveRows(request, request.rows());
+  }
+
+  private void tryTogether(UnaryOperator<Tensors> model, List<Tensors> alike) {
+    Tensors first = alike.get(0);
+    Optional<Tensors> other =
+        alike.stream()
+            .filter(each -> !haveEqualValues(each, copies(first, 0, each.rows())))
+            .findFirst();
+    if (other.isPresent() || !agree) {
+      setAgree(answersAgree(model, first, other.orElse(first)));
+      if (other.isPresent()) {
+        proven = true;
+      }
+    }
+  }
+
+  static Tensors copies(Tensors request, int row, int count) {
+    return joined(Collections.nCopies(count, rows(request, row, 1)));
+  }
+
+  static boolean haveEqualValues(Tensors a, Tensors b) {
+    return a.byName().keySet().stream()
+        .allMatch(name -> Objects.deepEquals(a.get(name).values(), b.get(name).values()));
+  }
+
+  private void setAgree(boolean agree) {
+    this.agree = agree;
+    if (!agree) {
+      isDisproved = true;
+      log.info("model computes each request alone: together, they get other answers");
+    }
+  }
+
+  static boolean isAlike(Tensors a, Tensors b) {
+    return consistsOfRows(b)
+        && a.byName().keySet().stream().allMatch(name -> a.get(name).hasRowsLike(b.get(name)));
+  }
+
+  private void compute(
+      UnaryOperator<Tensors> model,
+      List<Tensors> requests,
+      List<Integer> indexes,
+      List<Tensors> answers) {
+    Tensors input = joined(indexes.stream().map(requests::get).toList());
+    Tensors output = model.apply(input);
+    if (indexes.size() == 1) {
+      answers.set(indexes.get(0), output);
+    } else if (haveRows(output, input.rows())) {
+      int from = 0;
+      for (int i : indexes) {
+        int rows = requests.get(i).rows();
+        answers.set(i, rows(output, from, rows));
+        from += rows;
+      }
+    } else {
+      setAgree(false);
+      indexes.forEach(i -> answers.set(i, model.apply(requests.get(i))));
+    }
+  }
+
+  static Tensors joined(List<Tensors> requests) {
+    TreeMap<String, Tensor> joined = new TreeMap<>();
+    for (String name : requests.get(0).byName().keySet()) {
+      joined.put(name, Tensor.joined(requests.stream().map(each -> each.get(name)).toList()));
+    }
+    return new Tensors(joined);
+  }
+
+  /** Some rows of each tensor. */
+  static Tensors rows(Tensors all, int from, int count) {
+    TreeMap<String, Tensor> some = new TreeMap<>();
+    all.byName().forEach((name, tensor) -> some.put(name, tensor.rows(from, count)));
+    return new Tensors(some);
+  }
+
+  static boolean haveRows(Tensors answer, int rows) {
+    return answer.byName().values().stream().allMatch(output -> output.rows() == rows);
+  }
+
+  /** Returns whether two requests get the same answers alone and together. */
+  private static boolean answersAgree(UnaryOperator<Tensors> model, Tensors a, Tensors b) {
+    // These come first, so that a bad request is not taken for a property of the model.
+    Tensors aAlone = model.apply(a);
+    Tensors bAlone = model.apply(b);
+    Tensors input = joined(List.of(a, b));
+    try {
+      Tensors both = model.apply(input);
+      return haveRows(both, input.rows())
+          && haveRows(aAlone, a.rows())
+          && haveRows(bAlone, b.rows())
+          && isLike(aAlone, rows(both, 0, a.rows()))
+          && isLike(bAlone, rows(both, a.rows(), b.rows()))
+          && ignoresOtherRows(model, input, both, 0, OUTLIER)
+          && ignoresOtherRows(model, input, both, input.rows() - 1, -OUTLIER);
+    } catch (OutputSizeLimit.OversizedAnswerException e) {
+      throw e; // Smaller requests can still be computed together.
+    } catch (IllegalArgumentException | ModelFailure e) {
+      // A traced model may declare any number of rows, and still work for one number only.
+      log.debug("requests cannot be computed together", e);
+      return false;
+    }
+  }
+
+  /**
+   * Returns whether a row keeps its answer if all other rows are replaced by its copies, with
+   * outliers for floats. The shapes stay the same, so no bit may change. This finds influences that
+   * are smaller than rounding errors among ordinary requests.
+   */
+  static boolean ignoresOtherRows(
+      UnaryOperator<Tensors> model, Tensors input, Tensors output, int row, float factor) {
+    Tensors changed = copies(input, row, input.rows());
+    Tensors answer;
+    try {
+      answer = model.apply(withOutliersBeside(row, changed, factor));
+    } catch (IllegalArgumentException | ModelFailure e) {
+      // The model may use a float as an index.
+      answer = model.apply(changed);
+    }
+    return haveRows(answer, input.rows())
+        && haveEqualValues(rows(output, row, 1), rows(answer, row, 1));
+  }
+
+  private static Tensors withOutliersBeside(int row, Tensors input, float factor) {
+    Tensors copy = rows(input, 0, input.rows());
+    for (Tensor tensor : copy.byName().values()) {
+      if (tensor.values() instanceof float[] values) {
+        int width = values.length / tensor.rows();
+        for (int i = 0; i < values.length; i++) {
+          values[i] = i / width == row ? values[i] : factor * (Math.abs(values[i]) + 1);
+        }
+      }
+    }
+    return copy;
+  }
+
+  static boolean isLike(Tensors one, Tensors other) {
+    for (Map.Entry<String, Tensor> output : one.byName().entrySet()) {
+      Object values = output.getValue().values();
+      Object others = other.get(output.getKey()).values();
+      boolean isLike = Array.getLength(values) == Array.getLength(others);
+      for (int i = 0; isLike && i < Array.getLength(values); i++) {
+        isLike = isLike(Array.get(values, i), Array.get(others, i));
+      }
+      if (!isLike) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  private static boolean isLike(Object one, Object other) {
+    if (one.equals(other) || !(one instanceof Float || one instanceof Double)) {
+      return one.equals(other);
+    }
+    double a = ((Number) one).doubleValue();
+    double b = ((Number) other).doubleValue();
+    double largest = Math.max(Math.abs(a), Math.abs(b));
+    return Math.abs(a - b) <= ABSOLUTE_ERROR + RELATIVE_ERROR * largest;
+  }
+}

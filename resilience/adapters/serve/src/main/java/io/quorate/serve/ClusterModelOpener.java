@@ -1,0 +1,116 @@
+package io.quorate.serve;
+
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.cluster.ClusterOptions;
+import io.quorate.core.transport.Address;
+import io.quorate.core.transport.TransportOptions;
+import io.quorate.inference.InferenceOptions;
+import io.quorate.inference.InferenceServer;
+import io.quorate.models.ModelFiles;
+import io.quorate.models.ModelRegistry;
+import io.quorate.models.RegistryOptions;
+import io.quorate.models.ReplicaOptions;
+import io.quorate.onnx.OnnxModel;
+import io.quorate.resilience.serving.Model;
+import io.quorate.resilience.serving.ServingOptions;
+import io.quorate.resilience.serving.Tensors;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
+
+/** Starts a member or a replica of a cluster, and opens the registry for ONNX models. */
+final class ClusterModelOpener {
+  private ClusterModelOpener() {}
+
+  static ServedModels open(NodeArguments node, InferenceOptions http, long memoryBytes)
+      throws IOException {
+    node.check();
+    RegistryOptions all =
+        RegistryOptions.defaults().withServing(ServingOptions.memory(memoryBytes));
+    RegistryOptions options = node.servesNothing ? all.withServed(model -> false) : all;
+    return node.isReplica() ? replica(node, http, options) : member(node, http, options);
+  }
+
+  private static ServedModels replica(
+      NodeArguments node, InferenceOptions http, RegistryOptions options) throws IOException {
+    Address listen = node.listen(http.address().getAddress());
+    ReplicaOptions replica =
+        node.replica()
+            .withScratch(node.scratchParent())
+            .withEnvironment(
+                its ->
+                    node.environment(its.withListen(listen))
+                        .withMetrics(http.metrics().orElseThrow()));
+    ModelRegistry<Tensors, Tensors> registry =
+        ModelRegistry.remote(replica, ClusterModelOpener::load, options, check(node.allowsNan));
+    return new ServedModels(
+        RegistrySource.of(registry),
+        registry.ended(),
+        server -> registry.advertise(target(server, listen.host())),
+        () -> registry.drain().join(),
+        () -> registry.shutdown().join());
+  }
+
+  private static ServedModels member(
+      NodeArguments node, InferenceOptions http, RegistryOptions options) {
+    ClusterOptions member =
+        node.member().withEnvironment(its -> its.withMetrics(http.metrics().orElseThrow()));
+    TransportOptions transport = member.environment().transport();
+    String host = transport.advertise().orElse(transport.listen().host());
+    Cluster cluster = Cluster.open(member);
+    try {
+      ModelRegistry<Tensors, Tensors> registry =
+          ModelRegistry.open(cluster, ClusterModelOpener::load, options, check(node.allowsNan));
+      // A node that was removed, or whose files cannot be used, never becomes ready.
+      CompletableFuture<Void> ended =
+          cluster
+              .ended()
+              .applyToEither(cluster.ready().thenCompose(ready -> cluster.ended()), end -> end);
+      if (node.servesNothing) {
+        return new ServedModels(
+            RegistrySource.of(registry), ended, server -> {}, () -> {}, cluster::close);
+      }
+      return new ServedModels(
+          RegistrySource.of(registry),
+          ended,
+          server -> registry.advertise(target(server, host)),
+          () -> registry.drain().join(),
+          cluster::close);
+    } catch (RuntimeException e) {
+      cluster.close();
+      throw e;
+    }
+  }
+
+  /** The URI for callers, with the node's host in place of a wildcard. */
+  private static String target(InferenceServer server, String host) {
+    return server.address().getAddress().isAnyLocalAddress()
+        ? server.uri().getScheme() + "://" + new Address(host, server.address().getPort())
+        : server.uri().toString();
+  }
+
+  /** Further files, such as weights, lie beside the one that the runtime opens. */
+  private static Model<Tensors, Tensors> load(ModelFiles files) {
+    List<String> all = files.names();
+    List<String> models =
+        all.stream().filter(name -> all.size() == 1 || name.endsWith(".onnx")).toList();
+    if (models.size() != 1 && !models.contains("model.onnx")) {
+      throw new IllegalArgumentException(
+          "a version must have model.onnx or a single file NAME.onnx, had " + all);
+    }
+    String file = models.size() == 1 ? models.get(0) : "model.onnx";
+    return OnnxModel.open(files.folder().resolve(file)).withHalfOutputs();
+  }
+
+  static Predicate<Tensors> check(boolean allowsNan) {
+    return answer -> {
+      Optional<String> found = allowsNan ? Optional.empty() : answer.firstNonFinite();
+      if (found.isPresent()) {
+        throw new NonFiniteAnswerException(found.orElseThrow());
+      }
+      return true;
+    };
+  }
+}

@@ -1,0 +1,160 @@
+package io.quorate.resilience.serving;
+
+/**
+ * Finds the batch size that a model can compute within the target time, and estimates the duration
+ * of a batch. Not thread-safe: owned by the thread that computes.
+ */
+final class BatchSizeTuner {
+  private static final double SMALLER = 0.9;
+
+  /** A batch within this factor of the fixed time shows that rows cost little. */
+  private static final double FLAT = 1.5;
+
+  /** The first batches of a model may include its warm-up. */
+  private static final int FIRST_BATCHES = 3;
+
+  /**
+   * Under overload, the oldest requests are always close to their deadlines. Without a margin, each
+   * batch that takes longer than usual would be wasted.
+   */
+  private static final double OVERLOAD_MARGIN = 1.5;
+
+  /** Batches that must have been computed before the estimate is used. */
+  private static final int MIN_BATCHES = 10;
+
+  /**
+   * Batches after which a size that has failed is tried again: the failure may have been transient.
+   */
+  private static final int RETRY_BATCHES = 100;
+
+  /** Lets an estimate of zero grow. */
+  private static final long LEAST_NANOS = 100_000;
+
+  private final BatchOptions options;
+
+  /** Rows for the next batch; at least 1. */
+  private double rows = 1;
+
+  /** Batches of this size and above fail, although their halves do not. */
+  private int tooLarge = Integer.MAX_VALUE;
+
+  /** True once a batch was too large. From then on, batches grow by one request at a time. */
+  private boolean hasFailed;
+
+  /** The largest batch that has succeeded lately. */
+  private int largest;
+
+  private long batches;
+  private double typicalNanos;
+
+  /** The mean duration of about the last eight batches. */
+  private double meanNanos;
+
+  /** The part of a batch's duration that smaller batches would not save; an upper bound. */
+  private double fixedNanos;
+
+  /** The size and duration of the batches when they began to shrink; 0 while they do not. */
+  private int shrunkFromRows;
+
+  private double shrunkFromNanos;
+
+  BatchSizeTuner(BatchOptions options) {
+    this.options = options;
+  }
+
+  /** The largest number of rows for the next batch, at most {@code most}. */
+  int rows(int most) {
+    return Math.min((int) rows, most);
+  }
+
+  /**
+   * Returns whether a batch is likely to take longer than {@code remainingNanos}.
+   *
+   * @param waiting the number of other requests that could take the place in the batch
+   */
+  boolean isTooSlowFor(long remainingNanos, int waiting) {
+    double margin = waiting >= rows ? OVERLOAD_MARGIN : 1;
+    return batches >= MIN_BATCHES && remainingNanos <= margin * typicalNanos;
+  }
+
+  /**
+   * Records a batch.
+   *
+   * @param count the number of rows in all requests
+   * @param most the largest number of rows that the model takes
+   */
+  void computed(int requests, int count, long tookNanos, int most) {
+    // One slow batch, such as the first of a model or one during a pause of the JVM, changes
+    // little.
+    double sample = batches == 0 ? tookNanos : Math.min(tookNanos, 2 * typicalNanos + LEAST_NANOS);
+    typicalNanos = batches == 0 ? sample : (typicalNanos + sample) / 2;
+    batches++;
+    if (batches % RETRY_BATCHES == 0) {
+      tooLarge = Integer.MAX_VALUE;
+      largest = 0;
+    }
+    largest = Math.max(largest, count);
+    estimateFixedTime(requests, count, tookNanos, sample);
+    int perRequest = count / requests;
+    if (tookNanos > limitNanos()) {
+      if (typicalNanos > limitNanos()) {
+        shrink(count);
+      }
+    } else if (count > rows(most) - perRequest) {
+      shrunkFromRows = 0;
+      rows = Math.min(Math.min(options.maxRows(), tooLarge - 1), grown(requests, count, tookNanos));
+    }
+  }
+
+  private void estimateFixedTime(int requests, int count, long tookNanos, double sample) {
+    boolean isEarly = batches <= FIRST_BATCHES;
+    meanNanos = isEarly ? sample : meanNanos + (sample - meanNanos) / 8;
+    if (requests == 1) {
+      fixedNanos = isEarly ? tookNanos : (fixedNanos + tookNanos) / 2;
+    } else if (2 * count <= shrunkFromRows && typicalNanos > 0.8 * shrunkFromNanos) {
+      // Half the rows take as long: the model has become slower, whatever the size.
+      fixedNanos = typicalNanos;
+      meanNanos = typicalNanos;
+      shrunkFromRows = 0;
+    } else {
+      double bound = isEarly ? FLAT * tookNanos : meanNanos;
+      fixedNanos = batches == 1 ? tookNanos : Math.min(fixedNanos, bound);
+    }
+  }
+
+  private void shrink(int count) {
+    if (shrunkFromRows < count || typicalNanos > FLAT * shrunkFromNanos) {
+      shrunkFromRows = count;
+      shrunkFromNanos = typicalNanos;
+    }
+    rows = Math.max(1, Math.min(rows, 2 * count) * SMALLER);
+  }
+
+  /** The size after a full batch: a multiple while the time stays flat, else one request more. */
+  private double grown(int requests, int count, long tookNanos) {
+    boolean isFlat = tookNanos <= FLAT * fixedNanos;
+    double factor = isFlat && requests > 1 ? 4 : 2 * tookNanos <= limitNanos() ? 2 : 1;
+    return Math.max(hasFailed ? 0 : factor * count, rows + (double) count / requests);
+  }
+
+  /**
+   * The time that a batch may take. A model may need more than the target for a single request.
+   * Smaller batches would not help then: requests would only wait longer for their turn.
+   */
+  private double limitNanos() {
+    return Math.max(options.target().toNanos(), 2 * fixedNanos);
+  }
+
+  /**
+   * A batch has failed, and both its halves have succeeded: its size was the cause, unless such a
+   * batch has succeeded lately.
+   */
+  void tooLarge(int count) {
+    if (count <= largest) {
+      return;
+    }
+    hasFailed = true;
+    tooLarge = Math.max(2, count);
+    rows = Math.max(1, Math.min(rows, count / 2));
+  }
+}
