@@ -60,7 +60,7 @@ public final class InjectedBugs {
   }
 
   /** The packages of a module begin with {@code io.quorate} and the name of its folder. */
-  private static Path sourcesOf(Mutant mutant) {
+  static Path sourcesOf(Mutant mutant) {
     return Path.of("..", mutant.type().split("\\.", -1)[2], "src/main/java");
   }
 

@@ -26,6 +26,10 @@ record MutatedSource(String type, String text) {
    */
   static MutatedSource of(Mutant mutant, Path sources) {
     List<MutatedSource> found = candidates(mutant, sources);
+    if (found.isEmpty()) {
+      // The edits of one bug may lie in several modules.
+      found = candidates(mutant, InjectedBugs.sourcesOf(mutant));
+    }
     if (found.size() != 1) {
       throw new IllegalStateException(problem(mutant, found));
     }
