@@ -98,8 +98,8 @@ class ReductionMutantsTest {
                 bug(
                     "none",
                     "core.AllReduceMembership",
-                    "final class Peers",
-                    "final class Peers",
+                    "final class AllReduceMembership",
+                    "final class AllReduceMembership",
                     ""),
                 Scale.of(1, 5)))
         .isEmpty();
