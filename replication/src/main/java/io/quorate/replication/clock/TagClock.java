@@ -84,9 +84,6 @@ public final class TagClock implements Clock {
   /** True if a tag was given or accepted since the last {@link #takeUse}. */
   private boolean isUsed;
 
-  /** Runs at the next use; null unless the clock rests. */
-  private Runnable onWaking;
-
   /** The bounds of another clock's lead in milliseconds; negative if that clock is behind. */
   private record Lead(long least, long most) {
     boolean overlaps(Lead other) {
@@ -122,7 +119,7 @@ public final class TagClock implements Clock {
 
   /** A tag of the present, or above {@code held}, the version that it replaces, if that is newer. */
   public Tag now(Tag held) {
-    use();
+    isUsed = true;
     long wallMillis = Math.max(0, clock.wallMillis() + fastestMillis);
     long wall = Tag.timeOf(wallMillis);
     if (wall > ceiling) {
@@ -274,7 +271,7 @@ public final class TagClock implements Clock {
    * @param held the version that it replaces
    */
   public void accepted(Tag tag, Tag held) {
-    use();
+    isUsed = true;
     boolean far = tag.millis() > Math.max(wallMillis(), held.millis()) + maxDriftMillis;
     // Odd tags follow what a quorum holds, whatever the clocks say.
     if (far && (tag.time() & 1) == 0) {
@@ -323,24 +320,10 @@ public final class TagClock implements Clock {
     return wasUsed;
   }
 
-  /**
-   * Lets the next tag continue from the present wall time, even above the ceiling.
-   *
-   * @param onWaking runs once, before that tag is given or accepted, and begins to raise the ceiling
-   */
-  public void rest(Runnable onWaking) {
-    this.onWaking = onWaking;
+  /** Lets the next tag continue from the present wall time, even above the ceiling. */
+  public void rest() {
     raisedMillis = Math.max(0, clock.wallMillis() + fastestMillis);
     raisedNanos = clock.monotonicNanos();
-  }
-
-  private void use() {
-    isUsed = true;
-    if (onWaking != null) {
-      Runnable waking = onWaking;
-      onWaking = null;
-      waking.run();
-    }
   }
 
   /** Number of accepted tags from clocks that were too far ahead. */

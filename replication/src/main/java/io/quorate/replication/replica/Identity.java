@@ -41,6 +41,9 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
   private long ceiling;
   private boolean isCeilingKept;
 
+  /** True if the clock has rested since the last acknowledged write. */
+  private boolean hasRested;
+
   /** Completes when the first ceiling after a rest is on disk. */
   private CompletableFuture<Void> woken = CompletableFuture.completedFuture(null);
 
@@ -200,7 +203,8 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
     if (clock.takeUse() || isCeilingKept) {
       raise();
     } else {
-      clock.rest(this::wake);
+      hasRested = true;
+      clock.rest();
     }
   }
 
@@ -219,6 +223,10 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
    * once, except for the first writes after a rest.
    */
   public void whenBelowCeiling(Runnable acknowledge) {
+    if (hasRested) {
+      hasRested = false;
+      wake();
+    }
     if (woken.isDone()) {
       acknowledge.run();
     } else {

@@ -74,8 +74,6 @@ class CatalogCommandsTest {
 
   @Test
   void a_missed_handoff_fails_the_command_and_names_the_store() {
-    // The first write after a rest begins with a sync of the clock's file, which may fail.
-    cluster.await(stores.get(NodeId.of("n4")).update("b", (old, actor) -> 1L));
     cluster.node(4).disk().failNextSync();
     cluster.await(
         stores
