@@ -29,6 +29,9 @@ public final class TransferBudget {
    */
   private static final long QUEUE_NANOS = 20_000_000;
 
+  /** The queue of a lane that outranks calls: longer than that of a full {@link LinkBudget}. */
+  private static final long OUTRANKING_NANOS = 150_000_000;
+
   private static final long FAR_NANOS = AdaptiveByteLimit.QUEUE_NANOS;
   private static final int LARGE_BYTES = 64 << 10;
 
@@ -166,6 +169,7 @@ public final class TransferBudget {
     /** True from an admission at {@link #askedNanos} until its piece is sent. */
     private boolean admitted;
 
+    private boolean outranksCalls;
     private long resendNanos;
     private long askedNanos;
     private boolean refused;
@@ -243,7 +247,10 @@ public final class TransferBudget {
         boolean wasAlone = meanwhileBytes - bytes < MIN_BYTES;
         long distanceNanos = distance(peer).answered(meanwhileBytes, wasAlone, tookNanos, nowNanos);
         double largePart = bytes < LARGE_BYTES ? 0 : (double) bytes / meanwhileBytes;
-        double factor = factor(largePart, distanceNanos, tookNanos, resendNanos);
+        double factor =
+            outranksCalls
+                ? (OUTRANKING_NANOS + distanceNanos / 2.0) / Math.max(1, tookNanos - distanceNanos)
+                : factor(largePart, distanceNanos, tookNanos, resendNanos);
         bestBytes = Math.max(bestBytes, (long) (meanwhileBytes * Math.min(MAX_GROWTH, factor)));
         active.add(this);
         end(number);
@@ -253,6 +260,11 @@ public final class TransferBudget {
     @Override
     public void retransmissions(long nanos) {
       resendNanos = nanos;
+    }
+
+    @Override
+    public void outrankCalls() {
+      outranksCalls = true;
     }
 
     @Override

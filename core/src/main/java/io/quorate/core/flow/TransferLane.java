@@ -23,6 +23,12 @@ public interface TransferLane {
   /** States the time for which lost packets have held up answers lately; 0 for none. */
   void retransmissions(long nanos);
 
+  /**
+   * Lets the transfer outrank calls, instead of giving way to them. For a replica that follows a
+   * log: under lasting load, it would otherwise fall further and further behind.
+   */
+  void outrankCalls();
+
   /** Ends a piece that has failed. The next connection may take another path. */
   void lost(long number);
 }

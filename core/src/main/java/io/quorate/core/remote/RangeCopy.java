@@ -139,6 +139,13 @@ public final class RangeCopy {
     return new RangeCopy(environment, scope, peer, crowded, false);
   }
 
+  /** As {@link #ofFiles}, for the download of a snapshot, which outranks calls. */
+  public static RangeCopy ofSnapshot(Environment environment, Scope scope, NodeId peer) {
+    RangeCopy copy = ofFiles(environment, scope, peer, () -> false);
+    copy.lane.outrankCalls();
+    return copy;
+  }
+
   /**
    * As {@link #ofFiles}, for data in memory that a computation waits for. Pauses are shorter.
    * Pieces are larger, and have few different sizes, so the transport can reuse its arrays. Each

@@ -73,6 +73,10 @@ class LargeClusterTest {
     sim.run(Duration.ofSeconds(7));
 
     assertThat(putsPerSecond()).isGreaterThan(LINK / 5);
+    long lastIndex = status(nodes.get(0)).lastIndex();
+    assertThat(nodes)
+        .as("the followers behind the crashed voter have caught up under load")
+        .allMatch(node -> status(node).lastIndex() > lastIndex - LINK / 5);
     finish();
   }
 

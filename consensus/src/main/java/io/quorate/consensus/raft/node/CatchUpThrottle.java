@@ -36,6 +36,7 @@ final class CatchUpThrottle {
     this.state = state;
     this.peer = peer;
     this.lane = BulkTraffic.lane(state.node().environment(), peer, state.scope(), this::proceed);
+    lane.outrankCalls();
   }
 
   /** Returns the part of {@code load} that makes one piece. */

@@ -76,7 +76,7 @@ final class SnapshotDownload implements RangeCopy.Mover {
         parts.stream().map(part -> new RangeCopy.Range(part.from(), part.to())).toList();
     return leader
         .get()
-        .map(from -> RangeCopy.ofFiles(node.environment(), scope, from, () -> false))
+        .map(from -> RangeCopy.ofSnapshot(node.environment(), scope, from))
         .map(copy -> copy.run(ranges, this))
         .orElseGet(SnapshotDownload::withoutLeader);
   }
