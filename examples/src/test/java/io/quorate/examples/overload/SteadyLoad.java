@@ -244,7 +244,7 @@ final class SteadyLoad implements AutoCloseable {
           .put("k" + i, value)
           .thenCompose(written -> due)
           .thenCompose(now -> stores.get(i % 2 * 2).get("k" + i))
-          .thenAccept(found -> found.value().orElseThrow());
+          .thenApply(found -> found.value().orElseThrow());
     };
   }
 
