@@ -26,8 +26,8 @@ record MutatedSource(String type, String text) {
    */
   static MutatedSource of(Mutant mutant, Path sources) {
     List<MutatedSource> found = candidates(mutant, sources);
-    if (found.isEmpty()) {
-      // The edits of one bug may lie in several modules.
+    if (found.isEmpty() && mutant.type().matches("io[.]quorate[.](core|consensus|replication).*")) {
+      // The edits of one bug may lie in several of the library's modules.
       found = candidates(mutant, InjectedBugs.sourcesOf(mutant));
     }
     if (found.size() != 1) {
