@@ -320,10 +320,9 @@ public final class TagClock implements Clock {
     return wasUsed;
   }
 
-  /** Lets the next tag continue from the present wall time, even above the ceiling. */
+  /** Lets tags follow the wall time, even above the ceiling, until that is raised again. */
   public void rest() {
-    raisedMillis = Math.max(0, clock.wallMillis() + fastestMillis);
-    raisedNanos = clock.monotonicNanos();
+    ceiling = Long.MAX_VALUE;
   }
 
   /** Number of accepted tags from clocks that were too far ahead. */
