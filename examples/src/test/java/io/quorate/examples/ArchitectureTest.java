@@ -515,7 +515,7 @@ class ArchitectureTest {
 
   @Test
   void the_parts_of_the_control_plane_get_their_services_from_its_entry_points() {
-    String lookUp = ".*\\.(Admin|ClusterIdentityGate|PeerAuthorizer|OwnedComponents).of";
+    String lookUp = ".*\\.(Admin|Identity|PeerAuthorizer|OwnedComponents).of";
 
     assertThat(callers("(core.admin|consensus.(cluster|catalog))", lookUp))
         .containsOnly("Admin", "Cluster", "ClusterOptions");

@@ -37,7 +37,7 @@ import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.identity.CheckedEnvironment;
-import io.quorate.core.identity.ClusterIdentityGate;
+import io.quorate.core.identity.Identity;
 import io.quorate.core.status.ComponentKinds;
 import io.quorate.core.transport.Address;
 import java.nio.file.Path;
@@ -107,7 +107,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
 
   private Cluster(Raft raft, Coordination coordination, ClusterOptions options) {
     Environment environment = raft.environment();
-    ClusterIdentityGate identity = ClusterIdentityGate.of(environment);
+    Identity identity = Identity.of(environment);
     if (raft.options().durable()) {
       identity.load(environment.storage());
     }
@@ -188,7 +188,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
     };
   }
 
-  private final class IdentityMember implements ClusterIdentityGate.Member {
+  private final class IdentityMember implements Identity.Member {
     @Override
     public boolean hasLeader() {
       return coordination.node().status().leader().isPresent();
@@ -256,7 +256,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
 
   private static Cluster openOn(Environment environment, ClusterOptions options) {
     if (options.raft().durable()) {
-      ClusterIdentityGate.of(environment).load(environment.storage());
+      Identity.of(environment).load(environment.storage());
     }
     Raft raft = Raft.open(environment, options.raft());
     Coordination coordination = Coordination.open(raft, List.of(), options.stores());

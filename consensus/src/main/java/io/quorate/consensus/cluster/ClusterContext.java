@@ -6,13 +6,13 @@ import io.quorate.consensus.coordination.Coordination;
 import io.quorate.core.Environment;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.identity.ClusterIdentityGate;
+import io.quorate.core.identity.Identity;
 
 /** The services that the parts of one {@link Cluster} share. */
 record ClusterContext(
     Coordination coordination,
     Scope scope,
-    ClusterIdentityGate identity,
+    Identity identity,
     Admin admin,
     NodeObserver observer,
     GroupBootstrap founding,

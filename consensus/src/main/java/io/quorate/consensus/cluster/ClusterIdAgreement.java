@@ -8,7 +8,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.identity.ClusterId;
-import io.quorate.core.identity.ClusterIdentityGate;
+import io.quorate.core.identity.Identity;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
@@ -28,7 +28,7 @@ final class ClusterIdAgreement {
   private static final String INHERITED = "inherited";
 
   private final Environment environment;
-  private final ClusterIdentityGate identity;
+  private final Identity identity;
   private final Scope scope;
   private final GroupBootstrap founding;
   private final ConsistentStore<String, ClusterId> store;

@@ -8,7 +8,7 @@ import io.quorate.consensus.topic.TopicsOptions;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.Text;
-import io.quorate.core.identity.ClusterIdentityGate;
+import io.quorate.core.identity.Identity;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.TlsOptions;
 import io.quorate.core.transport.TransportOptions;
@@ -88,7 +88,7 @@ public record ClusterOptions(
    * @since 0.2.0
    */
   public static ClusterOptions of(Raft raft, Collection<NodeId> founders) {
-    ClusterIdentityGate.Settings node = ClusterIdentityGate.of(raft.environment()).settings();
+    Identity.Settings node = Identity.of(raft.environment()).settings();
     EnvironmentOptions environment =
         EnvironmentOptions.of(raft.self(), node.name().isEmpty() ? "quorate" : node.name())
             .withPeers(node.peers());

@@ -24,7 +24,7 @@ import io.quorate.core.callback.Scope;
 import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.identity.ClusterIdentityGate;
+import io.quorate.core.identity.Identity;
 import io.quorate.core.status.ComponentDetail;
 import io.quorate.core.status.NodeStatus;
 import io.quorate.core.status.ReportedComponent;
@@ -70,15 +70,14 @@ final class GroupBootstrap {
 
   private final Environment environment;
   private final Scope scope;
-  private final ClusterIdentityGate identity;
+  private final Identity identity;
   private final Admin admin;
   private final Coordination coordination;
   private final ConsistentStore<String, String> firstVoters;
   private final ConsistentStore<String, String> begunGroups;
   private final NodeQueryClient queries;
 
-  GroupBootstrap(
-      Coordination coordination, Scope scope, ClusterIdentityGate identity, Admin admin) {
+  GroupBootstrap(Coordination coordination, Scope scope, Identity identity, Admin admin) {
     this.environment = coordination.all().environment();
     this.identity = identity;
     this.admin = admin;

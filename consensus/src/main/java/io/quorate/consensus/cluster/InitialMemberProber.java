@@ -6,7 +6,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.identity.ClusterIdentityGate;
+import io.quorate.core.identity.Identity;
 import io.quorate.core.remote.PeerService;
 import io.quorate.core.remote.Protocol;
 import io.quorate.core.remote.Responder;
@@ -35,7 +35,7 @@ final class InitialMemberProber implements Responder<byte[], byte[]> {
   private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
   private final Environment environment;
-  private final ClusterIdentityGate identity;
+  private final Identity identity;
   private final Scope scope;
   private final RaftNode<?, ?, ?> group;
   private final SortedSet<NodeId> founders;

@@ -11,7 +11,7 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.identity.ClusterIdentityGate;
+import io.quorate.core.identity.Identity;
 import java.time.Duration;
 import java.util.List;
 import java.util.SortedSet;
@@ -160,7 +160,7 @@ class ReadinessTest {
     for (String name : List.of("n4", "n5", "n6", "n7")) {
       nodes.add("n1", name);
 
-      assertThat(ClusterIdentityGate.of(nodes.node(name).environment()).id()).as(name).isPresent();
+      assertThat(Identity.of(nodes.node(name).environment()).id()).as(name).isPresent();
     }
   }
 

@@ -13,7 +13,7 @@ import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.identity.ActiveTransport;
-import io.quorate.core.identity.ClusterIdentityGate;
+import io.quorate.core.identity.Identity;
 import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.rights.ClientFacingHandler;
 import io.quorate.core.rights.PeerAuthorizer;
@@ -72,7 +72,7 @@ public final class Admin {
   /** An answer for an HTTP server. */
   public record Page(int status, String contentType, String body) {}
 
-  private Admin(Environment environment, ClusterIdentityGate identity, PeerAuthorizer rights) {
+  private Admin(Environment environment, Identity identity, PeerAuthorizer rights) {
     this.environment = environment;
     EventLoop loop = environment.eventLoop("admin");
     this.scope = new Scope(loop, environment.clock(), "admin service");
@@ -106,9 +106,7 @@ public final class Admin {
   public static Admin of(Environment environment) {
     return environment.shared(
         Admin.class,
-        () ->
-            new Admin(
-                environment, ClusterIdentityGate.of(environment), PeerAuthorizer.of(environment)));
+        () -> new Admin(environment, Identity.of(environment), PeerAuthorizer.of(environment)));
   }
 
   /** Lets the peers with these names run actions; their certificates prove the names. */

@@ -7,7 +7,7 @@ import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.identity.ClusterId;
-import io.quorate.core.identity.ClusterIdentityGate;
+import io.quorate.core.identity.Identity;
 import io.quorate.core.remote.PeerService;
 import io.quorate.core.remote.Protocol;
 import io.quorate.core.remote.Responder;
@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
  * answers hold the sender's {@link ClusterId}, or nothing. Owned by the scope.
  */
 final class ClusterIdNegotiator {
-  private static final Logger log = LoggerFactory.getLogger(ClusterIdentityGate.class);
+  private static final Logger log = LoggerFactory.getLogger(Identity.class);
   private static final String SERVICE = "quorate.identity";
   private static final long FIRST_PAUSE_NANOS = 20_000_000L;
   private static final long MAX_PAUSE_NANOS = 60_000_000_000L;
@@ -40,7 +40,7 @@ final class ClusterIdNegotiator {
   private static final int FEW = 3;
 
   private final Environment environment;
-  private final ClusterIdentityGate identity;
+  private final Identity identity;
   private final Scope scope;
   private final ComponentRegistry components;
   private final PeerService<Optional<ClusterId>, Optional<ClusterId>> peers;
@@ -51,10 +51,7 @@ final class ClusterIdNegotiator {
   private boolean draws;
 
   ClusterIdNegotiator(
-      Environment environment,
-      EventLoop loop,
-      ComponentRegistry components,
-      ClusterIdentityGate identity) {
+      Environment environment, EventLoop loop, ComponentRegistry components, Identity identity) {
     this.environment = environment;
     this.identity = identity;
     this.scope = new Scope(loop, environment.clock(), "identity");

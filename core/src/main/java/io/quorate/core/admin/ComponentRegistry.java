@@ -15,7 +15,7 @@ import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.identity.ActiveTransport;
 import io.quorate.core.identity.ClusterId;
-import io.quorate.core.identity.ClusterIdentityGate;
+import io.quorate.core.identity.Identity;
 import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.status.ComponentDetail;
 import io.quorate.core.status.ComponentKinds;
@@ -45,7 +45,7 @@ final class ComponentRegistry {
 
   private final Environment environment;
   private final Scope scope;
-  private final ClusterIdentityGate identity;
+  private final Identity identity;
   private final PeerAuthorizer rights;
   private final WriteHandoffScheduler handoffs;
   private final SortedMap<String, Entry> entries = new ConcurrentSkipListMap<>();
@@ -73,7 +73,7 @@ final class ComponentRegistry {
   }
 
   ComponentRegistry(
-      Environment environment, Scope scope, ClusterIdentityGate identity, PeerAuthorizer rights) {
+      Environment environment, Scope scope, Identity identity, PeerAuthorizer rights) {
     this.identity = identity;
     this.rights = rights;
     this.environment = environment;

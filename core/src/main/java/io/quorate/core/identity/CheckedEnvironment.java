@@ -100,7 +100,7 @@ public final class CheckedEnvironment implements Environment {
 
   /** Covers a real node whose files are in a user's storage. Simulated nodes have no settings. */
   private static Environment withLineage(Environment environment, Set<NodeId> founders) {
-    ClusterIdentityGate identity = ClusterIdentityGate.of(environment);
+    Identity identity = Identity.of(environment);
     if (!identity.settings().name().isEmpty()
         && identity.lineages().own().equals(DirectoryLineage.UNKNOWN)) {
       LineageDriver driver = load(environment);
@@ -111,7 +111,7 @@ public final class CheckedEnvironment implements Environment {
   }
 
   private static LineageDriver load(Environment environment) {
-    ClusterIdentityGate identity = ClusterIdentityGate.of(environment);
+    Identity identity = Identity.of(environment);
     identity.load(environment.storage());
     return identity.lineageDriver(environment.storage(), NodeLocation.of(environment));
   }

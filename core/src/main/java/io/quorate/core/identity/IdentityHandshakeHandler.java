@@ -27,8 +27,7 @@ import org.slf4j.LoggerFactory;
  * anything else to that peer. A result lasts until the peer disconnects. Thread-safe.
  *
  * <p>Request and answer have one format: the version 1 in one byte, the length of the cluster's
- * name in one byte, the name in ASCII, and the {@linkplain ClusterIdentityGate#credentials
- * credentials}.
+ * name in one byte, the name in ASCII, and the {@linkplain Identity#credentials credentials}.
  */
 final class IdentityHandshakeHandler implements Handler {
   static final String SERVICE = "quorate.handshake";
@@ -40,7 +39,7 @@ final class IdentityHandshakeHandler implements Handler {
   private static final int VERSION = 1;
   private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
-  private final ClusterIdentityGate identity;
+  private final Identity identity;
   private final PeerAuthorizer rights;
   private final String cluster;
   private final Endpoint endpoint;
@@ -50,7 +49,7 @@ final class IdentityHandshakeHandler implements Handler {
   private volatile Endpoint older;
 
   IdentityHandshakeHandler(Environment environment, Transport transport, String cluster) {
-    this.identity = ClusterIdentityGate.of(environment);
+    this.identity = Identity.of(environment);
     this.rights = PeerAuthorizer.of(environment);
     this.cluster = cluster;
     this.endpoint = transport.open(SERVICE, environment.eventLoop(SERVICE), this);

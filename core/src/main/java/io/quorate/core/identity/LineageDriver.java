@@ -32,14 +32,14 @@ import org.slf4j.LoggerFactory;
  * </pre>
  */
 public final class LineageDriver implements Handler {
-  private static final Logger log = LoggerFactory.getLogger(ClusterIdentityGate.class);
+  private static final Logger log = LoggerFactory.getLogger(Identity.class);
   private static final String SERVICE = "quorate.lineage";
   private static final int VERSION = 1;
   private static final long TICK_NANOS = 1_000_000_000L;
   private static final int TICKS_PER_RENEWAL = 30;
   private static final int MAX_ABSENT = 64;
 
-  private final ClusterIdentityGate identity;
+  private final Identity identity;
   private final LineageRegistry lineages;
   private final Storage storage;
   private final Clock clock;
@@ -64,7 +64,7 @@ public final class LineageDriver implements Handler {
    *
    * @param location differs between a directory and each copy that exists beside it
    */
-  LineageDriver(ClusterIdentityGate identity, Storage storage, Clock clock, String location) {
+  LineageDriver(Identity identity, Storage storage, Clock clock, String location) {
     this.identity = identity;
     this.lineages = identity.lineages();
     this.storage = storage;

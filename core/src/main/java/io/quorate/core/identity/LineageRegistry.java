@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
 final class LineageRegistry {
   static final String FILE = "cluster-lineage";
 
-  private static final Logger log = LoggerFactory.getLogger(ClusterIdentityGate.class);
+  private static final Logger log = LoggerFactory.getLogger(Identity.class);
   private static final int VERSION = 1;
   private static final int MAX_PEERS = 4_096;
   private static final int MAX_FILE_BYTES = 1 << 20;

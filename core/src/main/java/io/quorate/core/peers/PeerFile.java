@@ -3,7 +3,7 @@ package io.quorate.core.peers;
 import io.quorate.core.checksum.ChecksummedFile;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
-import io.quorate.core.identity.ClusterIdentityGate;
+import io.quorate.core.identity.Identity;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.Address;
 import java.util.ArrayList;
@@ -28,7 +28,7 @@ final class PeerFile {
   /** Limit for the addresses of other nodes; any of them knows the rest. */
   static final int MAX_NODES = 32;
 
-  private static final String PATH = ClusterIdentityGate.PEERS;
+  private static final String PATH = Identity.PEERS;
   private static final int VERSION = 1;
   private static final int MAX_BYTES = 1 << 20;
   private static final int MIN_ADDRESS_BYTES = 3;

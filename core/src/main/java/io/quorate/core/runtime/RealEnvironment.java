@@ -18,7 +18,7 @@ import io.quorate.core.callback.LoopPool;
 import io.quorate.core.callback.OpenReplyRegistry;
 import io.quorate.core.callback.OwnedComponents;
 import io.quorate.core.flow.ShutdownTimeLimit;
-import io.quorate.core.identity.ClusterIdentityGate;
+import io.quorate.core.identity.Identity;
 import io.quorate.core.identity.LineageDriver;
 import io.quorate.core.identity.NodeLocation;
 import io.quorate.core.peers.PeerFinder;
@@ -110,9 +110,8 @@ public final class RealEnvironment implements Environment {
     this.closingTime = ShutdownTimeLimit.of(this);
     this.replies = OpenReplyRegistry.of(this);
     this.storage = storage;
-    ClusterIdentityGate identity =
-        new ClusterIdentityGate(options.self(), clock, identitySettings(options));
-    components.shared(ClusterIdentityGate.class, () -> identity);
+    Identity identity = new Identity(options.self(), clock, identitySettings(options));
+    components.shared(Identity.class, () -> identity);
     storage.ifPresent(identity::load);
     PeerAuthorizer rights =
         new PeerAuthorizer(
@@ -151,8 +150,7 @@ public final class RealEnvironment implements Environment {
     keeper.start(threadPrefix + "open");
   }
 
-  private record Checks(ClusterIdentityGate identity, PeerAuthorizer rights)
-      implements Network.Gate {
+  private record Checks(Identity identity, PeerAuthorizer rights) implements Network.Gate {
     @Override
     public boolean isPrivileged(NodeId peer) {
       return rights.isOperator(peer);
@@ -180,14 +178,14 @@ public final class RealEnvironment implements Environment {
     }
   }
 
-  private static ClusterIdentityGate.Settings identitySettings(EnvironmentOptions options) {
+  private static Identity.Settings identitySettings(EnvironmentOptions options) {
     TransportOptions transport = options.transport();
     long nanos =
         transport.security() instanceof Security.LoopbackOnly
             ? LOCAL_LISTENING_NANOS
             : LISTENING_NANOS;
     // No member can know a port that the system chooses at each start.
-    return new ClusterIdentityGate.Settings(
+    return new Identity.Settings(
         options.cluster(),
         transport.peers().orElse(List.of()),
         transport.listen().port() == 0 ? 0 : nanos);

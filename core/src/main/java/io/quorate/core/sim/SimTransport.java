@@ -4,7 +4,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.Text;
 import io.quorate.core.callback.NoServiceException;
-import io.quorate.core.identity.ClusterIdentityGate;
+import io.quorate.core.identity.Identity;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
@@ -136,8 +136,8 @@ final class SimTransport implements Transport, PeerCheckingTransport {
 
   /** The reason why the handshake with {@code called} fails; empty if it succeeds. */
   private String refusalBy(SimEnvironment called) {
-    ClusterIdentityGate own = ClusterIdentityGate.of(owner);
-    ClusterIdentityGate other = ClusterIdentityGate.of(called);
+    Identity own = Identity.of(owner);
+    Identity other = Identity.of(called);
     String refusal = other.refusal(self(), own.credentials(), true);
     return refusal.isEmpty() ? own.refusal(called.self(), other.credentials(), false) : refusal;
   }

@@ -11,7 +11,7 @@ import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.checksum.ChecksummedFile;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.identity.ClusterId;
-import io.quorate.core.identity.ClusterIdentityGate;
+import io.quorate.core.identity.Identity;
 import io.quorate.core.storage.Storage;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -61,9 +61,7 @@ class StoreIdentityTest {
     for (Environment node : nodes) {
       new Scope(node.eventLoop("test"), node.clock(), "test")
           .repeat(
-              () ->
-                  CompletableFuture.completedFuture(
-                      ClusterIdentityGate.of(node).id().orElseThrow()),
+              () -> CompletableFuture.completedFuture(Identity.of(node).id().orElseThrow()),
               StepRetryRule.pausing(5_000_000, 5_000_000)
                   .within(TIMEOUT.toNanos())
                   .after(any -> true))
@@ -94,19 +92,18 @@ class StoreIdentityTest {
     List<Environment> stores = found("production", "a", "b");
     List<Environment> others = found("production", "c", "d");
 
-    assertThat(ClusterIdentityGate.of(stores.get(1)).id())
-        .isNotEqualTo(ClusterIdentityGate.of(others.get(1)).id());
+    assertThat(Identity.of(stores.get(1)).id()).isNotEqualTo(Identity.of(others.get(1)).id());
     assertThat(ask(others.get(1), stores.get(1)).text("node")).isEqualTo("b");
   }
 
   @Test
   void an_empty_node_takes_the_id_of_the_other_members() {
     List<Environment> first = found("production", "a", "b");
-    Optional<ClusterId> id = ClusterIdentityGate.of(first.get(1)).id();
+    Optional<ClusterId> id = Identity.of(first.get(1)).id();
     first.forEach(Environment::close);
     Storage.directory(directory.resolve("production/a")).delete("cluster-id");
 
-    assertThat(ClusterIdentityGate.of(found("production", "a", "b").get(0)).id()).isEqualTo(id);
+    assertThat(Identity.of(found("production", "a", "b").get(0)).id()).isEqualTo(id);
   }
 
   @Test

@@ -12,7 +12,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** A node with an empty directory that meets a stranger before it meets its own cluster. */
 class FirstContactTest {
-  private record Joining(boolean hasLog) implements ClusterIdentityGate.Member {
+  private record Joining(boolean hasLog) implements Identity.Member {
     @Override
     public boolean hasLeader() {
       return false;
@@ -24,7 +24,7 @@ class FirstContactTest {
     }
   }
 
-  private static String refusal(ClusterIdentityGate identity, long cluster, boolean hasLeader) {
+  private static String refusal(Identity identity, long cluster, boolean hasLeader) {
     ByteWriter out = new ByteWriter();
     ClusterId.CODEC.write(out, new ClusterId("", cluster, 0, 0));
     return identity.refusal(
@@ -36,11 +36,11 @@ class FirstContactTest {
   void the_node_turns_to_a_working_cluster_unless_the_first_has_given_it_a_log(boolean hasLog) {
     try (Simulation simulation = Simulation.seeded(1)) {
       NodeId self = NodeId.of("new");
-      ClusterIdentityGate identity =
-          new ClusterIdentityGate(
+      Identity identity =
+          new Identity(
               self,
               simulation.environment(self).clock(),
-              new ClusterIdentityGate.Settings("shop", List.of(), 0));
+              new Identity.Settings("shop", List.of(), 0));
       identity.join(new Joining(hasLog));
 
       assertThat(refusal(identity, 1, false)).isEmpty();

@@ -51,8 +51,8 @@ class LineageTest {
 
   private static Environment start(Simulation simulation, NodeId id, Storage storage) {
     Environment node = simulation.environment(id);
-    ClusterIdentityGate.of(node).adopt(new ClusterId("", 1, 0, 0));
-    new LineageDriver(ClusterIdentityGate.of(node), storage, node.clock(), id.value()).start(node);
+    Identity.of(node).adopt(new ClusterId("", 1, 0, 0));
+    new LineageDriver(Identity.of(node), storage, node.clock(), id.value()).start(node);
     return node;
   }
 
@@ -67,16 +67,14 @@ class LineageTest {
           .open("test", original.eventLoop("test"), Handler.NONE)
           .send(judge.self(), new byte[1]);
       simulation.run(Duration.ofSeconds(10));
-      DirectoryLineage snapshot = ClusterIdentityGate.of(original).lineages().own();
+      DirectoryLineage snapshot = Identity.of(original).lineages().own();
       simulation.run(Duration.ofMinutes(1));
 
       LineageRegistry restarted = new LineageRegistry();
       restarted.load(disk);
 
       assertThat(restarted.admit(PEER, snapshot.at(ELSEWHERE, 1))).isFalse();
-      assertThat(
-              restarted.admit(
-                  PEER, ClusterIdentityGate.of(original).lineages().own().at(ELSEWHERE, 1)))
+      assertThat(restarted.admit(PEER, Identity.of(original).lineages().own().at(ELSEWHERE, 1)))
           .isTrue();
     }
   }
@@ -94,7 +92,7 @@ class LineageTest {
       Environment original = start(simulation, PEER, Storage.inMemory());
       Environment witness = start(simulation, NodeId.of("b"), Storage.inMemory());
       connect(simulation, original, witness);
-      LineageRegistry files = ClusterIdentityGate.of(original).lineages();
+      LineageRegistry files = Identity.of(original).lineages();
       DirectoryLineage snapshot = files.own().at(ELSEWHERE, 1);
       original.close();
       simulation.run(Duration.ofSeconds(5));
@@ -102,7 +100,7 @@ class LineageTest {
       connect(simulation, newcomer, witness);
 
       for (Environment judge : List.of(witness, newcomer)) {
-        LineageRegistry known = ClusterIdentityGate.of(judge).lineages();
+        LineageRegistry known = Identity.of(judge).lineages();
         assertThat(known.admit(PEER, snapshot)).as("the snapshot at %s", judge.self()).isFalse();
         assertThat(known.admit(PEER, files.own().at(ELSEWHERE, 1))).as("a move").isTrue();
       }

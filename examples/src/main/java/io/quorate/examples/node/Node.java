@@ -15,7 +15,7 @@ import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.identity.ClusterId;
-import io.quorate.core.identity.ClusterIdentityGate;
+import io.quorate.core.identity.Identity;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.TlsOptions;
@@ -243,7 +243,7 @@ final class Node implements AutoCloseable {
    * member.
    */
   private Home home() {
-    ClusterIdentityGate identity = ClusterIdentityGate.of(environment);
+    Identity identity = Identity.of(environment);
     boolean isNewFork = identity.isNewFork();
     if (isNewFork) {
       Home.find(environment.storage())
@@ -384,7 +384,7 @@ final class Node implements AutoCloseable {
       SortedMap<NodeId, Address> said = arrivals.addresses();
       SortedMap<NodeId, Address> peers = new TreeMap<>(home.peers());
       // The registry of a fork has the addresses of the original, so only announced ones count.
-      boolean isFork = ClusterIdentityGate.of(environment).id().filter(ClusterId::isForkOfStores).isPresent();
+      boolean isFork = Identity.of(environment).id().filter(ClusterId::isForkOfStores).isPresent();
       entries.forEach(
           (id, entry) -> {
             Address now = said.getOrDefault(id, entry.address());

@@ -6,7 +6,7 @@ import com.google.gson.JsonParser;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
-import io.quorate.core.identity.ClusterIdentityGate;
+import io.quorate.core.identity.Identity;
 import io.quorate.core.storage.Storage;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -127,7 +127,7 @@ class NodeMovesTest {
     try (Environment stopped =
         Environment.real(
             EnvironmentOptions.of(NodeId.of("n1"), "stopped").withDataDirectory(cluster.data(1)))) {
-      ClusterIdentityGate.of(stopped).fork("staging");
+      Identity.of(stopped).fork("staging");
     }
 
     cluster.start(1);

@@ -10,7 +10,7 @@ import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
-import io.quorate.core.identity.ClusterIdentityGate;
+import io.quorate.core.identity.Identity;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.InMemoryNetwork;
 import io.quorate.core.transport.Transport;
@@ -113,7 +113,7 @@ class OwnTransportClusterTest {
       }
       try (Cluster third = start.apply("c", files)) {
         boolean isCopy = files.equals("copy");
-        ClusterIdentityGate judge = ClusterIdentityGate.of(nodes.get(0).environment());
+        Identity judge = Identity.of(nodes.get(0).environment());
         while (!reachesFirst(third) && !(isCopy && !judge.foreign().isEmpty())) {
           Thread.sleep(20);
         }

@@ -9,7 +9,7 @@ import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
-import io.quorate.core.identity.ClusterIdentityGate;
+import io.quorate.core.identity.Identity;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.Address;
 import java.io.IOException;
@@ -80,7 +80,7 @@ class UnforkedCopiesTest {
 
   private void assertRefused(String folder, String by) throws InterruptedException {
     Cluster copy = start("n3", folder);
-    ClusterIdentityGate judge = ClusterIdentityGate.of(nodes.get(by).environment());
+    Identity judge = Identity.of(nodes.get(by).environment());
     Running.await(() -> reaches(copy, by) || judge.foreign().containsKey(N3));
     assertThat(reaches(copy, by)).as("the copy is admitted").isFalse();
     stop(folder);
@@ -195,9 +195,7 @@ class UnforkedCopiesTest {
         Running.await(
             () ->
                 !reaches(copy, "n1")
-                    && ClusterIdentityGate.of(nodes.get("n1").environment())
-                        .foreign()
-                        .containsKey(N3));
+                    && Identity.of(nodes.get("n1").environment()).foreign().containsKey(N3));
         assertThat(reaches(copy, "n1")).isFalse();
       }
     }

@@ -11,7 +11,7 @@ import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
-import io.quorate.core.identity.ClusterIdentityGate;
+import io.quorate.core.identity.Identity;
 import io.quorate.core.remote.LevelProbe;
 import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.rights.ClientFacingHandler;
@@ -73,7 +73,7 @@ public final class ClientService {
 
   private final NodeId self;
   private final String zone;
-  private final ClusterIdentityGate identity;
+  private final Identity identity;
   private final Clock clock;
   private final PeerChannel channel;
   private final PeerChannel bundles;
@@ -89,7 +89,7 @@ public final class ClientService {
   private ClientService(Environment environment, EventLoop loop) {
     this.self = environment.self();
     this.zone = environment.zone().orElse("");
-    this.identity = ClusterIdentityGate.of(environment);
+    this.identity = Identity.of(environment);
     this.clock = environment.clock();
     this.channel =
         PeerChannel.open(

@@ -21,7 +21,7 @@ import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.identity.ClusterId;
-import io.quorate.core.identity.ClusterIdentityGate;
+import io.quorate.core.identity.Identity;
 import io.quorate.core.status.ComponentKinds;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
@@ -185,20 +185,18 @@ public final class OfflineRaftFiles {
     return withIdentity(identity -> identity.origin().map(ClusterId::text));
   }
 
-  /** See {@link ClusterIdentityGate#fork}; completes with the new id. */
+  /** See {@link Identity#fork}; completes with the new id. */
   public CompletableFuture<String> fork(String name) {
     return withIdentity(identity -> identity.fork(name).text());
   }
 
-  private <T> CompletableFuture<T> withIdentity(Function<ClusterIdentityGate, T> work) {
+  private <T> CompletableFuture<T> withIdentity(Function<Identity, T> work) {
     return scope.blocking(
         environment.blockingExecutor("raft"),
         () -> {
-          ClusterIdentityGate identity =
-              new ClusterIdentityGate(
-                  environment.self(),
-                  environment.clock(),
-                  new ClusterIdentityGate.Settings("", List.of(), 0));
+          Identity identity =
+              new Identity(
+                  environment.self(), environment.clock(), new Identity.Settings("", List.of(), 0));
           identity.load(storage);
           return work.apply(identity);
         });

@@ -35,11 +35,11 @@ import org.slf4j.LoggerFactory;
  * two <i>branches</i>, which refuse each other. {@link #fork} gives a copy its own id, and keeps
  * the former one in the file {@code cluster-origin} until the copy has joined its new cluster.
  */
-public final class ClusterIdentityGate implements Network.Gate {
+public final class Identity implements Network.Gate {
   /** The file with the addresses of other nodes. */
   public static final String PEERS = "peers";
 
-  private static final Logger log = LoggerFactory.getLogger(ClusterIdentityGate.class);
+  private static final Logger log = LoggerFactory.getLogger(Identity.class);
   private static final String FILE = "cluster-id";
   private static final String ORIGIN = "cluster-origin";
   private static final int MAX_FILE_BYTES = 1_024;
@@ -119,7 +119,7 @@ public final class ClusterIdentityGate implements Network.Gate {
   }
 
   /** Creates the identity of a node that has read no id yet. */
-  public ClusterIdentityGate(NodeId self, Clock clock, Settings settings) {
+  public Identity(NodeId self, Clock clock, Settings settings) {
     this.self = self;
     this.clock = clock;
     this.settings = settings;
@@ -127,11 +127,11 @@ public final class ClusterIdentityGate implements Network.Gate {
   }
 
   /** The identity of a node. */
-  public static ClusterIdentityGate of(Environment environment) {
+  public static Identity of(Environment environment) {
     return environment.shared(
-        ClusterIdentityGate.class,
+        Identity.class,
         () ->
-            new ClusterIdentityGate(
+            new Identity(
                 environment.self(),
                 environment.clock(),
                 new Settings("", List.of(), DEFAULT_LISTENING_NANOS)));
@@ -151,9 +151,8 @@ public final class ClusterIdentityGate implements Network.Gate {
     if (storage.isEmpty()) {
       storage = Optional.of(directory);
       try {
-        own = ChecksummedFile.find(directory, FILE, MAX_FILE_BYTES).map(ClusterIdentityGate::read);
-        origin =
-            ChecksummedFile.find(directory, ORIGIN, MAX_FILE_BYTES).map(ClusterIdentityGate::read);
+        own = ChecksummedFile.find(directory, FILE, MAX_FILE_BYTES).map(Identity::read);
+        origin = ChecksummedFile.find(directory, ORIGIN, MAX_FILE_BYTES).map(Identity::read);
       } catch (CorruptionException e) {
         log.warn("id of the cluster is damaged, asking the members reason={}", e.getMessage());
       }
