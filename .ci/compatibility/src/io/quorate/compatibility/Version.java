@@ -8,8 +8,8 @@ import java.util.Arrays;
 
 /**
  * Loads the classes of one version of the library. All versions share the simulator, and therefore
- * today's core. A version uses its own {@code core.lsm} and {@code core.flow}, which are not public
- * API, and its own copy of any class that core no longer has.
+ * today's core. A version uses its own {@code core.lsm}, {@code core.flow} and {@code core.remote},
+ * which are not public API, and its own copy of any class that core no longer has.
  */
 final class Version {
   private Version() {}
@@ -44,6 +44,7 @@ final class Version {
                       || name.startsWith("io.quorate.replication.")
                       || name.startsWith("io.quorate.core.lsm.")
                       || name.startsWith("io.quorate.core.flow.")
+                      || name.startsWith("io.quorate.core.remote.")
                       || name.startsWith(user))) {
                 loaded = findClass(name);
               }
