@@ -39,6 +39,12 @@ final class ReplicaRequestScheduler {
   private static final int REQUEST_BYTES = 48;
   private static final long PROBE_NANOS = 100_000_000;
 
+  /**
+   * A queue slows down when other nodes take their part of the link. A write that was admitted on
+   * too low a prediction has an unknown outcome, which is worse than a refusal.
+   */
+  private static final double DELAY_MARGIN = 1.5;
+
   private final Environment environment;
   private final Scope scope;
   private final BiConsumer<NodeId, QuorumMessage.Request> link;
@@ -225,7 +231,8 @@ final class ReplicaRequestScheduler {
       }
       starting = starting && queue.isStarting();
       long waitedNanos = scope.nowNanos() - queue.peek().sinceNanos;
-      return starting ? waitedNanos : Math.max(waitedNanos, (long) (queue.bytes() * nanosPerByte));
+      long predictedNanos = (long) (queue.bytes() * nanosPerByte * DELAY_MARGIN);
+      return starting ? waitedNanos : Math.max(waitedNanos, predictedNanos);
     }
 
     void transmit(QuorumMessage.Request request) {
