@@ -74,18 +74,20 @@ class ReadmeFiguresTest {
       case "serving: predictions of an ONNX model with 1 million parameters, over HTTP" ->
           figures(source.row("1,077,258"), "Quorate, requests a second", "Spring MVC");
       case "training: 1 million parameters on two workers" -> range(source.row("1 million"));
-      case "embedding tables: rows fetched and updated, replication factor 2" ->
-          range(source.with("replication factor").row("2"));
       case "Raft: fsynced puts of 100 B on the leader of three processes, with TLS" ->
           range(source.row("puts, 100 B", "256"));
       case "sharded store: puts of 100 B on three nodes" -> range(source.row("puts, 100 B", "256"));
       case "quorum store: YCSB A, fsynced" ->
           range(source.with("hazelcast, ops/s").row("YCSB A, 1000 B"));
       case "topics: messages of 100 B, three replicas, fsynced" ->
-          range(source.row("tuned: messages, 100 B", "4096"));
+          range(source.row("messages, 100 B", "4096"));
       case "circuit breaker: CPU time of a timed call" ->
           figures(
               source.row("closed breaker, failure rate and slow calls"), "Quorate", "resilience4j");
+      case "idle node: CPU time in each second" ->
+          List.of(
+              source.row("Quorate").figure("CPU, ms a second"),
+              source.row("jgroups-raft, timeout of 300 ms").figure("CPU, ms a second"));
       default -> throw new AssertionError("add the source cells of '" + link.group(1) + "' here");
     };
   }
