@@ -245,17 +245,22 @@ class PeersHaveTheDefectsTest {
   void d9_failsafe_does_not_sleep_delays_below_a_millisecond() {
     RetryPolicy<Object> retry =
         RetryPolicy.builder().withMaxRetries(1000).withDelay(Duration.ofNanos(900_000)).build();
-    long from = System.nanoTime();
+    long[] lastNanos = {System.nanoTime() - 900_000};
+    long[] shortestNanos = {Long.MAX_VALUE};
 
     assertThatThrownBy(
             () ->
                 Failsafe.with(retry)
                     .run(
                         () -> {
+                          long now = System.nanoTime();
+                          shortestNanos[0] = Math.min(shortestNanos[0], now - lastNanos[0]);
+                          lastNanos[0] = now;
                           throw new IOException();
                         }))
         .hasCauseInstanceOf(IOException.class);
 
-    assertThat(System.nanoTime() - from).isLessThan(Duration.ofMillis(450).toNanos());
+    // With the delay, none of the thousand pauses could be shorter than it.
+    assertThat(shortestNanos[0]).isLessThan(900_000);
   }
 }
