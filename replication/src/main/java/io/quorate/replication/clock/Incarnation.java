@@ -29,7 +29,7 @@ import org.slf4j.LoggerFactory;
  * 1 byte    version, 1
  * text      node
  * 8 bytes   epoch
- * 8 bytes   ceiling: no clock reading above it was given
+ * 8 bytes   ceiling: the bound for the clock readings of acknowledged writes
  * 1 byte    whether the replica has caught up with its peers since the disk was new
  * 4 bytes   CRC32C of all before
  * </pre>
@@ -90,7 +90,7 @@ public final class Incarnation {
   /**
    * Begins a new incarnation in {@code directory} and makes it durable.
    *
-   * @param ceiling no clock reading above it is given until {@link #raise}
+   * @param ceiling the bound for the readings of acknowledged writes until {@link #raise}
    * @param latestMillis a reading on disk of a later time comes from a clock that has been set back, and
    *     is ignored
    * @throws StorageException if the directory is another node's
@@ -206,7 +206,7 @@ public final class Incarnation {
     storage.syncDirectory(directory);
   }
 
-  /** No start before this one has given a clock reading above it. */
+  /** The last ceiling that an earlier start has stored. */
   public long floor() {
     return floor;
   }

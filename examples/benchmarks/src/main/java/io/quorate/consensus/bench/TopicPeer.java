@@ -16,7 +16,7 @@ public interface TopicPeer extends AutoCloseable {
   /** Starts a product. The system property {@code kafka} names the folder with a broker's jars. */
   static TopicPeer start(String product, Path directory) throws Exception {
     SubscribeOptions tuned = SubscribeOptions.defaults().withCredits(8_192);
-    // So many of the smallest messages exceed the bytes.
+    // The limit on messages is so high that the limit on bytes applies first.
     Retention large = Retention.defaults().withMaxBytes(RETENTION_BYTES).withMaxMessages(1 << 22);
     return switch (product) {
       case "quorate" -> new QuorateTopicPeer(directory, SubscribeOptions.defaults(), large);
