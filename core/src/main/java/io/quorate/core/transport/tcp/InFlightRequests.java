@@ -37,13 +37,13 @@ final class InFlightRequests {
   }
 
   void add(IncomingRequest request) {
-    byId.put(request.id(), request);
+    byId.put(RequestKeys.of(request.id()), request);
     bytes += request.payload().length;
   }
 
   /** Returns null if the request has ended before. */
   IncomingRequest remove(long id) {
-    IncomingRequest ended = byId.remove(id);
+    IncomingRequest ended = byId.remove(RequestKeys.of(id));
     if (ended != null) {
       bytes -= ended.payload().length;
     }
@@ -70,7 +70,7 @@ final class InFlightRequests {
 
   /** The connection has gone, and the callers with it. */
   void cancelAll() {
-    byId.values().forEach(IncomingRequest::cancel);
+    all().forEach(IncomingRequest::cancel);
     byId.clear();
     bytes = 0;
   }

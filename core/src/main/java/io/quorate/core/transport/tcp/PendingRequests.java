@@ -40,7 +40,7 @@ final class PendingRequests {
   /** Gives {@code request} its id, higher than all before. */
   void add(OutgoingRequest request) {
     request.id = nextId++;
-    byId.put(request.id, request);
+    byId.put(RequestKeys.of(request.id), request);
     if (timer == null || request.deadlineNanos - timerNanos < 0) {
       arm(request.deadlineNanos);
     }
@@ -48,7 +48,7 @@ final class PendingRequests {
 
   /** Returns null if it is not pending. */
   OutgoingRequest remove(long id) {
-    return byId.remove(id);
+    return byId.remove(RequestKeys.of(id));
   }
 
   /** Those that match, in the order in which they were added. */
@@ -73,7 +73,7 @@ final class PendingRequests {
     long now = clock.monotonicNanos();
     for (OutgoingRequest late : matching(request -> request.deadlineNanos - now <= 0)) {
       // Completing one may have ended another.
-      if (byId.remove(late.id) != null) {
+      if (byId.remove(RequestKeys.of(late.id)) != null) {
         timedOut.accept(late);
       }
     }
