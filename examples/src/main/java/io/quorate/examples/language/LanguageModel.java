@@ -105,13 +105,7 @@ public record LanguageModel(int languages) {
 
   private void probabilities(float[] parameters, int[] features, float[] scores) {
     System.arraycopy(parameters, Ngrams.FEATURES * languages, scores, 0, languages);
-    float scale = scale(features);
-    for (int feature : features) {
-      int row = feature * languages;
-      for (int k = 0; k < languages; k++) {
-        scores[k] += parameters[row + k] * scale;
-      }
-    }
+    addRows(parameters, features, scores);
     float highest = Float.NEGATIVE_INFINITY;
     for (float score : scores) {
       highest = Math.max(highest, score);
@@ -123,6 +117,32 @@ public record LanguageModel(int languages) {
     }
     for (int k = 0; k < languages; k++) {
       scores[k] /= sum;
+    }
+  }
+
+  /** Adds four rows in each pass, in their order, so that a score is stored less often. */
+  private void addRows(float[] parameters, int[] features, float[] scores) {
+    float scale = scale(features);
+    int next = 0;
+    for (; next + 4 <= features.length; next += 4) {
+      int first = features[next] * languages;
+      int second = features[next + 1] * languages;
+      int third = features[next + 2] * languages;
+      int fourth = features[next + 3] * languages;
+      for (int k = 0; k < languages; k++) {
+        scores[k] =
+            scores[k]
+                + parameters[first + k] * scale
+                + parameters[second + k] * scale
+                + parameters[third + k] * scale
+                + parameters[fourth + k] * scale;
+      }
+    }
+    for (; next < features.length; next++) {
+      int row = features[next] * languages;
+      for (int k = 0; k < languages; k++) {
+        scores[k] += parameters[row + k] * scale;
+      }
     }
   }
 
