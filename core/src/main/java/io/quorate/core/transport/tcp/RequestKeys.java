@@ -1,5 +1,7 @@
 package io.quorate.core.transport.tcp;
 
+import io.quorate.core.checksum.SplitMix;
+
 /**
  * Spreads request ids over the slots of a hash table.
  *
@@ -7,12 +9,10 @@ package io.quorate.core.transport.tcp;
  * Consecutive ids would occupy consecutive slots, so each answer would examine all other requests.
  */
 final class RequestKeys {
-  /** Odd, so that different ids have different keys. */
-  private static final long GOLDEN_RATIO = 0x9E3779B97F4A7C15L;
-
   private RequestKeys() {}
 
+  /** Different ids have different keys. */
   static long of(long id) {
-    return id * GOLDEN_RATIO;
+    return SplitMix.mix(id);
   }
 }
