@@ -32,7 +32,9 @@ public final class TransferBudget {
   /** The queue of a lane that outranks calls: longer than that of a full {@link LinkBudget}. */
   private static final long OUTRANKING_NANOS = 150_000_000;
 
-  private static final long FAR_NANOS = AdaptiveByteLimit.QUEUE_NANOS;
+  /** The most that a long path adds to the queue while the link is full. */
+  private static final long FULL_FAR_NANOS = 23_000_000;
+
   private static final int LARGE_BYTES = 64 << 10;
 
   /** Values cannot be divided. This many large ones may queue for longer, to fill a long link. */
@@ -50,6 +52,12 @@ public final class TransferBudget {
 
   /** The best answer of two periods sets the limit, so a pause or a lost packet does not count. */
   private static final long PERIOD_NANOS = 1_000_000_000;
+
+  /** On a full link, a period lasts one round trip, and at least this long. */
+  private static final long MIN_PERIOD_NANOS = 200_000_000;
+
+  /** The link counts as full for this long after a round trip in which all answers were late. */
+  private static final long FULL_NANOS = 3_000_000_000L;
 
   /**
    * The time for reading an admitted piece, and the interval at which a waiting lane asks again.
@@ -72,11 +80,21 @@ public final class TransferBudget {
   private long bestBytes;
   private long formerBestBytes;
 
+  /** The time of the last answer that was not late. */
+  private long punctualNanos;
+
+  private long fullUntilNanos;
+
+  /** The length of a period while the link is full. */
+  private long fullPeriodNanos;
+
   private record Piece(int bytes, long sentNanos, long carriedBefore) {}
 
   private TransferBudget(LongSupplier clock) {
     this.clock = clock;
     this.periodNanos = clock.getAsLong();
+    this.punctualNanos = periodNanos;
+    this.fullUntilNanos = periodNanos;
   }
 
   /** The budget of the node. */
@@ -105,7 +123,7 @@ public final class TransferBudget {
 
   private long limitBytes(long nowNanos) {
     long ageNanos = nowNanos - periodNanos;
-    if (ageNanos > PERIOD_NANOS) {
+    if (ageNanos > (isFull(nowNanos) ? fullPeriodNanos : PERIOD_NANOS)) {
       formerBestBytes = ageNanos > 3 * PERIOD_NANOS ? 0 : bestBytes;
       bestBytes = 0;
       periodNanos = nowNanos;
@@ -114,16 +132,31 @@ public final class TransferBudget {
     return Math.max(MIN_BYTES, Math.max(bestBytes, formerBestBytes));
   }
 
+  private boolean isFull(long nowNanos) {
+    return nowNanos - fullUntilNanos < 0;
+  }
+
+  private void noteAnswer(boolean isLate, long tookNanos, long nowNanos) {
+    if (!isLate) {
+      punctualNanos = nowNanos;
+    } else if (nowNanos - punctualNanos > tookNanos) {
+      fullUntilNanos = nowNanos + FULL_NANOS;
+      fullPeriodNanos = Math.min(PERIOD_NANOS, Math.max(MIN_PERIOD_NANOS, tookNanos));
+    }
+  }
+
   /** The factor for the bytes in flight, of which one large piece was {@code part}. */
-  private static double factor(double part, long distanceNanos, long tookNanos, long resendNanos) {
+  private static double factor(
+      double part, long distanceNanos, long tookNanos, long resendNanos, boolean isFull) {
     double delayNanos = Math.max(1, tookNanos - distanceNanos);
     double fewNanos =
         Math.min(FEW_PIECES * part * delayNanos, MAX_QUEUE_NANOS + distanceNanos / 2.0);
-    // Calls tolerate a longer queue on very long paths, see AdaptiveByteLimit.queueNanos.
-    double farNanos = Math.max(0, distanceNanos - FAR_NANOS) * 0.75;
+    // A longer queue fills a long path sooner. On a full link, it only slows the growth of calls.
+    long farNanos = AdaptiveByteLimit.farNanos(distanceNanos);
+    farNanos = isFull ? Math.min(farNanos, FULL_FAR_NANOS) : farNanos;
     double queueNanos = Math.max(QUEUE_NANOS + Math.max(farNanos, resendNanos / 2.0), fewNanos);
-    // Most bytes of a long path travel, so a queue that is too long removes only a part of them.
-    double wayNanos = delayNanos > queueNanos ? distanceNanos / 2.0 : 0;
+    // Most bytes of a long path travel, so only a part of them may change the queue of a full link.
+    double wayNanos = isFull || delayNanos > queueNanos ? distanceNanos / 2.0 : 0;
     return (queueNanos + wayNanos) / (delayNanos + wayNanos);
   }
 
@@ -250,7 +283,8 @@ public final class TransferBudget {
         double factor =
             outranksCalls
                 ? (OUTRANKING_NANOS + distanceNanos / 2.0) / Math.max(1, tookNanos - distanceNanos)
-                : factor(largePart, distanceNanos, tookNanos, resendNanos);
+                : factor(largePart, distanceNanos, tookNanos, resendNanos, isFull(nowNanos));
+        noteAnswer(factor < 1, tookNanos, nowNanos);
         bestBytes = Math.max(bestBytes, (long) (meanwhileBytes * Math.min(MAX_GROWTH, factor)));
         active.add(this);
         end(number);
