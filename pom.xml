@@ -73,6 +73,7 @@
     <!-- Most tests are over before a better compiler has paid for itself. -->
     <test.jvm.args>-XX:+UseSerialGC -XX:TieredStopAtLevel=1</test.jvm.args>
     <test.heap>1g</test.heap>
+    <test.timeout>20 m</test.timeout>
     <!-- One more than the processors of a small machine: many wait for time to pass, or for processes. -->
     <test.forks>3</test.forks>
     <!-- Which tests run, as a tag expression of JUnit: see the profiles quick and campaigns. -->
@@ -265,7 +266,7 @@
             <properties>
               <configurationParameters>
                 junit.jupiter.displayname.generator.default=org.junit.jupiter.api.DisplayNameGenerator$ReplaceUnderscores
-                junit.jupiter.execution.timeout.default=20 m
+                junit.jupiter.execution.timeout.default=${test.timeout}
               </configurationParameters>
             </properties>
           </configuration>
@@ -511,6 +512,7 @@
       </activation>
       <properties>
         <test.jvm.args>-XX:+UseSerialGC</test.jvm.args>
+        <test.timeout>4 h</test.timeout>
       </properties>
     </profile>
 
