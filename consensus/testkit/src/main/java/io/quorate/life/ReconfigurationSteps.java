@@ -145,6 +145,7 @@ final class ReconfigurationSteps<S> {
    */
   private void insist(String command, Optional<SimulatedMachine<S>> old) {
     old.ifPresent(site.leaving::add);
+    site.life.losses.keysMove();
     boolean givenUp = false;
     for (int attempt = 1; ; attempt++) {
       int seconds = faults.include(Step.LARGE_DATA) ? 300 : 30 * attempt;
@@ -163,6 +164,7 @@ final class ReconfigurationSteps<S> {
         if (givenUp) {
           site.life.losses.diskRebuilt();
         }
+        site.life.losses.keysMoved();
         return;
       } else if (attempt == 4) {
         throw Check.PROGRESS.violated("quorate " + command + " keeps failing: " + result.text());

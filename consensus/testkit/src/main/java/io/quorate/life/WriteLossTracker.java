@@ -32,6 +32,9 @@ final class WriteLossTracker {
   /** The time before which repair has brought even weak writes to all their replicas. */
   private long repairedNanos;
 
+  /** The end of the last change of nodes; {@link Long#MAX_VALUE} while one is in progress. */
+  private long movedNanos = Long.MIN_VALUE;
+
   private int era;
   private final List<ObjLongConsumer<List<SimDisk>>> listeners = new ArrayList<>();
   private final List<ObjLongConsumer<SimDisk>> recoveryListeners = new ArrayList<>();
@@ -140,6 +143,21 @@ final class WriteLossTracker {
   /** A command has rebuilt the replicas of a disk that it had discarded. */
   void diskRebuilt() {
     destroyed = Math.max(0, destroyed - 1);
+  }
+
+  /** A change of nodes has begun. */
+  void keysMove() {
+    movedNanos = Long.MAX_VALUE;
+  }
+
+  /** A change of nodes has ended. */
+  void keysMoved() {
+    movedNanos = simulation.nowNanos();
+  }
+
+  /** Returns whether a write may have left a copy on a node that is no longer its replica. */
+  boolean mayHaveMoved(long beganNanos) {
+    return beganNanos <= movedNanos;
   }
 
   /** Repair has spread the weak writes before {@code nanos}. */

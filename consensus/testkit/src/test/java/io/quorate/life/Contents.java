@@ -66,10 +66,9 @@ final class Contents {
       } else if (isTraced(Durability.MAJORITY)) {
         return !life.losses.excuseTraced(level, beganNanos, acknowledgedNanos);
       }
+      // Lost disks excuse a put only by its trace, and not by their period.
       return life.owes(
-          isTraced(Durability.ONE_DISK) ? Durability.TWO_DISKS : level,
-          beganNanos,
-          acknowledgedNanos);
+          value.isPresent() ? Durability.MAJORITY : level, beganNanos, acknowledgedNanos);
     }
 
     /** A put can be found on a disk by its value, and a delete cannot. */
@@ -102,6 +101,7 @@ final class Contents {
     this.life = life;
     this.store = store;
     life.losses.listen(this::keepOnly);
+    life.losses.listen((disks, sinceNanos) -> keepOnlyQuorumCopies(disks));
     life.losses.listenToRecoveries(this::keepOnlyReplicated);
     life.losses.listenToBackups(disks -> archived = valuesOn(disks, path -> path.contains(store)));
   }
@@ -158,6 +158,20 @@ final class Contents {
                     write.isTraced(Durability.ONE_DISK) && write.acknowledgedNanos >= sinceNanos)
             .toList();
     trace(weak, disks, path -> path.contains(store));
+  }
+
+  /**
+   * Once too many disks are lost, excuses the quorum puts that are on none of {@code disks}. It
+   * also excuses leaderless puts that may have moved: a former replica never serves its copy.
+   */
+  private void keepOnlyQuorumCopies(List<SimDisk> disks) {
+    if (life.losses.exceedTolerance()) {
+      List<Write> puts = all().filter(write -> write.isTraced(Durability.TWO_DISKS)).toList();
+      trace(puts, disks, path -> path.contains(store + "/cells/"));
+      all()
+          .filter(write -> write.level != Durability.MAJORITY)
+          .forEach(write -> write.destroyed |= life.losses.mayHaveMoved(write.beganNanos));
+    }
   }
 
   /** Excuses those recent strong writes whose values the survivor of a forced recovery lacks. */

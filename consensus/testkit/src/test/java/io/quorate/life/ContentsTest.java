@@ -2,8 +2,12 @@ package io.quorate.life;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
+import io.quorate.core.storage.Storage;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -94,6 +98,24 @@ class ContentsTest {
     contents.clear();
     contents.require(Map.of());
     assertRejected(found -> {});
+  }
+
+  @Test
+  void two_lost_disks_excuse_only_the_quorum_writes_that_no_replica_has() {
+    write(Durability.TWO_DISKS);
+    life.losses.diskDestroyed(List.of());
+    assertRejected(Map::clear);
+
+    SimNode<Storage> survivor = simulation.node(NodeId.of("survivor"), Environment::storage);
+    byte[] values = String.join("", store.values()).getBytes(StandardCharsets.UTF_8);
+    survivor.service().createDirectories("notes/cells");
+    survivor.service().replace("notes/cells/log", values);
+    life.losses.diskDestroyed(List.of(survivor.disk()));
+    assertRejected(Map::clear);
+
+    life.losses.keysMoved();
+    life.losses.diskDestroyed(List.of(survivor.disk()));
+    contents.require(Map.of());
   }
 
   @Test
