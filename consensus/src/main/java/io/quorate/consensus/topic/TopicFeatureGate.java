@@ -285,11 +285,35 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
     }
   }
 
-  /** The present wall clocks of this node and of the members that answer at once. */
+  /**
+   * The present wall clocks of this node and of the members that answer soon. Fails with a refusal
+   * if no member answers although the group has other voters, since this node's clock may be wrong.
+   */
   CompletableFuture<List<Long>> clocks() {
+    return clocks(SHORT_PATIENCE)
+        .thenCompose(
+            clocks ->
+                isUnconfirmed(clocks)
+                    ? clocks(PATIENCE)
+                    : CompletableFuture.completedFuture(clocks))
+        .thenApply(
+            clocks -> {
+              if (isUnconfirmed(clocks)) {
+                throw new RefusedException("none of " + others() + " has told its time");
+              }
+              return clocks;
+            });
+  }
+
+  private boolean isUnconfirmed(List<Long> clocks) {
+    return clocks.size() == 1
+        && members.get().voters().stream().anyMatch(voter -> !voter.equals(self));
+  }
+
+  private CompletableFuture<List<Long>> clocks(Duration patience) {
     List<CompletableFuture<OptionalLong>> leads = new ArrayList<>();
     for (NodeId member : others()) {
-      leads.add(peers.ask(member, new byte[0], SHORT_PATIENCE).thenApply(this::leadMillis));
+      leads.add(peers.ask(member, new byte[0], patience).thenApply(this::leadMillis));
     }
     return FutureCombinators.all(leads)
         .thenApply(

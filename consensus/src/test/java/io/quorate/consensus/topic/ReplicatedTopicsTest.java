@@ -486,6 +486,27 @@ class ReplicatedTopicsTest {
   }
 
   @Test
+  void a_leader_that_is_cut_off_does_not_release_messages_by_its_own_wrong_clock() {
+    start(RaftOptions.defaults());
+    await(topics(0).create("t", TopicOptions.of(TopicKind.DURABLE)));
+    Inbox inbox = new Inbox();
+    await(topics(0).subscribe("t", SubscribeOptions.group("g"), inbox));
+    Instant later = Instant.ofEpochMilli(nodes.get(0).clock().wallMillis()).plusSeconds(600);
+    await(topics(0).publish("t", Message.of("later").withDeliverAt(later)));
+    simulation.run(Duration.ofSeconds(2));
+
+    SimNode<Service> wrong = nodes.get(leader());
+    wrong.clock().jumpWall(Duration.ofHours(1));
+    simulation.network().isolate(wrong.id());
+    simulation.run(Duration.ofSeconds(3));
+    simulation.network().heal();
+    simulation.run(Duration.ofSeconds(20));
+    assertThat(inbox.texts()).isEmpty();
+
+    simulation.runUntil(() -> !inbox.texts().isEmpty(), Duration.ofMinutes(10));
+  }
+
+  @Test
   void a_clock_that_is_behind_delays_messages_only_while_a_member_is_down() {
     start(RaftOptions.defaults());
     await(topics(0).create("t", TopicOptions.of(TopicKind.DURABLE)));
