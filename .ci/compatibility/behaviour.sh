@@ -6,6 +6,9 @@ check_behaviour() {
   previous=$work/previous
   mkdir -p "$previous/lib"
   git archive "${commits[-1]}" | tar -x -C "$previous"
+  # A test that injects a bug edits the sources of its own release, which do not fit the new jars. It skips itself.
+  sed -i '/ class MutantLab /a { org.junit.jupiter.api.Assumptions.abort(); }' \
+    "$previous/core/testkit/src/main/java/io/quorate/core/mutation/MutantLab.java"
   $MVN -f "$PWD/pom.xml" -pl "$(IFS=,; echo "${libraries[*]}")" dependency:copy-dependencies \
     -DexcludeGroupIds=io.quorate -DoutputDirectory="$previous/lib"
   cp "$tools"/junit-platform-launcher-*.jar "$previous/lib"

@@ -41,7 +41,7 @@ public final class ReleasedTestRun implements TestExecutionListener {
 
   @Override
   public void executionFinished(TestIdentifier test, TestExecutionResult result) {
-    if (test.isTest()) {
+    if (test.isTest() && result.getStatus() != TestExecutionResult.Status.ABORTED) {
       ran.incrementAndGet();
     }
     if (result.getStatus() == TestExecutionResult.Status.FAILED) {
