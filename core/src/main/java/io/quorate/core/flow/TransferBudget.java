@@ -85,6 +85,9 @@ public final class TransferBudget {
 
   private long fullUntilNanos;
 
+  /** The time until which late answers count as the effect of lost packets, and not of a queue. */
+  private long lossyUntilNanos;
+
   /** The length of a period while the link is full. */
   private long fullPeriodNanos;
 
@@ -95,6 +98,7 @@ public final class TransferBudget {
     this.periodNanos = clock.getAsLong();
     this.punctualNanos = periodNanos;
     this.fullUntilNanos = periodNanos;
+    this.lossyUntilNanos = periodNanos;
   }
 
   /** The budget of the node. */
@@ -133,10 +137,13 @@ public final class TransferBudget {
   }
 
   private boolean isFull(long nowNanos) {
-    return nowNanos - fullUntilNanos < 0;
+    return nowNanos - fullUntilNanos < 0 && nowNanos - lossyUntilNanos >= 0;
   }
 
-  private void noteAnswer(boolean isLate, long tookNanos, long nowNanos) {
+  private void noteAnswer(boolean isLate, boolean isLossy, long tookNanos, long nowNanos) {
+    if (isLossy) {
+      lossyUntilNanos = nowNanos + FULL_NANOS;
+    }
     if (!isLate) {
       punctualNanos = nowNanos;
     } else if (nowNanos - punctualNanos > tookNanos) {
@@ -284,7 +291,8 @@ public final class TransferBudget {
             outranksCalls
                 ? (OUTRANKING_NANOS + distanceNanos / 2.0) / Math.max(1, tookNanos - distanceNanos)
                 : factor(largePart, distanceNanos, tookNanos, resendNanos, isFull(nowNanos));
-        noteAnswer(factor < 1, tookNanos, nowNanos);
+        // A retransmission takes a round trip. Shorter delays may come from a burst of calls.
+        noteAnswer(factor < 1, resendNanos > distanceNanos / 2, tookNanos, nowNanos);
         bestBytes = Math.max(bestBytes, (long) (meanwhileBytes * Math.min(MAX_GROWTH, factor)));
         active.add(this);
         end(number);

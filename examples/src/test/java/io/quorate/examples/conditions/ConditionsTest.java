@@ -63,6 +63,7 @@ class ConditionsTest {
             cell("eventual", Condition.NARROW),
             cell("checkpoints", Condition.ORDER),
             cell("training", Condition.FAR),
+            cell("training", Condition.LOSSY),
             cell("parameters", Condition.ORDER),
             cell("membership", Condition.FAR)));
   }
