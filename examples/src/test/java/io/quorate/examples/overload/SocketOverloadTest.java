@@ -31,8 +31,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Three nodes on real sockets. A proxy gives each 20 Mbit/s for sending, and adds 40 ms. */
+/**
+ * Three nodes on real sockets. A proxy gives each 20 Mbit/s for sending, and adds 40 ms. The test
+ * needs the whole machine, since a starved thread would cause an election too.
+ */
 @Tag("campaign")
+@Tag("alone")
 class SocketOverloadTest {
   private static final List<NodeId> IDS = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
   private static final byte[] VALUE = new byte[20_000];
