@@ -312,7 +312,6 @@ public final class TransferBudget {
     @Override
     public void lost(long number) {
       synchronized (TransferBudget.this) {
-        distances.remove(peer);
         end(number);
       }
     }

@@ -64,6 +64,7 @@ class ConditionsTest {
             cell("checkpoints", Condition.ORDER),
             cell("training", Condition.FAR),
             cell("training", Condition.LOSSY),
+            cell("training", Condition.OVERLOADED),
             cell("parameters", Condition.ORDER),
             cell("membership", Condition.FAR)));
   }
