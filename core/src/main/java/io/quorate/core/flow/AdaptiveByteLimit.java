@@ -30,14 +30,9 @@ final class AdaptiveByteLimit {
     this.maxQueueBytes = maxQueueBytes;
   }
 
-  /** The allowed delay, which is longer on long paths, since their latency varies more. */
+  /** The allowed delay, which is longer on very long paths, since their latency varies more. */
   static long queueNanos(long baseNanos) {
-    return Math.min(4 * QUEUE_NANOS, QUEUE_NANOS + farNanos(baseNanos));
-  }
-
-  /** The additional delay on a long path. Calls and transfers get the same, so calls stay ahead. */
-  static long farNanos(long baseNanos) {
-    return Math.max(0, baseNanos - QUEUE_NANOS) / 4 * 3;
+    return Math.max(QUEUE_NANOS, Math.min(4 * QUEUE_NANOS, baseNanos - QUEUE_NANOS));
   }
 
   long bytes() {

@@ -32,6 +32,8 @@ public final class TransferBudget {
   /** The queue of a lane that outranks calls: longer than that of a full {@link LinkBudget}. */
   private static final long OUTRANKING_NANOS = 150_000_000;
 
+  private static final long FAR_NANOS = AdaptiveByteLimit.QUEUE_NANOS;
+
   /** The most that a long path adds to the queue while the link is full. */
   private static final long FULL_FAR_NANOS = 23_000_000;
 
@@ -56,15 +58,13 @@ public final class TransferBudget {
   /** On a full link, a period lasts one round trip, and at least this long. */
   private static final long MIN_PERIOD_NANOS = 200_000_000;
 
-  /** The link counts as full for this long after a round trip in which all answers were late. */
-  private static final long FULL_NANOS = 3_000_000_000L;
-
   /**
    * The time for reading an admitted piece, and the interval at which a waiting lane asks again.
    */
   private static final long POLL_NANOS = 50_000_000;
 
   private final LongSupplier clock;
+  private final FullLinkDetector link;
   private final Map<NodeId, BaseRttEstimator> distances = new TreeMap<>();
 
   /** The lanes that may have bytes which count against the limit. */
@@ -80,25 +80,12 @@ public final class TransferBudget {
   private long bestBytes;
   private long formerBestBytes;
 
-  /** The time of the last answer that was not late. */
-  private long punctualNanos;
-
-  private long fullUntilNanos;
-
-  /** The time until which late answers count as the effect of lost packets, and not of a queue. */
-  private long lossyUntilNanos;
-
-  /** The length of a period while the link is full. */
-  private long fullPeriodNanos;
-
   private record Piece(int bytes, long sentNanos, long carriedBefore) {}
 
   private TransferBudget(LongSupplier clock) {
     this.clock = clock;
     this.periodNanos = clock.getAsLong();
-    this.punctualNanos = periodNanos;
-    this.fullUntilNanos = periodNanos;
-    this.lossyUntilNanos = periodNanos;
+    this.link = new FullLinkDetector(periodNanos);
   }
 
   /** The budget of the node. */
@@ -127,7 +114,7 @@ public final class TransferBudget {
 
   private long limitBytes(long nowNanos) {
     long ageNanos = nowNanos - periodNanos;
-    if (ageNanos > (isFull(nowNanos) ? fullPeriodNanos : PERIOD_NANOS)) {
+    if (ageNanos > periodLengthNanos(nowNanos)) {
       formerBestBytes = ageNanos > 3 * PERIOD_NANOS ? 0 : bestBytes;
       bestBytes = 0;
       periodNanos = nowNanos;
@@ -136,20 +123,10 @@ public final class TransferBudget {
     return Math.max(MIN_BYTES, Math.max(bestBytes, formerBestBytes));
   }
 
-  private boolean isFull(long nowNanos) {
-    return nowNanos - fullUntilNanos < 0 && nowNanos - lossyUntilNanos >= 0;
-  }
-
-  private void noteAnswer(boolean isLate, boolean isLossy, long tookNanos, long nowNanos) {
-    if (isLossy) {
-      lossyUntilNanos = nowNanos + FULL_NANOS;
-    }
-    if (!isLate) {
-      punctualNanos = nowNanos;
-    } else if (nowNanos - punctualNanos > tookNanos) {
-      fullUntilNanos = nowNanos + FULL_NANOS;
-      fullPeriodNanos = Math.min(PERIOD_NANOS, Math.max(MIN_PERIOD_NANOS, tookNanos));
-    }
+  private long periodLengthNanos(long nowNanos) {
+    return link.isFull(nowNanos)
+        ? Math.min(PERIOD_NANOS, Math.max(MIN_PERIOD_NANOS, link.roundTripNanos()))
+        : PERIOD_NANOS;
   }
 
   /** The factor for the bytes in flight, of which one large piece was {@code part}. */
@@ -159,7 +136,7 @@ public final class TransferBudget {
     double fewNanos =
         Math.min(FEW_PIECES * part * delayNanos, MAX_QUEUE_NANOS + distanceNanos / 2.0);
     // A longer queue fills a long path sooner. On a full link, it only slows the growth of calls.
-    long farNanos = AdaptiveByteLimit.farNanos(distanceNanos);
+    double farNanos = Math.max(0, distanceNanos - FAR_NANOS) * 0.75;
     farNanos = isFull ? Math.min(farNanos, FULL_FAR_NANOS) : farNanos;
     double queueNanos = Math.max(QUEUE_NANOS + Math.max(farNanos, resendNanos / 2.0), fewNanos);
     // Most bytes of a long path travel, so only a part of them may change the queue of a full link.
@@ -290,9 +267,8 @@ public final class TransferBudget {
         double factor =
             outranksCalls
                 ? (OUTRANKING_NANOS + distanceNanos / 2.0) / Math.max(1, tookNanos - distanceNanos)
-                : factor(largePart, distanceNanos, tookNanos, resendNanos, isFull(nowNanos));
-        // A retransmission takes a round trip. Shorter delays may come from a burst of calls.
-        noteAnswer(factor < 1, resendNanos > distanceNanos / 2, tookNanos, nowNanos);
+                : factor(largePart, distanceNanos, tookNanos, resendNanos, link.isFull(nowNanos));
+        link.answered(factor < 1, distanceNanos, tookNanos, resendNanos, nowNanos);
         bestBytes = Math.max(bestBytes, (long) (meanwhileBytes * Math.min(MAX_GROWTH, factor)));
         active.add(this);
         end(number);
@@ -312,6 +288,10 @@ public final class TransferBudget {
     @Override
     public void lost(long number) {
       synchronized (TransferBudget.this) {
+        // After a time-out, the queue that has caused it would count as distance.
+        if (clock.getAsLong() - pieces.get(number).sentNanos < PERIOD_NANOS) {
+          distances.remove(peer);
+        }
         end(number);
       }
     }

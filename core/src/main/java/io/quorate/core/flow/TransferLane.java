@@ -29,6 +29,6 @@ public interface TransferLane {
    */
   void outrankCalls();
 
-  /** Ends a piece that has failed. The distance stays, since a queue may be the cause. */
+  /** Ends a piece that has failed. The next connection may take another path. */
   void lost(long number);
 }
