@@ -33,10 +33,6 @@ public final class TransferBudget {
   private static final long OUTRANKING_NANOS = 150_000_000;
 
   private static final long FAR_NANOS = AdaptiveByteLimit.QUEUE_NANOS;
-
-  /** The most that a long path adds to the queue while the link is full. */
-  private static final long FULL_FAR_NANOS = 23_000_000;
-
   private static final int LARGE_BYTES = 64 << 10;
 
   /** Values cannot be divided. This many large ones may queue for longer, to fill a long link. */
@@ -55,16 +51,12 @@ public final class TransferBudget {
   /** The best answer of two periods sets the limit, so a pause or a lost packet does not count. */
   private static final long PERIOD_NANOS = 1_000_000_000;
 
-  /** On a full link, a period lasts one round trip, and at least this long. */
-  private static final long MIN_PERIOD_NANOS = 200_000_000;
-
   /**
    * The time for reading an admitted piece, and the interval at which a waiting lane asks again.
    */
   private static final long POLL_NANOS = 50_000_000;
 
   private final LongSupplier clock;
-  private final FullLinkDetector link;
   private final Map<NodeId, BaseRttEstimator> distances = new TreeMap<>();
 
   /** The lanes that may have bytes which count against the limit. */
@@ -85,7 +77,6 @@ public final class TransferBudget {
   private TransferBudget(LongSupplier clock) {
     this.clock = clock;
     this.periodNanos = clock.getAsLong();
-    this.link = new FullLinkDetector(periodNanos);
   }
 
   /** The budget of the node. */
@@ -114,7 +105,7 @@ public final class TransferBudget {
 
   private long limitBytes(long nowNanos) {
     long ageNanos = nowNanos - periodNanos;
-    if (ageNanos > periodLengthNanos(nowNanos)) {
+    if (ageNanos > PERIOD_NANOS) {
       formerBestBytes = ageNanos > 3 * PERIOD_NANOS ? 0 : bestBytes;
       bestBytes = 0;
       periodNanos = nowNanos;
@@ -123,24 +114,16 @@ public final class TransferBudget {
     return Math.max(MIN_BYTES, Math.max(bestBytes, formerBestBytes));
   }
 
-  private long periodLengthNanos(long nowNanos) {
-    return link.isFull(nowNanos)
-        ? Math.min(PERIOD_NANOS, Math.max(MIN_PERIOD_NANOS, link.roundTripNanos()))
-        : PERIOD_NANOS;
-  }
-
   /** The factor for the bytes in flight, of which one large piece was {@code part}. */
-  private static double factor(
-      double part, long distanceNanos, long tookNanos, long resendNanos, boolean isFull) {
+  private static double factor(double part, long distanceNanos, long tookNanos, long resendNanos) {
     double delayNanos = Math.max(1, tookNanos - distanceNanos);
     double fewNanos =
         Math.min(FEW_PIECES * part * delayNanos, MAX_QUEUE_NANOS + distanceNanos / 2.0);
-    // A longer queue fills a long path sooner. On a full link, it only slows the growth of calls.
+    // Calls tolerate a longer queue on very long paths, see AdaptiveByteLimit.queueNanos.
     double farNanos = Math.max(0, distanceNanos - FAR_NANOS) * 0.75;
-    farNanos = isFull ? Math.min(farNanos, FULL_FAR_NANOS) : farNanos;
     double queueNanos = Math.max(QUEUE_NANOS + Math.max(farNanos, resendNanos / 2.0), fewNanos);
-    // Most bytes of a long path travel, so only a part of them may change the queue of a full link.
-    double wayNanos = isFull || delayNanos > queueNanos ? distanceNanos / 2.0 : 0;
+    // Most bytes of a long path travel, so a queue that is too long removes only a part of them.
+    double wayNanos = delayNanos > queueNanos ? distanceNanos / 2.0 : 0;
     return (queueNanos + wayNanos) / (delayNanos + wayNanos);
   }
 
@@ -267,8 +250,7 @@ public final class TransferBudget {
         double factor =
             outranksCalls
                 ? (OUTRANKING_NANOS + distanceNanos / 2.0) / Math.max(1, tookNanos - distanceNanos)
-                : factor(largePart, distanceNanos, tookNanos, resendNanos, link.isFull(nowNanos));
-        link.answered(factor < 1, distanceNanos, tookNanos, resendNanos, nowNanos);
+                : factor(largePart, distanceNanos, tookNanos, resendNanos);
         bestBytes = Math.max(bestBytes, (long) (meanwhileBytes * Math.min(MAX_GROWTH, factor)));
         active.add(this);
         end(number);
@@ -288,10 +270,7 @@ public final class TransferBudget {
     @Override
     public void lost(long number) {
       synchronized (TransferBudget.this) {
-        // After a time-out, the queue that has caused it would count as distance.
-        if (clock.getAsLong() - pieces.get(number).sentNanos < PERIOD_NANOS) {
-          distances.remove(peer);
-        }
+        distances.remove(peer);
         end(number);
       }
     }

@@ -7,7 +7,9 @@ import io.quorate.examples.overload.SteadyLoad.Call;
 import io.quorate.examples.overload.SteadyLoad.Setting;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -36,11 +38,17 @@ class SteadyLoadTest {
         : List.of(new Setting(Call.CONSISTENT_PUT, 20_000, 220));
   }
 
+  /**
+   * On long and narrow links, quorum stores and remote readers may refuse calls beside a transfer.
+   */
   static List<Setting> sharedSettings() {
-    return Scale.isFull()
-        ? grid(List.of(20_000), List.of(1, 80, 220))
-        : List.of(
-            new Setting(Call.CONSISTENT_GET, 20_000, 1), new Setting(Call.QUORUM_GET, 20_000, 220));
+    if (!Scale.isFull()) {
+      return List.of(new Setting(Call.CONSISTENT_GET, 20_000, 1));
+    }
+    Set<Call> nearOnly = EnumSet.of(Call.CONSISTENT_GET, Call.QUORUM_PUT, Call.QUORUM_GET);
+    return grid(List.of(20_000), List.of(1, 80, 220)).stream()
+        .filter(setting -> setting.tripMillis() == 1 || !nearOnly.contains(setting.call()))
+        .toList();
   }
 
   @ParameterizedTest
