@@ -152,10 +152,13 @@ public final class LinkBudget {
     if (line.size() > 1) {
       return total.bytes() / TURNS;
     }
-    boolean isBusy =
-        lastDelayNanos > AdaptiveByteLimit.QUEUE_NANOS / 4
-            && clock.getAsLong() - answeredNanos < FIRST_NANOS;
-    return isBusy ? total.bytes() : Long.MAX_VALUE;
+    return isBusy() ? total.bytes() : Long.MAX_VALUE;
+  }
+
+  /** Returns whether the last answer is recent, and has waited in a queue. */
+  public synchronized boolean isBusy() {
+    return lastDelayNanos > AdaptiveByteLimit.QUEUE_NANOS / 4
+        && clock.getAsLong() - answeredNanos < FIRST_NANOS;
   }
 
   private long freeBytes() {

@@ -93,6 +93,11 @@ public final class SendQueue<T> {
     return LinkBudget.sending(environment).turnBytes();
   }
 
+  /** Returns whether the answers to this node's reads wait in a queue on their way. */
+  public static boolean areAnswersDelayed(Environment environment) {
+    return LinkBudget.receiving(environment).isBusy();
+  }
+
   /** Returns whether an item of {@code itemBytes} may be sent now, without joining the queue. */
   public boolean admits(int itemBytes) {
     return items.isEmpty() && (itemBytes == 0 || share.roomBytes(itemBytes) > 0);

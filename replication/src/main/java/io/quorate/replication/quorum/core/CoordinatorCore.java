@@ -64,6 +64,11 @@ public final class CoordinatorCore {
       return false;
     }
 
+    /** Returns whether the answers to this node's reads wait in a queue on their way. */
+    default boolean isLinkFull() {
+      return false;
+    }
+
     /** Why the replica does not answer, as far as that is known. */
     default String whySilent(NodeId replica) {
       return "it has not answered";
@@ -518,7 +523,7 @@ public final class CoordinatorCore {
       }
     } else if (nowNanos - operation.deadlineNanos >= 0) {
       expire(operation);
-    } else if (operation.phase == Operation.Phase.ASK && waitedNanos > peers.patienceNanos()) {
+    } else if (operation.phase == Operation.Phase.ASK && isOverdue(operation, waitedNanos)) {
       askAgain(operation, nowNanos, waitedNanos);
     } else if (operation.phase != Operation.Phase.ASK && mayResend(operation, waitedNanos)) {
       sendWrites(operation, nowNanos);
@@ -539,6 +544,12 @@ public final class CoordinatorCore {
     } else {
       sendWritesTo(operation, lagging);
     }
+  }
+
+  /** On a full link, all answers are late. Asking further replicas early would keep it full. */
+  private boolean isOverdue(Operation operation, long waitedNanos) {
+    return waitedNanos > peers.patienceNanos()
+        && (!effects.isLinkFull() || waitedNanos > operation.resendNanos(peers));
   }
 
   /** Waits for the replicas' round trips, and longer after each resend. */

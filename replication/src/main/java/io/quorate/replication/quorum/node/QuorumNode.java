@@ -10,6 +10,7 @@ import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.remote.SendQueue;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Handler;
 import io.quorate.replication.Tag;
@@ -489,6 +490,11 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, BackgroundSt
     return delayNanos > submission.timeoutNanos() / PARTS_OF_TIMEOUT
         || submission.kind() != Operation.Kind.GET
             && delayNanos + queues.expectedNanos(replica) > leftNanos;
+  }
+
+  @Override
+  public boolean isLinkFull() {
+    return SendQueue.areAnswersDelayed(environment);
   }
 
   private long delayNanos(NodeId replica, Submission submission) {

@@ -31,6 +31,7 @@ class CoordinatorCoreTest implements CoordinatorCore.Effects {
   private List<List<NodeId>> sets = List.of(List.of(A, B, C));
   private final List<CoordinatorCore.Outcome> outcomes = new ArrayList<>();
   private final List<NodeId> hinted = new ArrayList<>();
+  private boolean isLinkFull;
   private final Clock wall =
       new Clock() {
         @Override
@@ -62,6 +63,11 @@ class CoordinatorCoreTest implements CoordinatorCore.Effects {
   @Override
   public void isStale(NodeId replica, long newerEpoch) {
     staleBehind.add(newerEpoch);
+  }
+
+  @Override
+  public boolean isLinkFull() {
+    return isLinkFull;
   }
 
   @Override
@@ -165,6 +171,18 @@ class CoordinatorCoreTest implements CoordinatorCore.Effects {
   }
 
   @Test
+  void a_third_replica_is_asked_later_while_the_link_is_full() {
+    isLinkFull = true;
+    start(Operation.Kind.GET, Consistency.LINEARIZABLE);
+    held(A, cell(5));
+    core.tick(60 * MILLI);
+    assertThat(sent.stream().map(Sent::to)).containsExactly(A, B);
+
+    core.tick(110 * MILLI);
+    assertThat(sent.stream().map(Sent::to)).containsExactly(A, B, C);
+  }
+
+  @Test
   void p1_a_write_is_above_all_that_its_quorum_holds_whatever_its_clock_says() {
     start(Operation.Kind.PUT, Consistency.LINEARIZABLE);
     Cell future = Cell.value(new Tag(Tag.timeOf(900_000), B, 1), 0, new byte[0]);
@@ -243,7 +261,8 @@ class CoordinatorCoreTest implements CoordinatorCore.Effects {
   void a_full_disk_on_a_quorum_refuses_a_write_before_anything_is_sent() {
     start(Operation.Kind.PUT, Consistency.LINEARIZABLE);
     for (NodeId node : List.of(A, B)) {
-      core.answered(node, new QuorumMessage.Held(2, cell(5), true, 0, 1_000, false, false, false), MILLI);
+      core.answered(
+          node, new QuorumMessage.Held(2, cell(5), true, 0, 1_000, false, false, false), MILLI);
     }
 
     assertThat(outcomes.get(0)).isInstanceOf(CoordinatorCore.Outcome.Refused.class);
@@ -251,7 +270,8 @@ class CoordinatorCoreTest implements CoordinatorCore.Effects {
   }
 
   private void crowded(NodeId from) {
-    core.answered(from, new QuorumMessage.Held(2, Cell.NONE, true, 0, 1_000, true, true, false), MILLI);
+    core.answered(
+        from, new QuorumMessage.Held(2, Cell.NONE, true, 0, 1_000, true, true, false), MILLI);
   }
 
   @Test
@@ -275,8 +295,7 @@ class CoordinatorCoreTest implements CoordinatorCore.Effects {
     start(Operation.Kind.PUT, Consistency.QUORUM);
     crowded(A);
     held(B, Cell.NONE);
-    core.answered(
-        C, new QuorumMessage.Refused(2, QuorumMessage.Reason.NOT_CAUGHT_UP, 3), MILLI);
+    core.answered(C, new QuorumMessage.Refused(2, QuorumMessage.Reason.NOT_CAUGHT_UP, 3), MILLI);
 
     assertThat(writesTo()).contains(B, C);
   }
@@ -362,13 +381,17 @@ class CoordinatorCoreTest implements CoordinatorCore.Effects {
     assertThat(sent).allMatch(each -> each.request().epoch() == 4);
     // The answer of a under the previous epoch does not count: such a late answer may come from a
     // joining node.
-    core.answered(B, new QuorumMessage.Held(2, cell(5), true, 0, 1_000, true, false, false), 3 * MILLI);
-    core.answered(C, new QuorumMessage.Held(2, cell(5), true, 0, 1_000, true, false, false), 3 * MILLI);
+    core.answered(
+        B, new QuorumMessage.Held(2, cell(5), true, 0, 1_000, true, false, false), 3 * MILLI);
+    core.answered(
+        C, new QuorumMessage.Held(2, cell(5), true, 0, 1_000, true, false, false), 3 * MILLI);
     assertThat(outcomes).isEmpty();
     long id = wireId();
-    core.answered(B, new QuorumMessage.Held(id, cell(5), true, 0, 1_000, true, false, false), 4 * MILLI);
+    core.answered(
+        B, new QuorumMessage.Held(id, cell(5), true, 0, 1_000, true, false, false), 4 * MILLI);
     assertThat(outcomes).isEmpty();
-    core.answered(C, new QuorumMessage.Held(id, cell(5), true, 0, 1_000, true, false, false), 4 * MILLI);
+    core.answered(
+        C, new QuorumMessage.Held(id, cell(5), true, 0, 1_000, true, false, false), 4 * MILLI);
     assertThat(outcomes).containsExactly(new CoordinatorCore.Outcome.Done(cell(5), false));
   }
 
