@@ -218,7 +218,6 @@ public final class CongestionWindow {
   /** Records the answer to a piece whose size was an estimate of {@code carriedBytes}. */
   public void answered(Piece piece, int carriedBytes, long nowNanos) {
     if (lane != null) {
-      lane.retransmissions(resendNanos);
       lane.answered(piece.number, carriedBytes);
     }
     flyingBytes -= piece.bytes;

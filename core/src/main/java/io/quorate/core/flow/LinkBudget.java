@@ -38,6 +38,9 @@ public final class LinkBudget {
   /** A latency that jumps by this much comes from a pause, since a queue grows gradually. */
   private static final long PAUSE_NANOS = 400_000_000;
 
+  /** Answers also arrive together behind a burst in the other direction, but sooner. */
+  private static final long MIN_RESEND_NANOS = 150_000_000;
+
   /** The latency that is assumed before the first answer. */
   private static final long FIRST_NANOS = 400_000_000;
 
@@ -220,7 +223,8 @@ public final class LinkBudget {
   public final class Share {
     private final BooleanSupplier wake;
     private final AdaptiveByteLimit limit = new AdaptiveByteLimit(maxQueueBytes);
-    private final RetransmissionDetector losses = new RetransmissionDetector(clock.getAsLong());
+    private final RetransmissionDetector losses =
+        new RetransmissionDetector(MIN_RESEND_NANOS, clock.getAsLong());
     private long flyingBytes;
 
     /** Batches of earlier generations no longer count. */

@@ -8,9 +8,6 @@ final class RetransmissionDetector {
   /** Shorter paths repair a loss within the delay that a queue may have. */
   private static final long MIN_NANOS = 50_000_000;
 
-  /** Answers also arrive together behind a burst in the other direction, but sooner. */
-  private static final long MIN_GAP_NANOS = 150_000_000;
-
   private static final long MAX_NANOS = 250_000_000;
   private static final long TOGETHER_NANOS = 300_000;
   private static final long MEMORY_NANOS = 3_000_000_000L;
@@ -18,6 +15,7 @@ final class RetransmissionDetector {
   /** Smaller batches may arrive together even on a narrow link. */
   private static final int MIN_BYTES = 4 << 10;
 
+  private final long minGapNanos;
   private long answeredNanos;
 
   /** The silence before the last answer. */
@@ -28,7 +26,9 @@ final class RetransmissionDetector {
   private long punctualNanos;
   private long quickNanos;
 
-  RetransmissionDetector(long nowNanos) {
+  /** Creates a detector that ignores silences below {@code minGapNanos}. */
+  RetransmissionDetector(long minGapNanos, long nowNanos) {
+    this.minGapNanos = minGapNanos;
     answeredNanos = nowNanos;
     punctualNanos = nowNanos;
     quickNanos = nowNanos;
@@ -43,7 +43,7 @@ final class RetransmissionDetector {
     if (silenceNanos < TOGETHER_NANOS
         && bytes >= MIN_BYTES
         && baseNanos >= MIN_NANOS
-        && gapNanos >= MIN_GAP_NANOS) {
+        && gapNanos >= minGapNanos) {
       delayNanos = Math.max(delayNanos - delayNanos / 8, Math.min(MAX_NANOS, gapNanos));
       seenNanos = nowNanos;
     }

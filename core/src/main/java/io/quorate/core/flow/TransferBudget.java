@@ -13,7 +13,8 @@ import java.util.function.LongSupplier;
 /**
  * Limits the bytes that the background transfers of a node have in flight together, so that their
  * queue holds back neither calls nor heartbeats. On a narrow link, the transfers take turns with
- * one piece each. On a wide link, the limit is four times their use. Thread-safe.
+ * one piece each. On a wide link, the limit is four times their use. Each transfer that gives way
+ * to calls also has a {@link LaneLimit}. Thread-safe.
  *
  * <pre>{@code
  * while (source.hasMore() && lane.admits()) {
@@ -23,27 +24,10 @@ import java.util.function.LongSupplier;
  * }</pre>
  */
 public final class TransferBudget {
-  /**
-   * A call crosses up to four queues, which together must stay below the delay at which a {@link
-   * LinkBudget} shrinks. Transfers then give way first.
-   */
-  private static final long QUEUE_NANOS = 20_000_000;
+  private static final int MIN_BYTES = LaneLimit.MIN_BYTES;
 
-  /** The queue of a lane that outranks calls: longer than that of a full {@link LinkBudget}. */
-  private static final long OUTRANKING_NANOS = 150_000_000;
-
-  private static final long FAR_NANOS = AdaptiveByteLimit.QUEUE_NANOS;
-  private static final int LARGE_BYTES = 64 << 10;
-
-  /** Values cannot be divided. This many large ones may queue for longer, to fill a long link. */
-  private static final int FEW_PIECES = 3;
-
-  /** The longest queue of so few pieces, besides half of the round trip. */
-  private static final long MAX_QUEUE_NANOS = 100_000_000;
-
-  private static final int MIN_BYTES = 16 << 10;
-  private static final int PIECES = 4;
-  private static final int MAX_GROWTH = 4;
+  /** Transfers allow a shorter queue than calls, and must recognize shorter retransmissions. */
+  private static final long MIN_RESEND_NANOS = 80_000_000;
 
   /** The link counts as idle with so few bytes in flight. */
   private static final int IDLE_BYTES = 2 << 10;
@@ -55,6 +39,9 @@ public final class TransferBudget {
    * The time for reading an admitted piece, and the interval at which a waiting lane asks again.
    */
   private static final long POLL_NANOS = 50_000_000;
+
+  /** A paced lane asks again when its next piece is due, but not sooner than this. */
+  private static final long MIN_POLL_NANOS = 5_000_000;
 
   private final LongSupplier clock;
   private final Map<NodeId, BaseRttEstimator> distances = new TreeMap<>();
@@ -72,7 +59,7 @@ public final class TransferBudget {
   private long bestBytes;
   private long formerBestBytes;
 
-  private record Piece(int bytes, long sentNanos, long carriedBefore) {}
+  private record Piece(int bytes, long sentNanos, long carriedBefore, long ownCarriedBefore) {}
 
   private TransferBudget(LongSupplier clock) {
     this.clock = clock;
@@ -114,19 +101,6 @@ public final class TransferBudget {
     return Math.max(MIN_BYTES, Math.max(bestBytes, formerBestBytes));
   }
 
-  /** The factor for the bytes in flight, of which one large piece was {@code part}. */
-  private static double factor(double part, long distanceNanos, long tookNanos, long resendNanos) {
-    double delayNanos = Math.max(1, tookNanos - distanceNanos);
-    double fewNanos =
-        Math.min(FEW_PIECES * part * delayNanos, MAX_QUEUE_NANOS + distanceNanos / 2.0);
-    // Calls tolerate a longer queue on very long paths, see AdaptiveByteLimit.queueNanos.
-    double farNanos = Math.max(0, distanceNanos - FAR_NANOS) * 0.75;
-    double queueNanos = Math.max(QUEUE_NANOS + Math.max(farNanos, resendNanos / 2.0), fewNanos);
-    // Most bytes of a long path travel, so a queue that is too long removes only a part of them.
-    double wayNanos = delayNanos > queueNanos ? distanceNanos / 2.0 : 0;
-    return (queueNanos + wayNanos) / (delayNanos + wayNanos);
-  }
-
   private boolean fits(Lane next, long nowNanos) {
     active.removeIf(lane -> lane.countedBytes(nowNanos) == 0);
     long bytes = 0;
@@ -154,11 +128,17 @@ public final class TransferBudget {
     private final NodeId peer;
     private final Scope scope;
     private final Runnable resume;
+    private final RetransmissionDetector losses =
+        new RetransmissionDetector(MIN_RESEND_NANOS, clock.getAsLong());
 
     /** The pieces in flight by their numbers, oldest first. */
     private final Map<Long, Piece> pieces = new LinkedHashMap<>();
 
+    /** Null until the transfer begins. */
+    private LaneLimit ownLimit;
+
     private long flyingBytes;
+    private long ownCarriedBytes;
 
     /** The estimate for the next piece. */
     private int nextBytes = MIN_BYTES;
@@ -170,7 +150,7 @@ public final class TransferBudget {
     private boolean admitted;
 
     private boolean outranksCalls;
-    private long resendNanos;
+    private boolean isPaced = true;
     private long askedNanos;
     private boolean refused;
     private boolean polling;
@@ -197,9 +177,10 @@ public final class TransferBudget {
         admitted = false;
         askedNanos = nowNanos;
         Lane first = first(nowNanos);
-        refused = isStalled(nowNanos) || (first != null && first != this) || !fits(this, nowNanos);
+        boolean isBlocked = isStalled(nowNanos) || givesWay(nowNanos);
+        refused = isBlocked || (first != null && first != this) || !fits(this, nowNanos);
         admitted = !refused;
-        if (refused && !isStalled(nowNanos)) {
+        if (refused && !isBlocked) {
           line.add(this);
         } else {
           line.remove(this);
@@ -208,7 +189,7 @@ public final class TransferBudget {
         }
         if (refused && !polling) {
           polling = true;
-          scope.later(POLL_NANOS, this::poll);
+          scope.later(pollNanos(nowNanos), this::poll);
         }
         return admitted;
       }
@@ -217,7 +198,9 @@ public final class TransferBudget {
     @Override
     public int pieceBytes() {
       synchronized (TransferBudget.this) {
-        return (int) Math.min(Integer.MAX_VALUE, limitBytes(clock.getAsLong()) / PIECES);
+        long bytes = limitBytes(clock.getAsLong()) / LaneLimit.MIN_PIECES;
+        bytes = outranksCalls ? bytes : Math.min(bytes, ownLimit().pieceBytes());
+        return (int) Math.min(Integer.MAX_VALUE, bytes);
       }
     }
 
@@ -226,8 +209,11 @@ public final class TransferBudget {
       synchronized (TransferBudget.this) {
         long nowNanos = clock.getAsLong();
         progressNanos = pieces.isEmpty() ? nowNanos : progressNanos;
-        pieces.put(number, new Piece(bytes, nowNanos, carriedBytes));
+        pieces.put(number, new Piece(bytes, nowNanos, carriedBytes, ownCarriedBytes));
         flyingBytes += bytes;
+        if (isPaced) {
+          ownLimit().sent(bytes, nowNanos);
+        }
         nextBytes = bytes;
         admitted = false;
         active.add(this);
@@ -242,24 +228,27 @@ public final class TransferBudget {
         Piece piece = pieces.get(number);
         progressNanos = nowNanos;
         carriedBytes += bytes;
+        ownCarriedBytes += bytes;
         long meanwhileBytes = carriedBytes - piece.carriedBefore;
         long tookNanos = nowNanos - piece.sentNanos;
         boolean wasAlone = meanwhileBytes - bytes < MIN_BYTES;
         long distanceNanos = distance(peer).answered(meanwhileBytes, wasAlone, tookNanos, nowNanos);
-        double largePart = bytes < LARGE_BYTES ? 0 : (double) bytes / meanwhileBytes;
-        double factor =
-            outranksCalls
-                ? (OUTRANKING_NANOS + distanceNanos / 2.0) / Math.max(1, tookNanos - distanceNanos)
-                : factor(largePart, distanceNanos, tookNanos, resendNanos);
-        bestBytes = Math.max(bestBytes, (long) (meanwhileBytes * Math.min(MAX_GROWTH, factor)));
+        long resendNanos = losses.answered(bytes, distanceNanos, tookNanos, nowNanos);
+        TransferSample sample = new TransferSample(bytes, tookNanos, distanceNanos, resendNanos);
+        if (outranksCalls) {
+          bestBytes = Math.max(bestBytes, sample.outrankingLimitBytes(meanwhileBytes));
+        } else {
+          bestBytes = Math.max(bestBytes, sample.limitBytes(meanwhileBytes, false));
+          ownLimit()
+              .answered(
+                  sample,
+                  ownCarriedBytes - piece.ownCarriedBefore,
+                  flyingBytes - piece.bytes,
+                  nowNanos);
+        }
         active.add(this);
         end(number);
       }
-    }
-
-    @Override
-    public void retransmissions(long nanos) {
-      resendNanos = nanos;
     }
 
     @Override
@@ -267,10 +256,18 @@ public final class TransferBudget {
       outranksCalls = true;
     }
 
+    /** Turns pacing off, for a sender that adds pieces only when answers arrive. */
+    public void disablePacing() {
+      isPaced = false;
+    }
+
     @Override
     public void lost(long number) {
       synchronized (TransferBudget.this) {
-        distances.remove(peer);
+        // After a time-out, a new estimate would take the queue that has caused it for distance.
+        if (clock.getAsLong() - pieces.get(number).sentNanos < PERIOD_NANOS) {
+          distances.remove(peer);
+        }
         end(number);
       }
     }
@@ -278,6 +275,21 @@ public final class TransferBudget {
     private void end(long number) {
       flyingBytes -= pieces.remove(number).bytes;
       wakeNext(clock.getAsLong());
+      if (refused && !outranksCalls && !line.contains(this)) {
+        scope.execute(this::resume);
+      }
+    }
+
+    private LaneLimit ownLimit() {
+      if (ownLimit == null) {
+        long nowNanos = clock.getAsLong();
+        ownLimit = new LaneLimit(limitBytes(nowNanos), nowNanos);
+      }
+      return ownLimit;
+    }
+
+    private boolean givesWay(long nowNanos) {
+      return !outranksCalls && !ownLimit().hasRoom(flyingBytes, nowNanos);
     }
 
     private boolean isReserved(long nowNanos) {
@@ -291,6 +303,11 @@ public final class TransferBudget {
 
     private long countedBytes(long nowNanos) {
       return (isStalled(nowNanos) ? 0 : flyingBytes) + (isReserved(nowNanos) ? nextBytes : 0);
+    }
+
+    private long pollNanos(long nowNanos) {
+      long waitNanos = ownLimit().waitNanos(nowNanos);
+      return waitNanos > 0 ? Math.min(POLL_NANOS, Math.max(MIN_POLL_NANOS, waitNanos)) : POLL_NANOS;
     }
 
     private void poll() {

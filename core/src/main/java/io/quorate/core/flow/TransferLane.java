@@ -20,9 +20,6 @@ public interface TransferLane {
   /** Ends a piece for which the link has carried {@code bytes}. */
   void answered(long number, int bytes);
 
-  /** States the time for which lost packets have held up answers lately; 0 for none. */
-  void retransmissions(long nanos);
-
   /**
    * Lets the transfer outrank calls, instead of giving way to them. For a replica that follows a
    * log: under lasting load, it would otherwise fall further and further behind.

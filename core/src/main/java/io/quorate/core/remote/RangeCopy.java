@@ -95,8 +95,6 @@ public final class RangeCopy {
   }
 
   private final Scope scope;
-  private final NodeId peer;
-  private final TransferBudget budget;
   private final TransferBudget.Lane lane;
   private final CongestionWindow window;
   private final BooleanSupplier crowded;
@@ -118,13 +116,11 @@ public final class RangeCopy {
   private RangeCopy(
       Environment environment, Scope scope, NodeId peer, BooleanSupplier crowded, boolean arrays) {
     this.scope = scope;
-    this.peer = peer;
-    this.budget = TransferBudget.of(environment);
     this.crowded = crowded;
     this.ofArrays = arrays;
     // A copy that waits for the budget must still end after its owner's scope has closed.
     Scope lasting = new Scope(scope, environment.clock(), "the copy");
-    this.lane = budget.lane(peer, lasting, this::send);
+    this.lane = TransferBudget.of(environment).lane(peer, lasting, this::send);
     this.window = CongestionWindow.of(environment).within(lane);
   }
 
@@ -164,11 +160,6 @@ public final class RangeCopy {
     Progress copy = new Progress(List.copyOf(ranges), mover);
     onLoop(ranges.isEmpty() ? copy::settle : () -> copy.resume(0, copy.ranges.get(0).from()));
     return copy.done;
-  }
-
-  /** Records the round trip of a small message, since large pieces hide the distance. */
-  public void measured(long nanos) {
-    budget.measured(peer, nanos);
   }
 
   private void onLoop(Runnable task) {

@@ -31,6 +31,7 @@ public final class SegmentWindow {
     this.window = CongestionWindow.of(environment);
     // A refused sender has rounds in flight, and asks again when one of them ends.
     this.lane = TransferBudget.of(environment).lane(NodeId.of(path), scope, () -> {});
+    lane.disablePacing();
   }
 
   /** Returns whether a transfer with {@code flyingRounds} may begin another round now. */

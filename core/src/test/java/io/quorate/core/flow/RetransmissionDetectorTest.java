@@ -21,7 +21,7 @@ class RetransmissionDetectorTest {
   }
 
   private static long explainedNanos(long leastDelayNanos) {
-    RetransmissionDetector losses = new RetransmissionDetector(0);
+    RetransmissionDetector losses = new RetransmissionDetector(150_000_000, 0);
     long tookNanos = BASE_NANOS + leastDelayNanos;
     long explainedNanos = 0;
     for (int round = 1; round <= 50; round++) {

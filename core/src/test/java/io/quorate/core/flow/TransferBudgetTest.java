@@ -67,6 +67,61 @@ class TransferBudgetTest {
     assertThat(transfer.answered).isGreaterThan(90);
   }
 
+  @Test
+  void a_transfer_on_a_long_link_gives_way_to_steady_traffic() {
+    pieceNanos = 3 * MILLI;
+    distanceNanos = 200 * MILLI;
+    Transfer transfer = new Transfer("a");
+    sim.run(Duration.ofSeconds(6));
+    takeFourFifthsOfTheLink();
+    // The other traffic never slows down, so the first queue takes seconds to drain.
+    sim.run(Duration.ofSeconds(6));
+    longestQueueNanos = 0;
+    transfer.answered = 0;
+    sim.run(Duration.ofSeconds(12));
+
+    assertThat(longestQueueNanos).isLessThan(AdaptiveByteLimit.QUEUE_NANOS);
+    // The rest of the link carries 800 pieces.
+    assertThat(transfer.answered).isGreaterThan(600);
+  }
+
+  @Test
+  void one_piece_at_a_time_gives_way_too() {
+    pieceNanos = 48 * MILLI;
+    Transfer transfer = new Transfer("a");
+    sim.run(Duration.ofSeconds(2));
+    takeFourFifthsOfTheLink();
+    sim.run(Duration.ofSeconds(2));
+    longestQueueNanos = 0;
+    transfer.answered = 0;
+    sim.run(Duration.ofSeconds(12));
+
+    assertThat(longestQueueNanos).isLessThan(3 * pieceNanos);
+    // The rest of the link carries 50 pieces.
+    assertThat(transfer.answered).isGreaterThan(25);
+  }
+
+  @Test
+  void a_transfer_that_continues_after_a_break_sends_no_burst() {
+    pieceNanos = 12 * MILLI;
+    distanceNanos = 300 * MILLI;
+    Transfer transfer = new Transfer("a");
+    sim.run(Duration.ofSeconds(6));
+    transfer.hasMore = false;
+    sim.runUntil(() -> transfer.answered == transfer.sent, Duration.ofSeconds(5));
+    longestQueueNanos = 0;
+    transfer.hasMore = true;
+    scope.execute(transfer::proceed);
+    sim.run(Duration.ofMillis(50));
+
+    assertThat(longestQueueNanos).isBetween(pieceNanos, 60 * MILLI);
+  }
+
+  private void takeFourFifthsOfTheLink() {
+    sim.every(
+        Duration.ofMillis(5), () -> freeNanos = Math.max(freeNanos, sim.nowNanos()) + 4 * MILLI);
+  }
+
   @AfterEach
   void close() {
     sim.close();
@@ -74,6 +129,7 @@ class TransferBudgetTest {
 
   private final class Transfer {
     final TransferBudget.Lane lane;
+    boolean hasMore = true;
     boolean isSilent;
     int sent;
     int answered;
@@ -85,7 +141,7 @@ class TransferBudgetTest {
     }
 
     void proceed() {
-      while (lane.admits(PIECE_BYTES)) {
+      while (hasMore && lane.admits(PIECE_BYTES)) {
         int number = sent++;
         lane.sent(number, PIECE_BYTES);
         freeNanos = Math.max(freeNanos, sim.nowNanos()) + pieceNanos;

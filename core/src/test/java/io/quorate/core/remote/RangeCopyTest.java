@@ -173,7 +173,7 @@ class RangeCopyTest {
 
     CompletableFuture<Void> from(String peer, Range... ranges) {
       RangeCopy copy = RangeCopy.ofFiles(node, scope, NodeId.of(peer), () -> false);
-      copy.measured(distanceNanos);
+      BulkTraffic.measured(node, NodeId.of(peer), distanceNanos);
       return copy.run(List.of(ranges), this);
     }
 

@@ -63,6 +63,8 @@ class ConditionsTest {
             cell("eventual", Condition.NARROW),
             cell("checkpoints", Condition.ORDER),
             cell("training", Condition.FAR),
+            cell("training", Condition.LOSSY),
+            cell("training", Condition.OVERLOADED),
             cell("parameters", Condition.ORDER),
             cell("membership", Condition.FAR)));
   }

@@ -7,11 +7,10 @@ import io.quorate.examples.overload.SteadyLoad.Call;
 import io.quorate.examples.overload.SteadyLoad.Setting;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.EnumSet;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -38,17 +37,14 @@ class SteadyLoadTest {
         : List.of(new Setting(Call.CONSISTENT_PUT, 20_000, 220));
   }
 
-  /**
-   * On long and narrow links, quorum stores and remote readers may refuse calls beside a transfer.
-   */
   static List<Setting> sharedSettings() {
     if (!Scale.isFull()) {
-      return List.of(new Setting(Call.CONSISTENT_GET, 20_000, 1));
+      return List.of(
+          new Setting(Call.CONSISTENT_GET, 20_000, 220), new Setting(Call.QUORUM_PUT, 1_000, 80));
     }
-    Set<Call> nearOnly = EnumSet.of(Call.CONSISTENT_GET, Call.QUORUM_PUT, Call.QUORUM_GET);
-    return grid(List.of(20_000), List.of(1, 80, 220)).stream()
-        .filter(setting -> setting.tripMillis() == 1 || !nearOnly.contains(setting.call()))
-        .toList();
+    List<Setting> all = grid(List.of(1_000, 20_000), List.of(1, 80, 220, SteadyLoad.REGIONS));
+    all.addAll(grid(List.of(1_000_000), List.of(1, 220)));
+    return all;
   }
 
   @ParameterizedTest
@@ -88,6 +84,15 @@ class SteadyLoadTest {
   void training_gives_way(Setting setting) {
     try (SteadyLoad load = new SteadyLoad(setting, SEED)) {
       assertGivesWay(load, load.train());
+    }
+  }
+
+  @Test
+  void training_gives_way_after_it_has_filled_a_long_link() {
+    try (SteadyLoad load = new SteadyLoad(new Setting(Call.CONSISTENT_GET, 20_000, 220), SEED)) {
+      CompletableFuture<Void> training = load.train();
+      load.sim.run(Duration.ofSeconds(23));
+      assertGivesWay(load, training);
     }
   }
 

@@ -3,6 +3,7 @@ package io.quorate.models;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.ByteReader;
+import io.quorate.core.remote.BulkTraffic;
 import io.quorate.core.remote.RangeCopy;
 import java.time.Duration;
 import java.util.List;
@@ -46,10 +47,13 @@ final class ModelFileTransfer implements RangeCopy.Mover {
 
   /** Completes once nothing more is written, even after a failure. */
   CompletableFuture<ModelVersionManifest> run(String digest) {
+    long askedNanos = host.scope().nowNanos();
     return ask(new RegistryMessage.ReadManifest(files))
         .thenApply(bytes -> ModelVersionManifest.read(new ByteReader(bytes)))
         .thenCompose(
             manifest -> {
+              BulkTraffic.measured(
+                  host.environment(), source, host.scope().nowNanos() - askedNanos);
               if (!manifest.digest().equals(digest)) {
                 throw new RefusedException(source + " has other content for " + files);
               }

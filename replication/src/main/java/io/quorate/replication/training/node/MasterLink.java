@@ -5,6 +5,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.remote.BulkTraffic;
 import io.quorate.core.remote.RangeCopy;
 import io.quorate.core.remote.SegmentWindow;
 import io.quorate.replication.callback.LeaderLookup;
@@ -316,9 +317,6 @@ final class MasterLink {
         .handle(
             (answer, failure) -> {
               offered = answer instanceof TrainingMessage.Taken;
-              if (shortestNanos() > 0) {
-                uploads.measured(shortestNanos());
-              }
               // Masters up to e35e56a9 refuse the request. After a lost answer, the worker joins
               // again.
               if (failure != null
@@ -379,11 +377,13 @@ final class MasterLink {
   }
 
   private CompletableFuture<TrainingMessage> ask(NodeId master, byte[] message) {
+    long sentNanos = scope.nowNanos();
     return channels
         .ask(master, message)
         .thenApply(
             answer -> {
               heardNanos = scope.nowNanos();
+              BulkTraffic.measured(environment, master, heardNanos - sentNanos);
               return answer;
             });
   }

@@ -261,8 +261,7 @@ class CoordinatorCoreTest implements CoordinatorCore.Effects {
   void a_full_disk_on_a_quorum_refuses_a_write_before_anything_is_sent() {
     start(Operation.Kind.PUT, Consistency.LINEARIZABLE);
     for (NodeId node : List.of(A, B)) {
-      core.answered(
-          node, new QuorumMessage.Held(2, cell(5), true, 0, 1_000, false, false, false), MILLI);
+      core.answered(node, new QuorumMessage.Held(2, cell(5), true, 0, 1_000, false, false, false), MILLI);
     }
 
     assertThat(outcomes.get(0)).isInstanceOf(CoordinatorCore.Outcome.Refused.class);
@@ -270,8 +269,7 @@ class CoordinatorCoreTest implements CoordinatorCore.Effects {
   }
 
   private void crowded(NodeId from) {
-    core.answered(
-        from, new QuorumMessage.Held(2, Cell.NONE, true, 0, 1_000, true, true, false), MILLI);
+    core.answered(from, new QuorumMessage.Held(2, Cell.NONE, true, 0, 1_000, true, true, false), MILLI);
   }
 
   @Test
@@ -295,7 +293,8 @@ class CoordinatorCoreTest implements CoordinatorCore.Effects {
     start(Operation.Kind.PUT, Consistency.QUORUM);
     crowded(A);
     held(B, Cell.NONE);
-    core.answered(C, new QuorumMessage.Refused(2, QuorumMessage.Reason.NOT_CAUGHT_UP, 3), MILLI);
+    core.answered(
+        C, new QuorumMessage.Refused(2, QuorumMessage.Reason.NOT_CAUGHT_UP, 3), MILLI);
 
     assertThat(writesTo()).contains(B, C);
   }
@@ -381,17 +380,13 @@ class CoordinatorCoreTest implements CoordinatorCore.Effects {
     assertThat(sent).allMatch(each -> each.request().epoch() == 4);
     // The answer of a under the previous epoch does not count: such a late answer may come from a
     // joining node.
-    core.answered(
-        B, new QuorumMessage.Held(2, cell(5), true, 0, 1_000, true, false, false), 3 * MILLI);
-    core.answered(
-        C, new QuorumMessage.Held(2, cell(5), true, 0, 1_000, true, false, false), 3 * MILLI);
+    core.answered(B, new QuorumMessage.Held(2, cell(5), true, 0, 1_000, true, false, false), 3 * MILLI);
+    core.answered(C, new QuorumMessage.Held(2, cell(5), true, 0, 1_000, true, false, false), 3 * MILLI);
     assertThat(outcomes).isEmpty();
     long id = wireId();
-    core.answered(
-        B, new QuorumMessage.Held(id, cell(5), true, 0, 1_000, true, false, false), 4 * MILLI);
+    core.answered(B, new QuorumMessage.Held(id, cell(5), true, 0, 1_000, true, false, false), 4 * MILLI);
     assertThat(outcomes).isEmpty();
-    core.answered(
-        C, new QuorumMessage.Held(id, cell(5), true, 0, 1_000, true, false, false), 4 * MILLI);
+    core.answered(C, new QuorumMessage.Held(id, cell(5), true, 0, 1_000, true, false, false), 4 * MILLI);
     assertThat(outcomes).containsExactly(new CoordinatorCore.Outcome.Done(cell(5), false));
   }
 
