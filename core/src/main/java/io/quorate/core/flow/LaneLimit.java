@@ -92,6 +92,7 @@ final class LaneLimit {
     if (nowNanos - sample.tookNanos() - readyNanos > MIN_STANDING_NANOS) {
       // The transfer was idle, and its earlier answers say nothing about the present queue.
       isLate = false;
+      pacer.resumed();
       fullUntilNanos = nowNanos;
     }
     lateSinceNanos = isLate ? lateSinceNanos : nowNanos;

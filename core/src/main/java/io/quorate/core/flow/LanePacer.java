@@ -19,6 +19,9 @@ final class LanePacer {
 
   private double gain = STARTING_GAIN;
 
+  /** True if an answer has been late since the last retransmission. */
+  private boolean hasBeenLate;
+
   /** 0 before the first answer. */
   private long distanceNanos;
 
@@ -45,6 +48,17 @@ final class LanePacer {
     double quietNanos = distanceNanos + sample.resendNanos();
     double part = Math.min(1, quietNanos / Math.max(1, sample.tookNanos()));
     peakBytes = Math.max(peakBytes, (long) (part * carriedBytes));
-    gain = hasBeenFull ? STEADY_GAIN : STARTING_GAIN;
+    boolean isLossy = sample.resendNanos() > 0;
+    hasBeenLate = !isLossy && (hasBeenLate || sample.isLate(carriedBytes));
+    if (hasBeenFull) {
+      gain = STEADY_GAIN;
+    } else if (isLossy) {
+      gain = STARTING_GAIN;
+    }
+  }
+
+  /** Records the end of an idle time. A step may fill the link, and end before its queue stands. */
+  void resumed() {
+    gain = hasBeenLate ? STEADY_GAIN : gain;
   }
 }

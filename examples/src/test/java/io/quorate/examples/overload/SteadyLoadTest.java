@@ -96,6 +96,11 @@ class SteadyLoadTest {
     }
   }
 
+  @Test
+  void training_steps_on_a_long_link_cause_no_election() {
+    training_gives_way(new Setting(Call.EVENTUAL_PUT, 20_000, 220));
+  }
+
   private static void assertGivesWay(SteadyLoad load, CompletableFuture<?> background) {
     load.sim.run(Duration.ofSeconds(2));
     assertThat(background).as("work beside the load").isNotDone();
