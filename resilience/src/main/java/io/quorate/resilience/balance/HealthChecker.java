@@ -18,6 +18,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 
@@ -293,6 +294,24 @@ public final class HealthChecker<T> implements AutoCloseable {
     try {
       HealthWatch<T> watch = watches.get(target);
       return watch != null && watch.healthy();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * Returns a condition that holds once a probe that begins after this call has found {@code
+   * target} healthy, or the target is not watched.
+   */
+  BooleanSupplier confirmation(T target) {
+    lock.lock();
+    try {
+      HealthWatch<T> watch = watches.get(target);
+      if (watch == null) {
+        return () -> true;
+      }
+      long round = watch.probes();
+      return () -> !watch.awaitsProbeAfter(round);
     } finally {
       lock.unlock();
     }

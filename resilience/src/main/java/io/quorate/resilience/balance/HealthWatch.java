@@ -53,6 +53,7 @@ final class HealthWatch<T> {
   /** True if a call of the probe has not returned: there is never a second one beside it. */
   private boolean asking;
   private long round;
+  private long lastPassedRound;
   private long startNanos;
   private CompletionStage<Boolean> answer;
   private Runnable cancelNext = NOTHING;
@@ -209,6 +210,7 @@ final class HealthWatch<T> {
       waiting = false;
       answer = null;
       cancelTimeout.run();
+      lastPassedRound = passed ? current : lastPassedRound;
       failed += passed ? 0 : 1;
       unanswered += timedOut ? 1 : 0;
       boolean changed = hysteresis.accept(passed);
@@ -291,6 +293,16 @@ final class HealthWatch<T> {
     lock.lock();
     try {
       return hysteresis.healthy();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Returns true if no later probe than {@code formerRound} has yet found the target healthy. */
+  boolean awaitsProbeAfter(long formerRound) {
+    lock.lock();
+    try {
+      return !stopped && (lastPassedRound <= formerRound || !hysteresis.healthy());
     } finally {
       lock.unlock();
     }

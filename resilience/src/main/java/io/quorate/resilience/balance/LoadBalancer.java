@@ -19,6 +19,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
@@ -350,6 +351,11 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
         passedProbes.incrementAndGet();
       }
     }
+  }
+
+  /** See {@link HealthChecker#confirmation}. Without a probe, the condition always holds. */
+  BooleanSupplier healthConfirmation(T target) {
+    return checker == null ? () -> true : checker.confirmation(target);
   }
 
   long passedProbes() {

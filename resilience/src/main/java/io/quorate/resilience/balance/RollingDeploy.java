@@ -13,6 +13,7 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -147,7 +148,8 @@ public final class RollingDeploy<T> {
                   balancer.redeployed(target);
                   putBack(target);
                   CompletableFuture<Void> well = new CompletableFuture<>();
-                  awaitWell(target, before, options.stepTimeout().toNanos(), well);
+                  BooleanSupplier confirmed = balancer.healthConfirmation(target);
+                  awaitWell(target, before, confirmed, options.stepTimeout().toNanos(), well);
                   return well;
                 })
             .thenCompose(well -> soak(target, before))
@@ -157,20 +159,24 @@ public final class RollingDeploy<T> {
       }
     }
 
-    /** Health checks have seen it down while it was redeployed, and need a while to see it up. */
+    /** The replica's health may still be that of its former process, so a new probe must pass. */
     private void awaitWell(
-        T target, Set<T> before, long remainingNanos, CompletableFuture<Void> well) {
+        T target,
+        Set<T> before,
+        BooleanSupplier confirmed,
+        long remainingNanos,
+        CompletableFuture<Void> well) {
       try {
         if (remainingNanos <= 0) {
           requireWell(target, before);
         }
-        if (remainingNanos <= 0 || notWell(target, before).isEmpty()) {
+        if (remainingNanos <= 0 || confirmed.getAsBoolean() && notWell(target, before).isEmpty()) {
           well.complete(null);
           return;
         }
         schedule(
             Duration.ofNanos(LOOK_NANOS),
-            () -> awaitWell(target, before, remainingNanos - LOOK_NANOS, well));
+            () -> awaitWell(target, before, confirmed, remainingNanos - LOOK_NANOS, well));
       } catch (RuntimeException | Error e) {
         well.completeExceptionally(e);
       }

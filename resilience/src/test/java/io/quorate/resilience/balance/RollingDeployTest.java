@@ -209,6 +209,46 @@ class RollingDeployTest {
   }
 
   @Test
+  void a_slow_start_after_a_quick_restart_does_not_stop_the_deploy() {
+    assertThat(deployWithProbes(20 * SECOND, Duration.ofSeconds(10))).isCompleted();
+    assertThat(deployed).containsExactly("a", "b");
+  }
+
+  @Test
+  void a_version_that_passes_no_probe_reaches_one_replica_even_with_a_short_soak() {
+    CompletableFuture<Void> result = deployWithProbes(3_600 * SECOND, Duration.ofSeconds(1));
+
+    assertThat(deployed).containsExactly("a");
+    assertThatThrownBy(() -> result.getNow(null)).hasMessageContaining("UNHEALTHY");
+  }
+
+  /** Each replica restarts at once, and then fails its probes for {@code startNanos}. */
+  private CompletableFuture<Void> deployWithProbes(long startNanos, Duration soak) {
+    List<String> starting = new ArrayList<>();
+    Function<String, CompletionStage<?>> restart =
+        target -> {
+          deployed.add(target);
+          starting.add(target);
+          simulation.time.after(startNanos, () -> starting.remove(target));
+          return CompletableFuture.completedFuture(null);
+        };
+    try (LoadBalancer<String> probed =
+        LoadBalancer.<String>builder()
+            .time(simulation.time, simulation.time)
+            .health(
+                (target, nanos) -> CompletableFuture.completedFuture(!starting.contains(target)),
+                HealthChecker.Options.defaults())
+            .build(List.of(Replica.of("a"), Replica.of("b")))) {
+      simulation.time.runFor(10 * SECOND);
+      var options = new RollingDeploy.Options(Duration.ofSeconds(30), Duration.ofMinutes(1), soak);
+      CompletableFuture<Void> result =
+          new RollingDeploy<>(probed, restart, options, simulation.time).run(List.of("a", "b"));
+      simulation.time.runFor(120 * SECOND);
+      return result;
+    }
+  }
+
+  @Test
   void a_replica_may_come_back_under_another_address() {
     List<String> targets = new ArrayList<>(List.of("a1", "b1", "c1"));
     LoadBalancer<String> moving =
