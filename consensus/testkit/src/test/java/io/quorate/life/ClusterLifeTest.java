@@ -1,6 +1,7 @@
 package io.quorate.life;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertAll;
 
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.MemoryBudget;
@@ -187,8 +188,9 @@ class ClusterLifeTest {
   @Timeout(value = 4, unit = TimeUnit.HOURS)
   void further_lives_keep_all_promises_and_are_demanding() {
     List<Map<String, Integer>> batch = new ArrayList<>();
-    LongStream.concat(Scale.seeds(4, 20), Scale.fresh(500))
-        .forEach(each -> Scale.run(each, seed -> batch.add(passed(lives.run(seed)))));
+    runAll(
+        LongStream.concat(Scale.seeds(4, 20), Scale.fresh(500)),
+        seed -> batch.add(passed(lives.run(seed))));
     for (String store : List.of("settings", "accounts", "profiles", "clicks")) {
       int[] writes =
           batch.stream()
@@ -204,6 +206,21 @@ class ClusterLifeTest {
       assertThat(sum(batch, "excused writes to " + store))
           .as("excused writes to %s in lives without a restore", store)
           .isLessThanOrEqualTo(sum(batch, "writes to " + store) / 20);
+    }
+  }
+
+  /** A full run takes an hour, so it prints its progress, and continues after a failed life. */
+  private static void runAll(LongStream seeds, Scale.SeededTest life) {
+    assertAll(seeds.mapToObj(seed -> () -> runAndPrint(seed, life)));
+  }
+
+  private static void runAndPrint(long seed, Scale.SeededTest life) {
+    String result = "failed";
+    try {
+      Scale.run(seed, life);
+      result = "passed";
+    } finally {
+      System.out.printf("life %d %s%n", seed, result);
     }
   }
 
@@ -224,9 +241,11 @@ class ClusterLifeTest {
   void seeds_that_once_failed_pass() {
     FAILED_ONCE.forEach(
         (service, seeds) ->
-            seeds.stream()
-                .limit(Scale.of(service.equals("shop") ? 0 : 1, seeds.size()))
-                .forEach(each -> Scale.run(each, seed -> passed(Lives.of(service).run(seed)))));
+            runAll(
+                seeds.stream()
+                    .mapToLong(Integer::longValue)
+                    .limit(Scale.of(service.equals("shop") ? 0 : 1, seeds.size())),
+                seed -> passed(Lives.of(service).run(seed))));
   }
 
   @Test
