@@ -44,6 +44,7 @@ public final class TransferBudget {
   private static final long MIN_POLL_NANOS = 5_000_000;
 
   private final LongSupplier clock;
+  private final RoundTripHistory history;
   private final Map<NodeId, BaseRttEstimator> distances = new TreeMap<>();
 
   /** The lanes that may have bytes which count against the limit. */
@@ -61,15 +62,18 @@ public final class TransferBudget {
 
   private record Piece(int bytes, long sentNanos, long carriedBefore, long ownCarriedBefore) {}
 
-  private TransferBudget(LongSupplier clock) {
+  private TransferBudget(LongSupplier clock, RoundTripHistory history) {
     this.clock = clock;
+    this.history = history;
     this.periodNanos = clock.getAsLong();
   }
 
   /** The budget of the node. */
   public static TransferBudget of(Environment environment) {
+    RoundTripHistory history = RoundTripHistory.of(environment);
     return environment.shared(
-        TransferBudget.class, () -> new TransferBudget(environment.clock()::monotonicNanos));
+        TransferBudget.class,
+        () -> new TransferBudget(environment.clock()::monotonicNanos, history));
   }
 
   /**
@@ -83,7 +87,9 @@ public final class TransferBudget {
 
   /** Records the round trip of a small message, since large pieces hide the distance. */
   public synchronized void measured(NodeId peer, long roundTripNanos) {
-    distance(peer).atMost(roundTripNanos, clock.getAsLong());
+    // Only a new estimate uses the history, so that a running transfer can accept a longer path.
+    long nanos = distances.containsKey(peer) ? roundTripNanos : history.add(peer, roundTripNanos);
+    distance(peer).atMost(nanos, clock.getAsLong());
   }
 
   private BaseRttEstimator distance(NodeId peer) {
@@ -267,6 +273,7 @@ public final class TransferBudget {
         // After a time-out, a new estimate would take the queue that has caused it for distance.
         if (clock.getAsLong() - pieces.get(number).sentNanos < PERIOD_NANOS) {
           distances.remove(peer);
+          history.remove(peer);
         }
         end(number);
       }

@@ -7,6 +7,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.PeerRefusedException;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.flow.RoundTripHistory;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
@@ -30,6 +31,7 @@ public final class PeerChannel implements AutoCloseable {
   private final Scope scope;
   private final Handler handler;
   private final TrafficGate gate;
+  private final RoundTripHistory roundTrips;
   private final Endpoint endpoint;
 
   private PeerChannel(
@@ -42,6 +44,7 @@ public final class PeerChannel implements AutoCloseable {
     this.scope = new Scope(loop, environment.clock(), service);
     this.handler = handler;
     this.gate = new TrafficGate(environment, scope);
+    this.roundTrips = RoundTripHistory.of(environment);
     this.endpoint = transport.open(service, loop, handler);
   }
 
@@ -86,7 +89,18 @@ public final class PeerChannel implements AutoCloseable {
       NodeId to, byte[] payload, Duration timeout, Traffic traffic, int answerBytes) {
     return isHeld(to, payload, traffic, answerBytes)
         ? hold(to, payload, timeout, traffic, answerBytes)
-        : requestAdmitted(to, payload, timeout);
+        : requestNow(to, payload, timeout, traffic);
+  }
+
+  private CompletableFuture<byte[]> requestNow(
+      NodeId to, byte[] payload, Duration timeout, Traffic traffic) {
+    if (traffic != Traffic.CONTROL) {
+      return requestAdmitted(to, payload, timeout);
+    }
+    long sentNanos = scope.nowNanos();
+    CompletableFuture<byte[]> answer = requestAdmitted(to, payload, timeout);
+    answer.thenRun(() -> roundTrips.add(to, scope.nowNanos() - sentNanos));
+    return answer;
   }
 
   /**
@@ -114,7 +128,7 @@ public final class PeerChannel implements AutoCloseable {
   public CompletableFuture<byte[]> request(
       NodeId to, byte[] payload, RequestTimeouts timeouts, Traffic traffic, int answerBytes) {
     if (!isHeld(to, payload, traffic, answerBytes)) {
-      return timeouts.ask(to, timeout -> requestAdmitted(to, payload, timeout));
+      return timeouts.ask(to, timeout -> requestNow(to, payload, timeout, traffic));
     }
     return gate.submit(
         new TrafficGate.Demand(to, traffic, payload.length, answerBytes, timeouts.timeoutNanos(to)),

@@ -101,6 +101,11 @@ class SteadyLoadTest {
     training_gives_way(new Setting(Call.EVENTUAL_PUT, 20_000, 220));
   }
 
+  @Test
+  void a_worker_that_joins_behind_a_queue_gives_way() {
+    training_gives_way(new Setting(Call.QUORUM_GET, 1_000, SteadyLoad.REGIONS));
+  }
+
   private static void assertGivesWay(SteadyLoad load, CompletableFuture<?> background) {
     load.sim.run(Duration.ofSeconds(2));
     assertThat(background).as("work beside the load").isNotDone();
