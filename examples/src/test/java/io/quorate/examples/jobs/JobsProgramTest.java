@@ -2,6 +2,7 @@ package io.quorate.examples.jobs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.scale.Scale;
 import io.quorate.examples.Run;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -22,10 +23,11 @@ class JobsProgramTest {
   }
 
   @Tag("campaign")
-  @ParameterizedTest
-  @ValueSource(longs = {3, 4, 5, 6, 7, 8, 9, 10})
-  void the_same_holds_for_more_seeds(long seed) {
-    no_job_is_lost_and_none_is_given_up_but_those_that_kill_their_workers(seed);
+  @Test
+  void the_same_holds_for_more_seeds() {
+    Scale.SeededTest test =
+        this::no_job_is_lost_and_none_is_given_up_but_those_that_kill_their_workers;
+    Scale.seeds(3, 1, 8).forEach(seed -> Scale.run(seed, test));
   }
 
   @Test

@@ -7,6 +7,7 @@ import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
+import io.quorate.core.scale.Scale;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
@@ -90,7 +91,8 @@ class PipelineTest {
   @ParameterizedTest
   @EnumSource
   void all_nodes_serve_the_same_bytes_after_any_node_is_killed(Stage stage) throws IOException {
-    for (String victim : NODES) {
+    for (int i = 0; i < Scale.of(1, NODES.size()); i++) {
+      String victim = NODES.get((stage.ordinal() + i) % NODES.size());
       try (World world = new World(0)) {
         world.runTo(stage);
         world.nodes.get(victim).crash();

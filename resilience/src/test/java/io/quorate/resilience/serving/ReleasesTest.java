@@ -170,7 +170,12 @@ class ReleasesTest {
   @Test
   @Tag("campaign")
   void bad_versions_stop_at_all_rates_with_many_seeds() {
-    assertBadVersionsStop(RATES, 6);
+    assertBadVersionsStop(RATES, seeds(1, 6));
+  }
+
+  /** This module cannot use the test kit's Scale, which depends on core. */
+  private static int seeds(int small, int full) {
+    return "full".equals(System.getProperty("test.scale")) ? full : small;
   }
 
   private static void assertBadVersionsStop(int[] rates, int seeds) {
@@ -190,8 +195,7 @@ class ReleasesTest {
   @Test
   @Tag("campaign")
   void at_most_one_good_release_in_a_thousand_is_stopped() {
-    // This module cannot use the test kit's Scale, which depends on core.
-    int seeds = "full".equals(System.getProperty("test.scale")) ? 1_000 : 30;
+    int seeds = seeds(30, 1_000);
     assertThat(
             IntStream.range(0, seeds)
                 .filter(seed -> deploy(RATES[seed % 3], Defect.NONE, seed) < 0)
@@ -384,7 +388,7 @@ class ReleasesTest {
     for (double load : new double[] {0.7, 0.8, 0.89, 0.95}) {
       int with = 0;
       int without = 0;
-      for (int seed = 0; seed < 30; seed++) {
+      for (int seed = 0; seed < seeds(8, 30); seed++) {
         with += failuresAfterOutage(load, EjectionOptions.defaults(), seed);
         without += failuresAfterOutage(load, EjectionOptions.none(), seed);
       }
