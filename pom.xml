@@ -71,7 +71,10 @@
     <!-- Whether a warning fails Javadoc. Not where it is about classes that others have compiled. -->
     <javadoc.strict>true</javadoc.strict>
     <!-- Most tests are over before a better compiler has paid for itself. -->
-    <test.jvm.args>-XX:+UseSerialGC -XX:TieredStopAtLevel=1</test.jvm.args>
+    <test.jvm.args>-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.jvm.args>
+    <!-- Further flags: the packages that a module's tests need open, and flags that depend on the machine. -->
+    <test.jvm.opens/>
+    <test.jvm.machine/>
     <test.heap>1g</test.heap>
     <test.timeout>20 m</test.timeout>
     <!-- One more than the processors of a small machine: many wait for time to pass, or for processes. -->
@@ -260,7 +263,7 @@
             <trimStackTrace>false</trimStackTrace>
             <forkCount>${test.forks}</forkCount>
             <!-- Netty encrypts each TLS key in memory, which otherwise takes longer than most tests. -->
-            <argLine>-ea -Xmx${test.heap} -Dio.netty.leakDetection.level=paranoid -Dkeystore.pkcs12.keyPbeIterationCount=1 ${test.jvm.args}</argLine>
+            <argLine>-ea -Xmx${test.heap} -Dio.netty.leakDetection.level=paranoid -Dkeystore.pkcs12.keyPbeIterationCount=1 ${test.jvm.args} ${test.jvm.opens} ${test.jvm.machine}</argLine>
             <groups>${test.tags}</groups>
             <!-- Ends a test that hangs, and none that a busy machine slows down. -->
             <properties>

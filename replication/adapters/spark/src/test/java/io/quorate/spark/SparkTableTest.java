@@ -222,6 +222,8 @@ class SparkTableTest {
   private static Process start(String name, Environment master, Path script) throws IOException {
     return new ProcessBuilder(
             Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+            "-XX:+UseSerialGC",
+            "-XX:TieredStopAtLevel=1",
             "-cp",
             System.getProperty("java.class.path"),
             TableWorker.class.getName(),
