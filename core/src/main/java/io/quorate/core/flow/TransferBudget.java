@@ -89,7 +89,12 @@ public final class TransferBudget {
   public synchronized void measured(NodeId peer, long roundTripNanos) {
     // Only a new estimate uses the history, so that a running transfer can accept a longer path.
     long nanos = distances.containsKey(peer) ? roundTripNanos : history.add(peer, roundTripNanos);
-    distance(peer).atMost(nanos, clock.getAsLong());
+    measuredWithoutHistory(peer, nanos);
+  }
+
+  /** As {@link #measured}, for a transfer that must not give way to a standing queue. */
+  public synchronized void measuredWithoutHistory(NodeId peer, long roundTripNanos) {
+    distance(peer).atMost(roundTripNanos, clock.getAsLong());
   }
 
   private BaseRttEstimator distance(NodeId peer) {

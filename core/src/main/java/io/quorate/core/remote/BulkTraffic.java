@@ -27,4 +27,10 @@ public final class BulkTraffic {
   public static void measured(Environment environment, NodeId peer, long roundTripNanos) {
     TransferBudget.of(environment).measured(peer, roundTripNanos);
   }
+
+  /** As {@link #measured}, for a transfer that must not give way to a standing queue. */
+  public static void measuredWithoutHistory(
+      Environment environment, NodeId peer, long roundTripNanos) {
+    TransferBudget.of(environment).measuredWithoutHistory(peer, roundTripNanos);
+  }
 }

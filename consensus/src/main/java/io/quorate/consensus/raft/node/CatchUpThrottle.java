@@ -41,7 +41,7 @@ final class CatchUpThrottle {
 
   /** Returns the part of {@code load} that makes one piece. */
   Effect.Load shorten(Effect.Load load) {
-    BulkTraffic.measured(state.node().environment(), peer, state.core().answerAgeNanos(peer));
+    measureDistance();
     long bytes = Math.min(load.maxBytes(), lane.pieceBytes());
     return new Effect.Load(load.from(), load.to(), bytes, load.peer(), load.term());
   }
@@ -74,7 +74,7 @@ final class CatchUpThrottle {
   /** The answer to a later heartbeat ends a piece too, since it does not wait for the disk. */
   void answered(Message.AppendReply reply) {
     if (!pieces.isEmpty()) {
-      BulkTraffic.measured(state.node().environment(), peer, state.core().answerAgeNanos(peer));
+      measureDistance();
     }
     while (!pieces.isEmpty()
         && (reply.round() > pieces.element().round
@@ -86,6 +86,11 @@ final class CatchUpThrottle {
         lane.lost(piece.number);
       }
     }
+  }
+
+  private void measureDistance() {
+    BulkTraffic.measuredWithoutHistory(
+        state.node().environment(), peer, state.core().answerAgeNanos(peer));
   }
 
   /** Drops the waiting read, and returns the pieces in flight to the budget. */
