@@ -6,9 +6,12 @@ import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import java.nio.charset.StandardCharsets;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.ConcurrentSkipListSet;
+import java.util.function.BiConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -21,9 +24,12 @@ final class AddressAnnouncementHandler implements Handler, AutoCloseable {
 
   private final byte[] own;
   private final ConcurrentSkipListMap<NodeId, Address> said = new ConcurrentSkipListMap<>();
+  private final Set<NodeId> connected = new ConcurrentSkipListSet<>();
+  private final BiConsumer<NodeId, Address> onNewAddress;
   private final Endpoint endpoint;
 
-  AddressAnnouncementHandler(Environment environment) {
+  AddressAnnouncementHandler(Environment environment, BiConsumer<NodeId, Address> onNewAddress) {
+    this.onNewAddress = onNewAddress;
     own = environment.transport().advertised().toString().getBytes(StandardCharsets.UTF_8);
     endpoint = environment.transport().open("arrivals", environment.eventLoop("arrivals"), this);
   }
@@ -33,15 +39,29 @@ final class AddressAnnouncementHandler implements Handler, AutoCloseable {
     return new TreeMap<>(said);
   }
 
+  /** Repeats the announcement, which is lost if it reaches a node that is still starting. */
+  void repeatTo(Set<NodeId> members) {
+    connected.stream().filter(members::contains).forEach(peer -> endpoint.send(peer, own));
+  }
+
   @Override
   public void onConnected(NodeId peer) {
+    connected.add(peer);
     endpoint.send(peer, own);
+  }
+
+  @Override
+  public void onDisconnected(NodeId peer) {
+    connected.remove(peer);
   }
 
   @Override
   public void onMessage(NodeId from, byte[] payload) {
     try {
-      said.put(from, Address.parse(new String(payload, StandardCharsets.UTF_8)));
+      Address address = Address.parse(new String(payload, StandardCharsets.UTF_8));
+      if (!address.equals(said.put(from, address))) {
+        onNewAddress.accept(from, address);
+      }
     } catch (IllegalArgumentException e) {
       log.warn("address not readable peer={} problem={}", from, e.getMessage());
     }

@@ -98,7 +98,7 @@ final class Node implements AutoCloseable {
               });
       this.home = home();
       this.members = home.founders();
-      this.arrivals = opened(new AddressAnnouncementHandler(environment));
+      this.arrivals = opened(new AddressAnnouncementHandler(environment, this::announced));
       options.addresses().forEach(this::dial);
       home.peers().forEach(this::dial);
       SortedSet<NodeId> founders = home.founders();
@@ -323,6 +323,13 @@ final class Node implements AutoCloseable {
     }
   }
 
+  /** A node with an empty disk must answer a leader that is no founder to get the registry. */
+  private void announced(NodeId id, Address address) {
+    if (!options.addresses().containsKey(id) && !home.peers().containsKey(id)) {
+      environment.transport().suggestPeer(id, address);
+    }
+  }
+
   /** Remembers to close {@code part}, before those that were opened earlier. */
   private <T extends AutoCloseable> T opened(T part) {
     opened.push(part);
@@ -410,6 +417,7 @@ final class Node implements AutoCloseable {
     @Override
     public void members(SortedSet<NodeId> now) {
       members = now;
+      arrivals.repeatTo(now);
       eventual.changeMembers(withSelf(now));
     }
 

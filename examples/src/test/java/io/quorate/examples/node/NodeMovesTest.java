@@ -9,6 +9,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.identity.Identity;
 import io.quorate.core.storage.Storage;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -53,6 +54,30 @@ class NodeMovesTest {
     cluster.awaitReady(1);
     cluster.kill(2);
     cluster.awaitStatus(1, "PUT", "/strong/greeting", "again", 204);
+  }
+
+  @Test
+  void a_founder_with_an_empty_disk_follows_a_leader_that_has_joined_later() throws Exception {
+    cluster = new NodeCluster(directory, 2, 5).patient();
+    cluster.startAll();
+    cluster.awaitStatus(1, "PUT", "/strong/greeting", "hello", 204);
+    for (int node = 3; node <= 5; node++) {
+      cluster.join(node, 1);
+      cluster.awaitReady(node);
+      while (!cluster.output(node).contains("join done")) {
+        Thread.sleep(100);
+      }
+    }
+    cluster.kill(1);
+    cluster.kill(2);
+    Files.move(cluster.data(2), directory.resolve("lost"));
+
+    cluster.start(2);
+    cluster.awaitReady(2);
+
+    cluster.awaitStatus(2, "GET", "/ready", "", 200);
+    assertThat(cluster.awaitStatus(2, "GET", "/strong/greeting", "", 200).body())
+        .isEqualTo("hello");
   }
 
   @Test

@@ -46,6 +46,10 @@ public final class OperatingPages {
             .start();
     try {
       assertThat(shell.waitFor()).as(() -> end(output)).isZero();
+    } catch (InterruptedException e) {
+      // The test has timed out, and its directory will be deleted.
+      e.addSuppressed(new AssertionError("the output ends with: " + end(output)));
+      throw e;
     } finally {
       shell.destroy();
     }
