@@ -2,6 +2,7 @@ package io.quorate.servers;
 
 import java.io.File;
 import java.io.IOException;
+import java.net.BindException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
@@ -20,8 +21,13 @@ import java.util.concurrent.TimeUnit;
 public final class TestServer implements AutoCloseable {
   private static final String SCRIPT = "replication/adapters/servers/start";
 
-  /** Leaves room for the next two ports. */
-  private static final int MAX_PORT = 65_000;
+  /** Below the ephemeral range, whose ports any connection may take while a server starts. */
+  private static final int MIN_PORT = 10_000;
+
+  private static final int MAX_PORT = 12_000;
+
+  /** Each of these sockets reserves the next three ports until this process ends. */
+  private static final List<ServerSocket> RESERVATIONS = new ArrayList<>();
 
   /** The first start may have to download the server's jars. */
   private static final Duration PATIENCE = Duration.ofMinutes(5);
@@ -68,14 +74,21 @@ public final class TestServer implements AutoCloseable {
   }
 
   /** Returns the first of three free ports, since a server uses the next two as well. */
-  private static int freePort() throws IOException {
-    while (true) {
-      try (ServerSocket first = listen(0)) {
-        int port = first.getLocalPort();
-        if (port <= MAX_PORT && isFree(port + 1) && isFree(port + 2)) {
-          return port;
-        }
+  private static synchronized int freePort() throws IOException {
+    for (int port = MIN_PORT; port < MAX_PORT; port += 4) {
+      if (reserve(port) && isFree(port + 1) && isFree(port + 2) && isFree(port + 3)) {
+        return port + 1;
       }
+    }
+    throw new IOException("no four adjacent ports are free from " + MIN_PORT + " to " + MAX_PORT);
+  }
+
+  private static boolean reserve(int port) throws IOException {
+    try {
+      RESERVATIONS.add(listen(port));
+      return true;
+    } catch (BindException taken) {
+      return false;
     }
   }
 

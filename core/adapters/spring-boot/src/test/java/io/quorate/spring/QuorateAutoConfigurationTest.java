@@ -407,8 +407,10 @@ class QuorateAutoConfigurationTest {
                             .run(
                                 c -> {
                                   QuorumStore<String, String> added = profiles(c);
+                                  // A move may end before a node that starts slowly has its keys.
                                   while (added.placement().get(1, TimeUnit.MINUTES).isMoving()
-                                      || added.placement().join().nodes().size() < 3) {
+                                      || added.placement().join().nodes().size() < 3
+                                      || added.status().join().keys() == 0) {
                                     TimeUnit.MILLISECONDS.sleep(50);
                                   }
                                   assertThat(added.status().join().keys()).isEqualTo(1);
