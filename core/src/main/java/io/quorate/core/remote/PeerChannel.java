@@ -99,7 +99,13 @@ public final class PeerChannel implements AutoCloseable {
     }
     long sentNanos = scope.nowNanos();
     CompletableFuture<byte[]> answer = requestAdmitted(to, payload, timeout);
-    answer.thenRun(() -> roundTrips.add(to, scope.nowNanos() - sentNanos));
+    // The caller gets the original future, so it sees a failure and can cancel the request.
+    answer.whenComplete(
+        (bytes, failure) -> {
+          if (failure == null) {
+            roundTrips.add(to, scope.nowNanos() - sentNanos);
+          }
+        });
     return answer;
   }
 
