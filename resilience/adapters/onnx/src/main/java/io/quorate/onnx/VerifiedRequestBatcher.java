@@ -2,16 +2,15 @@ package io.quorate.onnx;
 
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
-import java.lang.reflect.Array;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.UnaryOperator;
+import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -207,27 +206,28 @@ final class VerifiedRequestBatcher {
   }
 
   static boolean isLike(Tensors one, Tensors other) {
-    for (Map.Entry<String, Tensor> output : one.byName().entrySet()) {
-      Object values = output.getValue().values();
-      Object others = other.get(output.getKey()).values();
-      boolean isLike = Array.getLength(values) == Array.getLength(others);
-      for (int i = 0; isLike && i < Array.getLength(values); i++) {
-        isLike = isLike(Array.get(values, i), Array.get(others, i));
-      }
-      if (!isLike) {
-        return false;
-      }
-    }
-    return true;
+    return one.byName().entrySet().stream()
+        .allMatch(each -> areClose(each.getValue().values(), other.get(each.getKey()).values()));
   }
 
-  private static boolean isLike(Object one, Object other) {
-    if (one.equals(other) || !(one instanceof Float || one instanceof Double)) {
-      return one.equals(other);
+  /** Compares two arrays of values. Only floating-point numbers may differ. */
+  private static boolean areClose(Object values, Object others) {
+    if (Objects.deepEquals(values, others)) {
+      return true;
     }
-    double a = ((Number) one).doubleValue();
-    double b = ((Number) other).doubleValue();
+    if (values instanceof float[] a && others instanceof float[] b) {
+      return a.length == b.length
+          && IntStream.range(0, a.length).allMatch(i -> isClose(a[i], b[i]));
+    }
+    return values instanceof double[] a
+        && others instanceof double[] b
+        && a.length == b.length
+        && IntStream.range(0, a.length).allMatch(i -> isClose(a[i], b[i]));
+  }
+
+  private static boolean isClose(double a, double b) {
     double largest = Math.max(Math.abs(a), Math.abs(b));
-    return Math.abs(a - b) <= ABSOLUTE_ERROR + RELATIVE_ERROR * largest;
+    return Double.compare(a, b) == 0
+        || Math.abs(a - b) <= ABSOLUTE_ERROR + RELATIVE_ERROR * largest;
   }
 }
