@@ -28,6 +28,7 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.ZonedDateTime;
@@ -548,8 +549,11 @@ class S3ArchiveTest {
   }
 
   private void savesGoOnWhile(String job, Fault begins, Fault ends) throws Exception {
-    try (Environment node = node(job)) {
-      CheckpointStore store = open(node, job);
+    try (S3Client client = server.connect(Duration.ofSeconds(5));
+        Environment node = node(job)) {
+      CheckpointArchive archive = new S3Archive(client, S3Server.BUCKET, job);
+      CheckpointStore store =
+          CheckpointStore.open(node, CheckpointOptions.in("checkpoints"), archive);
       save(store, 1).get(60, TimeUnit.SECONDS);
       begins.happen(server.process());
       CompletableFuture<CheckpointInfo> archived;
@@ -558,8 +562,7 @@ class S3ArchiveTest {
         archived = save(store, 2);
         // The control: the fault is active, and prevents the upload to the bucket.
         assertThatThrownBy(
-                () ->
-                    server.client().putObject(put -> put.bucket(S3Server.BUCKET).key(job), CONTROL))
+                () -> client.putObject(put -> put.bucket(S3Server.BUCKET).key(job), CONTROL))
             .isInstanceOf(SdkException.class);
         assertThat(archived).isNotDone();
       } finally {
