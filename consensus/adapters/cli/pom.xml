@@ -46,6 +46,10 @@
       <artifactId>quorate-models</artifactId>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>io.quorate</groupId>
+      <artifactId>quorate-testkit</artifactId>
+    </dependency>
   </dependencies>
 
   <build>

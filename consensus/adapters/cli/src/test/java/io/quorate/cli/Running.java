@@ -6,6 +6,7 @@ import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.consensus.sharded.ShardedStore;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.process.StablePorts;
 import io.quorate.partitioning.ConsistentHashRing;
 import io.quorate.partitioning.Member;
 import io.quorate.partitioning.RingOptions;
@@ -15,8 +16,6 @@ import io.quorate.replication.quorum.Placement;
 import io.quorate.replication.quorum.QuorumOptions;
 import io.quorate.replication.quorum.QuorumStore;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -46,18 +45,8 @@ final class Running implements AutoCloseable {
     this.shards = shards;
   }
 
-  static List<Integer> freePorts(int count) throws IOException {
-    List<ServerSocket> sockets = new ArrayList<>();
-    try {
-      while (sockets.size() < count) {
-        sockets.add(new ServerSocket(0, 1, InetAddress.getLoopbackAddress()));
-      }
-      return sockets.stream().map(ServerSocket::getLocalPort).toList();
-    } finally {
-      for (ServerSocket socket : sockets) {
-        socket.close();
-      }
-    }
+  static List<Integer> freePorts(int count) {
+    return IntStream.of(StablePorts.free(count)).boxed().toList();
   }
 
   /** Starts all nodes, and waits until they are ready. */

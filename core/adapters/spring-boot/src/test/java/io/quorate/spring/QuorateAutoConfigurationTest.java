@@ -21,13 +21,17 @@ import io.quorate.core.Registration;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.process.StablePorts;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.micrometer.ResilienceMeters;
 import io.quorate.replication.eventual.EventualStore;
+import io.quorate.replication.quorum.Consistency;
 import io.quorate.replication.quorum.QuorumStore;
+import io.quorate.replication.quorum.ReadOptions;
+import io.quorate.replication.quorum.WriteOptions;
 import io.quorate.resilience.BreakerRegistry;
 import io.quorate.resilience.CircuitBreaker;
 import io.quorate.resilience.CircuitBreakerOptions;
@@ -156,16 +160,6 @@ class QuorateAutoConfigurationTest {
             });
   }
 
-  private static int[] freePorts() throws IOException {
-    int[] ports = new int[3];
-    for (int i = 0; i < ports.length; i++) {
-      try (ServerSocket free = new ServerSocket(0)) {
-        ports[i] = free.getLocalPort();
-      }
-    }
-    return ports;
-  }
-
   private ApplicationContextRunner member(String name, int... ports) {
     return application.withPropertyValues(
         "quorate.node=" + name,
@@ -183,7 +177,7 @@ class QuorateAutoConfigurationTest {
   @Test
   void a_cluster_of_one_grows_and_keeps_its_data() throws Exception {
     application.run(context -> prices(context).put("tea", "9.50").get(1, TimeUnit.MINUTES));
-    int[] ports = freePorts();
+    int[] ports = StablePorts.free(3);
 
     member("b", ports)
         .run(
@@ -258,7 +252,7 @@ class QuorateAutoConfigurationTest {
   @Test
   void added_members_join_the_list_of_nodes_and_share_its_counters() throws Exception {
     application.run(context -> orders(context).add(7).get(1, TimeUnit.MINUTES));
-    int[] ports = freePorts();
+    int[] ports = StablePorts.free(3);
 
     member("b", ports)
         .run(
@@ -299,8 +293,8 @@ class QuorateAutoConfigurationTest {
 
   @Test
   void settings_alone_replace_a_dead_founder_and_old_settings_undo_nothing() throws Exception {
-    int[] ports = freePorts();
-    String successor = "quorate.members.d=127.0.0.1:" + freePorts()[0];
+    int[] ports = StablePorts.free(3);
+    String successor = "quorate.members.d=127.0.0.1:" + StablePorts.free(1)[0];
     member("local", ports)
         .run(
             local -> {
@@ -391,14 +385,18 @@ class QuorateAutoConfigurationTest {
 
   @Test
   void keys_of_a_quorum_store_move_to_added_members() throws Exception {
-    application.run(context -> profiles(context).put("ada", "London").get(1, TimeUnit.MINUTES));
-    int[] ports = freePorts();
+    WriteOptions write = WriteOptions.at(Consistency.QUORUM).withTimeout(Duration.ofMinutes(1));
+    ReadOptions read = ReadOptions.at(Consistency.QUORUM).withTimeout(Duration.ofMinutes(1));
+    application.run(
+        context -> profiles(context).put("ada", "London", write).get(1, TimeUnit.MINUTES));
+    int[] ports = StablePorts.free(3);
 
     member("local", ports)
         .run(
             local -> {
               QuorumStore<String, String> first = profiles(local);
-              assertThat(first.get("ada").get(1, TimeUnit.MINUTES).value()).hasValue("London");
+              assertThat(first.get("ada", read).get(1, TimeUnit.MINUTES).value())
+                  .hasValue("London");
               member("b", ports)
                   .run(
                       b -> {

@@ -6,6 +6,7 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 
 /**
@@ -22,13 +23,15 @@ public final class StablePorts {
   private static final int ATTEMPTS = 1_000;
   private static final ServerSocket OWN = claim();
 
+  /** Ports are handed out in turn, since the owner of an earlier one may not listen yet. */
+  private static final AtomicInteger NEXT =
+      new AtomicInteger(ThreadLocalRandom.current().nextInt(COUNT));
+
   private StablePorts() {}
 
   /** Returns {@code count} unused ports of the loopback address. */
   public static int[] free(int count) {
-    return ThreadLocalRandom.current()
-        .ints(OWN.getLocalPort() + 1, OWN.getLocalPort() + COUNT)
-        .distinct()
+    return IntStream.generate(() -> OWN.getLocalPort() + 1 + NEXT.getAndIncrement() % (COUNT - 1))
         .limit(ATTEMPTS)
         .filter(StablePorts::isFree)
         .limit(count)

@@ -3,10 +3,10 @@ package io.quorate.pytorch;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
+import io.quorate.core.process.Jvm;
+import io.quorate.core.process.StablePorts;
 import io.quorate.python.Python;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -37,17 +37,8 @@ class NightlyTest {
   private void start(String node) throws IOException {
     processes.put(
         node,
-        new ProcessBuilder(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-Xmx256m",
-                "-XX:TieredStopAtLevel=1",
-                "-XX:+UseSerialGC",
-                "-cp",
-                System.getProperty("java.class.path"),
-                NightlyProcess.class.getName(),
-                node,
-                members,
-                folder.toString())
+        Jvm.quick("-Xmx256m")
+            .process(NightlyProcess.class, node, members, folder.toString())
             .directory(Files.createDirectories(folder.resolve(node)).toFile())
             .redirectError(folder.resolve(node + ".log").toFile())
             .start());
@@ -82,14 +73,9 @@ class NightlyTest {
     Python.run("nightly.py", "write", folder);
     // Unpacks the native library before three processes would do so at once.
     TorchEngine.instance();
-    InetAddress loopback = InetAddress.getLoopbackAddress();
-    try (ServerSocket a = new ServerSocket(0, 1, loopback);
-        ServerSocket b = new ServerSocket(0, 1, loopback);
-        ServerSocket c = new ServerSocket(0, 1, loopback)) {
-      members =
-          "a=127.0.0.1:%d,b=127.0.0.1:%d,c=127.0.0.1:%d"
-              .formatted(a.getLocalPort(), b.getLocalPort(), c.getLocalPort());
-    }
+    int[] ports = StablePorts.free(3);
+    members =
+        "a=127.0.0.1:%d,b=127.0.0.1:%d,c=127.0.0.1:%d".formatted(ports[0], ports[1], ports[2]);
     for (String node : NODES) {
       start(node);
     }
