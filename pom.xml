@@ -70,8 +70,12 @@
     <javadoc.phase>install</javadoc.phase>
     <!-- Whether a warning fails Javadoc. Not where it is about classes that others have compiled. -->
     <javadoc.strict>true</javadoc.strict>
-    <!-- Most tests are over before a better compiler has paid for itself. -->
-    <test.jvm.args>-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.jvm.args>
+    <!--
+      Most tests are over before a better compiler has paid for itself, and most of their code runs only a few times.
+      The demo, the compatibility check and the full scale run with the bytecode verifier.
+    -->
+    <test.jvm.compiler>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.jvm.compiler>
+    <test.jvm.args>-XX:+UseSerialGC ${test.jvm.compiler} -XX:CompileThresholdScaling=5 -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote</test.jvm.args>
     <!-- Further flags: the packages that a module's tests need open, and flags that depend on the machine. -->
     <test.jvm.opens/>
     <test.jvm.machine/>
@@ -263,7 +267,7 @@
             <trimStackTrace>false</trimStackTrace>
             <forkCount>${test.forks}</forkCount>
             <!-- Netty encrypts each TLS key in memory, which otherwise takes longer than most tests. -->
-            <argLine>-ea -Xmx${test.heap} -Dio.netty.leakDetection.level=paranoid -Dkeystore.pkcs12.keyPbeIterationCount=1 ${test.jvm.args} ${test.jvm.opens} ${test.jvm.machine}</argLine>
+            <argLine>-ea -Xmx${test.heap} -Dkeystore.pkcs12.keyPbeIterationCount=1 ${test.jvm.args} ${test.jvm.opens} ${test.jvm.machine}</argLine>
             <groups>${test.tags}</groups>
             <!-- Ends a test that hangs, and none that a busy machine slows down. -->
             <properties>

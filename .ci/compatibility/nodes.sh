@@ -94,6 +94,6 @@ mixed() { # mixed PROGRAM SEEDS VERSION...: all versions in one cluster in the s
 
 upgrade() { # upgrade NAME NEW OLDER NEWEST [PATIENCE]
   mkdir "$work/$1"
-  java -XX:+UseSerialGC -Xmx600m -Dpatience="${5:-90}" -cp "$(path_of "$3")" io.quorate.compatibility.Upgrade \
+  "${java_small[@]}" -Dpatience="${5:-90}" -cp "$(path_of "$3")" io.quorate.compatibility.Upgrade \
     "$work/$1" "$(path_of "$2")" "$(path_of "$3")" "$(path_of "$4")" >"$work/$1.log" 2>&1
 }

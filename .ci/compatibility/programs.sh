@@ -17,7 +17,7 @@ promised() { # promised JARS
 hidden() { # hidden JARS
   local jar
   for jar in "$1"/*.jar; do
-    jar --list --file "$jar" | sed -n '/[$]\|-info/d; s/\.class$//p' | xargs javap -cp "$jar"
+    jar --list --file "$jar" | sed -n '/[$]\|-info/d; s/\.class$//p' | xargs javap -J-XX:TieredStopAtLevel=1 -cp "$jar"
   done | sed -En '/^public/d; s/^.*\b(class|interface|enum) ([^ <]+).*\{$/\2$*/p' | paste -sd ';'
 }
 
@@ -26,7 +26,7 @@ hidden() { # hidden JARS
 compare_classes() { # compare_classes VERSION REPORT: the newest release with that version
   local packages
   packages=$(described "$newest/jars" exports | awk '{ print $3 }' | paste -sd ';')
-  java -cp "$tools/*" japicmp.JApiCmp \
+  "${java_small[@]}" -cp "$tools/*" japicmp.JApiCmp \
     --old "$(ls "$newest"/jars/*.jar | paste -sd ';')" --new "$(ls "$1"/jars/*.jar | paste -sd ';')" \
     --old-classpath "$(ls "$newest"/lib/*.jar "$newest"/jars/*.jar | paste -sd :)" \
     --new-classpath "$(ls "$1"/lib/*.jar "$1"/jars/*.jar | paste -sd :)" \
@@ -42,7 +42,7 @@ api() { # api JARS [released]
   for jar in "$1"/*.jar; do
     # Sorted, so that each type precedes the types within it.
     jar --list --file "$jar" | sed -n '/-info\|[$][0-9]/d; s/\.class$//p' | tr / . |
-      grep -E "^($packages)\.[^.]+$" | LC_ALL=C sort | xargs javap -private -cp "$jar"
+      grep -E "^($packages)\.[^.]+$" | LC_ALL=C sort | xargs javap -J-XX:TieredStopAtLevel=1 -private -cp "$jar"
   done | awk '
     /^[^ ].*[{]$/ {
       match($0, /(class|interface) [^ <]+/)
@@ -134,8 +134,8 @@ examples_of() { # examples_of RELEASE
   esac
   javac --release 17 -nowarn -Xlint:-deprecation -proc:none -d "$work/examples-$name" -p "$work/jars:$1/lib" \
     $(find "$1/examples/java" -name '*.java') || fail "the examples of $name do not compile"
-  java -cp "$1/examples-classes.jar:$work/jars/*:$work/lib/*:$1/lib/*" io.quorate.examples.Main \
-    platform --seconds 5 --rate 60 --epochs "$epochs" >"$work/platform-$name.txt" 2>&1 || code=$?
+  java -XX:TieredStopAtLevel=1 -cp "$1/examples-classes.jar:$work/jars/*:$work/lib/*:$1/lib/*" \
+    io.quorate.examples.Main platform --seconds 5 --rate 60 --epochs "$epochs" >"$work/platform-$name.txt" 2>&1 || code=$?
   # Its exit code is 1 if a promise was broken. Those about speed are the machine's as well: they do not count here. The
   # training always leads to the same parameters, and those to the release's own accuracy.
   if [ "$code" -gt 1 ] || ! grep -Eq '^acknowledged writes lost: 0 .* yes$' "$work/platform-$name.txt" ||

@@ -11,9 +11,6 @@ import java.util.List;
 
 /** Runs short programs in processes of their own, which must end by themselves. */
 public final class JavaProcess {
-  /** Options for programs that are too short for the optimizing compiler. */
-  public static final List<String> QUICK = List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC");
-
   private JavaProcess() {}
 
   /**

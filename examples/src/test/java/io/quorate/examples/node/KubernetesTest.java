@@ -2,6 +2,7 @@ package io.quorate.examples.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.process.Jvm;
 import io.quorate.examples.Main;
 import io.quorate.examples.Ports;
 import io.quorate.examples.readme.OperatingPages;
@@ -106,6 +107,7 @@ class KubernetesTest {
     Path hosts = Files.write(directory.resolve("hosts"), names);
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+    command.addAll(Jvm.QUICK);
     command.addAll(
         List.of(
             "-Djdk.net.hosts.file=" + hosts,

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.gson.JsonParser;
+import io.quorate.core.process.Jvm;
 import io.quorate.examples.Main;
 import io.quorate.examples.Ports;
 import io.quorate.examples.readme.OperatingPages;
@@ -30,7 +31,8 @@ class OperatingGuideTest {
     Map<String, Integer> ports = new TreeMap<>();
     int[] free = Ports.free(20);
     String main =
-        "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp '"
+        String.join(" ", Jvm.QUICK)
+            + " -cp '"
             + System.getProperty("java.class.path")
             + "' "
             + Main.class.getName();

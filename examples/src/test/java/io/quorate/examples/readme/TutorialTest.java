@@ -2,7 +2,7 @@ package io.quorate.examples.readme;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.quorate.examples.JavaProcess;
+import io.quorate.core.process.Jvm;
 import io.quorate.examples.Ports;
 import io.quorate.examples.readme.Readme.Block;
 import java.nio.file.Files;
@@ -50,7 +50,7 @@ class TutorialTest {
         PORT.matcher(commands)
             .replaceAll(found -> ":" + freePortFor(found.group(1)))
             .replace("export CLASSPATH", "export PATH=\"" + tools + ":$PATH\" CLASSPATH")
-            .replace("-Xmx256m", "-Xmx256m " + String.join(" ", JavaProcess.QUICK));
+            .replace("-Xmx256m", "-Xmx256m " + String.join(" ", Jvm.QUICK));
     return adapted.replace(JAR, System.getProperty("java.class.path"));
   }
 

@@ -2,6 +2,7 @@ package io.quorate.examples.services;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.process.Jvm;
 import io.quorate.examples.JavaProcess;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -72,6 +73,6 @@ class ServicesTest {
   }
 
   private List<String> run(Class<?> service) throws Exception {
-    return JavaProcess.run(directory, JavaProcess.QUICK, service);
+    return JavaProcess.run(directory, Jvm.QUICK, service);
   }
 }

@@ -3,6 +3,7 @@ package io.quorate.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.quorate.core.process.Jvm;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -144,7 +145,9 @@ class GuideTest {
             .replace("MAIN", Main.class.getName() + " --silence=10s");
     String java =
         Path.of(System.getProperty("java.home"), "bin", "java")
-            + " -Xmx128m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dquorate.operators=ada -cp '"
+            + " -Xmx128m "
+            + String.join(" ", Jvm.QUICK)
+            + " -Dquorate.operators=ada -cp '"
             + System.getProperty("java.class.path")
             + "'";
     String script = (DEPLOYMENT + steps).replace("JAVA", java);

@@ -8,6 +8,15 @@ import java.util.stream.Stream;
 
 /** The command line of a JVM with the JDK and the class path of the running test. Immutable. */
 public final class Jvm {
+  /** The options of {@link #quick}. They shorten the start, in which most code runs only once. */
+  public static final List<String> QUICK =
+      List.of(
+          "-XX:TieredStopAtLevel=1",
+          "-XX:CompileThresholdScaling=5",
+          "-XX:+UseSerialGC",
+          "-XX:+UnlockDiagnosticVMOptions",
+          "-XX:-BytecodeVerificationRemote");
+
   private final List<String> options;
   private final String classPath;
 
@@ -23,7 +32,7 @@ public final class Jvm {
 
   /** A JVM for programs that end before the optimizing compiler has paid for itself. */
   public static Jvm quick(String... options) {
-    return of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC").withOptions(List.of(options));
+    return of().withOptions(QUICK).withOptions(List.of(options));
   }
 
   /** Adds options after the present ones. */

@@ -197,6 +197,7 @@ public final class DigitsProgram implements Callable<Integer> {
             Path.of(System.getProperty("java.home"), "bin", "java").toString(),
             "-Xmx512m",
             "-XX:+UseSerialGC",
+            "-XX:TieredStopAtLevel=1", // The network computes in native code.
             "-cp",
             System.getProperty("java.class.path"),
             DigitsJob.class.getName(),
