@@ -5,6 +5,7 @@ Beside each table NAME, NAME.txt has the tool's own reading: one line for each r
 import datetime
 import decimal
 import pathlib
+import shutil
 import struct
 import sys
 import uuid
@@ -75,6 +76,9 @@ pq.write_table(table, target("deltas"), use_dictionary=False, compression="gzip"
 pq.write_table(table, target("int96"), use_deprecated_int96_timestamps=True, compression="none")
 for name in "default", "second_pages", "indexed", "deltas", "int96":
     read = pq.read_table(folder / name)
+    if name != "default" and read.equals(pq.read_table(folder / "default")):
+        shutil.copy(folder / "default.txt", folder / f"{name}.txt")
+        continue
     columns = {column: read[column].to_pylist() for column in read.column_names}
     users, items = columns.pop("user"), columns.pop("items")
     record(name, zip(*columns.values(), (user and user["age"] for user in users),

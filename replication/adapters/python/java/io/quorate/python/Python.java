@@ -6,22 +6,31 @@ import static org.junit.jupiter.api.Assumptions.abort;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 
 /** Runs the scripts of tests with the Python that the variable {@code QUORATE_PYTHON} names. */
 public final class Python {
   private static final String PROGRAM = System.getenv().getOrDefault("QUORATE_PYTHON", "python3");
 
+  /** The modules that have been found. An import can take seconds. */
+  private static final Set<String> FOUND = ConcurrentHashMap.newKeySet();
+
   private Python() {}
 
   /** Skips the calling test, with a line of output, unless Python has all {@code modules}. */
   public static void require(String... modules) throws InterruptedException {
+    if (FOUND.containsAll(List.of(modules))) {
+      return;
+    }
     String names = String.join(", ", modules);
     String problem;
     try {
       Process process = start(Stream.of("-c", "import " + names));
       problem = output(process).stream().reduce("", (earlier, last) -> last);
       if (process.waitFor() == 0) {
+        FOUND.addAll(List.of(modules));
         return;
       }
     } catch (IOException e) {

@@ -17,7 +17,7 @@ class TransactionCampaignTest {
 
   @Test
   void transactions_are_strictly_serializable_whatever_fails() {
-    double answers = Scale.mean(Scale.seeds(5, 50), TransactionCampaign::run);
+    double answers = Scale.mean(Scale.seeds(3, 50), TransactionCampaign::run);
 
     assertThat(answers).isGreaterThan(50);
   }

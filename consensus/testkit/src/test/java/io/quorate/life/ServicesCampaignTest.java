@@ -16,7 +16,7 @@ class ServicesCampaignTest {
   private static Map<String, Integer> passed(ClusterLife<?> lives) {
     Map<String, Integer> all = new TreeMap<>();
     Scale.forEachSeed(
-        5,
+        3,
         300,
         seed ->
             lives.check(seed, 1).forEach((kind, times) -> all.merge(kind, times, Integer::sum)));

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.scale.Scale;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
@@ -50,7 +51,7 @@ import org.junit.jupiter.api.Timeout;
 @Tag("campaign")
 class ScalingFiguresTest {
   private static final int FEWEST = 3;
-  private static final int MOST = 9;
+  private static final int MOST = Scale.of(6, 9);
   private static final int REPLICAS = 3;
   private static final double COST_MICROS = 10;
   private static final int CALL_MILLIS = 10;

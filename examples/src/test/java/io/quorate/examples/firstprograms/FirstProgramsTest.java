@@ -3,6 +3,7 @@ package io.quorate.examples.firstprograms;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.process.Jvm;
+import io.quorate.core.scale.Scale;
 import io.quorate.examples.JavaProcess;
 import io.quorate.examples.Run;
 import java.io.IOException;
@@ -121,9 +122,10 @@ class FirstProgramsTest {
 
   @Tag("campaign")
   @Test
-  void a_million_profiles_are_counted_and_exported() throws Exception {
-    assertThat(run(List.of(), NightlyLoad.class))
-        .containsExactly("1000000 profiles", "1000000 exported");
+  void many_profiles_are_counted_and_exported() throws Exception {
+    String count = Integer.toString(Scale.of(150_000, 1_000_000));
+    assertThat(run(List.of(), NightlyLoad.class, count))
+        .containsExactly(count + " profiles", count + " exported");
   }
 
   @ParameterizedTest

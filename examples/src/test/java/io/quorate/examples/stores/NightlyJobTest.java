@@ -269,15 +269,16 @@ class NightlyJobTest {
 
   @Test
   @Tag("campaign")
-  void thirty_nights_with_restarts_publish_the_same_models_as_without() {
+  void many_nights_with_restarts_publish_the_same_models_as_without() {
+    int count = Scale.of(8, 30);
     Scale.forEachSeed(
         1,
         10,
         seed -> {
-          List<String> undisturbed = nights(seed, 30, false);
+          List<String> undisturbed = nights(seed, count, false);
 
-          assertThat(nights(seed, 30, true)).isEqualTo(undisturbed);
-          for (int day = 0; day < 30; day++) {
+          assertThat(nights(seed, count, true)).isEqualTo(undisturbed);
+          for (int day = 0; day < count; day++) {
             assertThat(undisturbed.get(day))
                 .contains("data.version=" + day + ",", "step=" + 4 * (day + 1) + "}");
           }

@@ -84,7 +84,7 @@ class ReductionTest {
   @Tag("campaign")
   @Test
   void kills_pauses_stragglers_and_partitions_change_no_bit() {
-    Scale.seeds(0, 8, 100).forEach(seed -> Scale.run(seed, ReductionCampaign::run));
+    Scale.seeds(0, 4, 100).forEach(seed -> Scale.run(seed, ReductionCampaign::run));
   }
 
   @Tag("campaign")

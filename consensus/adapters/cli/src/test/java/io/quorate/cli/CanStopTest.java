@@ -2,6 +2,7 @@ package io.quorate.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.scale.Scale;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -14,7 +15,7 @@ class CanStopTest {
   @Test
   void the_answer_is_yes_exactly_if_all_data_stays_available() {
     List<Boolean> answers = new ArrayList<>();
-    for (int seed = 1; seed <= 16; seed++) {
+    for (int seed = 1; seed <= Scale.of(4, 16); seed++) {
       answers.add(compare(seed));
     }
     assertThat(answers).contains(true, false);

@@ -8,7 +8,9 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
@@ -27,6 +29,10 @@ import org.junit.jupiter.api.Test;
  * from classes that do not fit together, is thrown.
  */
 public final class MutantLab {
+  /** The loaders without a bug, by their packages. A second use finds their code compiled. */
+  private static final ThreadLocal<Map<List<String>, ClassLoader>> UNCHANGED =
+      ThreadLocal.withInitial(HashMap::new);
+
   private final ClassLoader loader;
   private final List<Mutant> edits;
   private final StoredSeed stored;
@@ -52,7 +58,10 @@ public final class MutantLab {
     this.edits = List.copyOf(edits);
     this.stored = StoredSeed.of(edits.isEmpty() ? "" : edits.get(0).name());
     this.loader = new MutantLoader(edits, sources, List.of(packages));
-    this.unchanged = new MutantLoader(List.of(), sources, List.of(packages));
+    this.unchanged =
+        UNCHANGED
+            .get()
+            .computeIfAbsent(List.of(packages), all -> new MutantLoader(List.of(), sources, all));
   }
 
   /** The first test of {@code classes} that fails the bug's check, and how; empty if none does. */

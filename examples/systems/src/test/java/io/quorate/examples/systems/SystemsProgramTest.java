@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
@@ -20,6 +21,14 @@ import picocli.CommandLine;
  */
 class SystemsProgramTest {
   private static final Pattern CHECKSUM = Pattern.compile("checksum ([0-9a-f]{8})");
+
+  /** The output of the embedded form with its default data. */
+  private static String embedded;
+
+  @BeforeAll
+  static void runEmbedded() {
+    embedded = run("--embedded");
+  }
 
   private static String run(String... arguments) {
     StringWriter out = new StringWriter();
@@ -48,7 +57,6 @@ class SystemsProgramTest {
 
   @Test
   void both_forms_answer_alike_and_lose_nothing() {
-    String embedded = run("--embedded");
     assertThat(embedded).contains("eu is killed", " 0 of them are lost");
 
     assumeInstalled("redis-server");
@@ -76,7 +84,7 @@ class SystemsProgramTest {
 
     String other = run("--embedded", "--data", visits.toString());
 
-    assertThat(checksum(other)).isNotEqualTo(checksum(run("--embedded")));
+    assertThat(checksum(other)).isNotEqualTo(checksum(embedded));
     Files.delete(visits);
   }
 }

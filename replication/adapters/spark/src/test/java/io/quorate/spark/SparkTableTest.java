@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.core.process.Jvm;
+import io.quorate.core.scale.Scale;
 import io.quorate.parquet.ParquetFormat;
 import io.quorate.parquet.ParquetRow;
 import io.quorate.python.Python;
@@ -44,7 +46,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A partitioned table with vectors, as Spark writes it by default. */
 class SparkTableTest {
-  private static final int ROWS = 60_000;
+  private static final int ROWS = Scale.of(15_000, 60_000);
   private static final List<String> COLUMNS =
       List.of("id", "label", "site", "day", "seen", "features", "price", "tags", "user");
 
@@ -220,13 +222,9 @@ class SparkTableTest {
   }
 
   private static Process start(String name, Environment master, Path script) throws IOException {
-    return new ProcessBuilder(
-            Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-            "-XX:+UseSerialGC",
-            "-XX:TieredStopAtLevel=1",
-            "-cp",
-            System.getProperty("java.class.path"),
-            TableWorker.class.getName(),
+    return Jvm.quick()
+        .process(
+            TableWorker.class,
             name,
             master.transport().address().toString(),
             script.toString(),

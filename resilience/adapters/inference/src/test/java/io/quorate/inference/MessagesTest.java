@@ -3,6 +3,7 @@ package io.quorate.inference;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.core.scale.Scale;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
 import java.nio.ByteBuffer;
@@ -168,7 +169,7 @@ class MessagesTest {
   @Test
   @Tag("campaign")
   void many_damaged_requests_are_parsed_or_refused() {
-    fuzz(200_000);
+    fuzz(Scale.of(30_000, 200_000));
   }
 
   private static void fuzz(int requests) {
