@@ -17,7 +17,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The node program on a file system of a few megabytes, which only root may make. */
-@Tag("alone")
 @Tag("campaign")
 class NodeFullDiskTest {
   @TempDir private Path directory;
@@ -68,6 +67,7 @@ class NodeFullDiskTest {
     cluster.awaitStatus(1, "PUT", "/" + store + "/more", value, 204);
   }
 
+  @Tag("alone")
   @ParameterizedTest
   @ValueSource(strings = {"strong", "quorum", "eventual"})
   void of_many_writes_at_once_a_full_disk_takes_some_and_refuses_the_others(String store)
