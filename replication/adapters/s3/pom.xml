@@ -73,10 +73,6 @@
       <version>${project.version}</version>
       <scope>test</scope>
     </dependency>
-    <dependency>
-      <groupId>io.quorate</groupId>
-      <artifactId>quorate-testkit</artifactId>
-    </dependency>
   </dependencies>
 
   <build>

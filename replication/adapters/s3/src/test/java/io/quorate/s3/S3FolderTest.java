@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import io.quorate.core.scale.Scale;
 import io.quorate.core.sim.Simulation;
 import io.quorate.delta.DeltaTable;
 import io.quorate.parquet.ParquetFormat;
@@ -352,9 +351,7 @@ class S3FolderTest {
           for (int shard = 0; shard < 4; shard++) {
             read += batches.batch(0, step, shard, 4).size();
           }
-          if ((step + 1) % Scale.of(5, 1) == 0) {
-            most = Math.max(most, usedBytes() - before);
-          }
+          most = Math.max(most, usedBytes() - before);
         }
         assertThat(read).isEqualTo(rows);
         System.out.printf("%s table, maxBytes %,d: %,d bytes retained%n", table, maxBytes, most);
