@@ -71,11 +71,11 @@
     <!-- Whether a warning fails Javadoc. Not where it is about classes that others have compiled. -->
     <javadoc.strict>true</javadoc.strict>
     <!--
-      Most tests are over before a better compiler has paid for itself, and most of their code runs only a few times.
-      The demo, the compatibility check and the full scale run with the bytecode verifier.
+      Most tests are over before a better compiler has paid for itself. They also skip the bytecode verifier.
+      The demo, the compatibility check and the full scale use it.
     -->
     <test.jvm.compiler>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.jvm.compiler>
-    <test.jvm.args>-XX:+UseSerialGC ${test.jvm.compiler} -XX:CompileThresholdScaling=5 -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote</test.jvm.args>
+    <test.jvm.args>-XX:+UseSerialGC ${test.jvm.compiler} -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote</test.jvm.args>
     <!-- Further flags: the packages that a module's tests need open, and flags that depend on the machine. -->
     <test.jvm.opens/>
     <test.jvm.machine/>

@@ -72,7 +72,7 @@
       <id>campaigns</id>
       <properties>
         <!-- These tests compute with large vectors. Little inlining keeps the optimizing compiler cheap. -->
-        <test.jvm.compiler>-XX:MaxInlineLevel=3 -XX:FreqInlineSize=60 -XX:InlineSmallCode=500</test.jvm.compiler>
+        <test.jvm.compiler>-XX:MaxInlineLevel=3 -XX:FreqInlineSize=60 -XX:InlineSmallCode=500 -XX:CompileThresholdScaling=5</test.jvm.compiler>
       </properties>
     </profile>
   </profiles>

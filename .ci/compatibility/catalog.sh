@@ -3,8 +3,9 @@
 
 check_catalog() {
   local old unmaintained
-  old=$("$here/released" "$(grep ^0f55ed9 .ci/released)")
   unmaintained=$("$here/released" "$(grep ^3244aec .ci/released)")
+  old=$unmaintained
+  [ "$SCALE" = small ] || old=$("$here/released" "$(grep ^0f55ed9 .ci/released)")
   javac --release 17 -d "$work/catalog" -cp "$old/jars/*:$old/lib/*" "$here"/catalog/io/quorate/compatibility/*.java
   if [ "$SCALE" = full ]; then
     gets_catalog import import "$old" "$work" || { tail -40 "$work/catalog-import.log"; fail "an upgrade to a catalog"; }

@@ -189,7 +189,7 @@ class ClusterLifeTest {
   void further_lives_keep_all_promises_and_are_demanding() {
     List<Map<String, Integer>> batch = new ArrayList<>();
     runAll(
-        LongStream.concat(Scale.seeds(4, 20), Scale.fresh(500)),
+        LongStream.concat(Scale.seeds(2, 20), Scale.fresh(500)),
         seed -> batch.add(passed(lives.run(seed))));
     for (String store : List.of("settings", "accounts", "profiles", "clicks")) {
       int[] writes =

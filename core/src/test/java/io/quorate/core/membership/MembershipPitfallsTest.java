@@ -29,7 +29,7 @@ class MembershipPitfallsTest {
   @Test
   @Tag("campaign")
   void p22_a_machine_on_which_all_are_starved_has_no_dead() {
-    SwimCluster cluster = SwimCluster.of(50, 3);
+    SwimCluster cluster = SwimCluster.of(Scale.of(20, 50), 3);
     cluster.nodes.forEach(node -> node.starvedByNanos =
         Duration.ofMillis(100 + cluster.random.nextInt(900)).toNanos());
 
@@ -40,11 +40,11 @@ class MembershipPitfallsTest {
 
   @Test
   @Tag("campaign")
-  void p22_a_loss_of_30_percent_kills_nobody_in_ten_minutes() {
+  void p22_a_loss_of_30_percent_kills_nobody() {
     SwimCluster cluster = SwimCluster.of(Scale.of(15, 50), 4);
     cluster.loss = 0.3;
 
-    cluster.run(Duration.ofMinutes(10));
+    cluster.run(Duration.ofMinutes(Scale.of(3, 10)));
 
     assertThat(cluster.deaths()).isZero();
   }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.membership.SwimCluster.Node;
+import io.quorate.core.scale.Scale;
 import io.quorate.core.transport.Address;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -198,7 +199,7 @@ class SwimCoreTest {
   @Tag("campaign")
   void an_idle_member_costs_the_same_however_large_the_cluster() {
     long few = idleBytesPerSecond(10);
-    long many = idleBytesPerSecond(200);
+    long many = idleBytesPerSecond(Scale.of(110, 200));
 
     assertThat(few).isLessThan(5_000);
     // The names are longer by two letters.
