@@ -241,7 +241,8 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
    * Returns the examples of one shard in one step.
    *
    * @throws UncheckedIOException if a file cannot be read, or has changed since it was counted
-   * @throws IllegalArgumentException if {@code shards} differs from the options
+   * @throws IllegalArgumentException if {@code shards} differs from the options, or the epoch has
+   *     no such {@code step}
    */
   @Override
   public List<E> batch(long epoch, long step, int shard, int shards) {
@@ -249,9 +250,13 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
       throw new IllegalArgumentException(
           "shards must be " + options.shards() + " as in the options, was " + shards);
     }
+    long steps = stepsPerEpoch();
+    if (step < 0 || step >= steps) {
+      throw new IllegalArgumentException(
+          "step must be from 0 to " + (steps - 1) + " within an epoch, was " + step);
+    }
     ShardEpochReader.Key key = new ShardEpochReader.Key(epoch, shard);
     ShardEpochReader<E> stretch = stretch(key);
-    long steps = stepsPerEpoch();
     long to = ShardEpochReader.place(stretch.examples(), step + 1, steps);
     List<E> batch = new ArrayList<>(options.batchSize());
     for (long at = ShardEpochReader.place(stretch.examples(), step, steps); at < to; ) {

@@ -1,6 +1,7 @@
 package io.quorate.replication.data;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
@@ -18,6 +19,7 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -90,6 +92,16 @@ class ShufflingTest {
       assertThat(step(open(rows, files, options.withMaxBytes(500)), any, shards))
           .isEqualTo(steps.get(any));
     }
+  }
+
+  @Test
+  @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+  void a_step_beyond_the_epoch_is_refused() {
+    FileBatches<Integer> batches = open(List.of(1, 2, 3, 4), 1, FileBatchOptions.of(2, 1, 1));
+
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> batches.batch(0, 2, 0, 1))
+        .withMessage("step must be from 0 to 1 within an epoch, was 2");
   }
 
   /** The order decides the bits of a resumed job. The first value is that of release 0f55ed9e. */

@@ -207,7 +207,7 @@ class SparkTableTest {
       master.finish();
       float[] parameters = master.report().get(1, TimeUnit.MINUTES).parameters();
       List<List<TableWorker.Example>> calibration =
-          IntStream.range(0, 60).mapToObj(i -> batches.batch(0, i, i % 6, 6)).toList();
+          IntStream.range(0, 60).mapToObj(i -> batches.batch(0, i / 6, i % 6, 6)).toList();
       try (OutputStream out = Files.newOutputStream(weights)) {
         model.weights(parameters, calibration).write(out);
       }
