@@ -21,6 +21,7 @@ final class MavenCommand {
   private static final Set<String> PROPERTIES =
       Set.of(
           "skipTests", "test", "surefire.failIfNoSpecifiedTests", "exec.mainClass",
+          "io.netty.leakDetection.level",
           "exec.classpathScope", "exec.args");
 
   private final List<String> modules = new ArrayList<>();
