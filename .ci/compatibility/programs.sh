@@ -135,7 +135,8 @@ examples_of() { # examples_of RELEASE
   javac --release 17 -nowarn -Xlint:-deprecation -proc:none -d "$work/examples-$name" -p "$work/jars:$1/lib" \
     $(find "$1/examples/java" -name '*.java') || fail "the examples of $name do not compile"
   java -XX:TieredStopAtLevel=1 -cp "$1/examples-classes.jar:$work/jars/*:$work/lib/*:$1/lib/*" \
-    io.quorate.examples.Main platform --seconds 5 --rate 60 --epochs "$epochs" >"$work/platform-$name.txt" 2>&1 || code=$?
+    io.quorate.examples.Main platform --seconds 5 --rate 60 --epochs "$epochs" >"$work/platform-$name.txt" 2>&1 ||
+    code=$?
   # Its exit code is 1 if a promise was broken. Those about speed are the machine's as well: they do not count here. The
   # training always leads to the same parameters, and those to the release's own accuracy.
   if [ "$code" -gt 1 ] || ! grep -Eq '^acknowledged writes lost: 0 .* yes$' "$work/platform-$name.txt" ||

@@ -17,12 +17,11 @@ final class MavenCommand {
       Set.of(
           "clean", "compile", "test-compile", "test", "package", "verify", "install",
           "exec:java", "exec:exec", "javadoc:aggregate");
-  /** Properties that Maven's own plugins understand. */
+  /** Properties that Maven's own plugins and Netty understand. */
   private static final Set<String> PROPERTIES =
       Set.of(
           "skipTests", "test", "surefire.failIfNoSpecifiedTests", "exec.mainClass",
-          "io.netty.leakDetection.level",
-          "exec.classpathScope", "exec.args");
+          "exec.classpathScope", "exec.args", "io.netty.leakDetection.level");
 
   private final List<String> modules = new ArrayList<>();
   private final List<String> problems = new ArrayList<>();
