@@ -227,7 +227,8 @@ final class VerifiedRequestBatcher {
 
   private static boolean isClose(double a, double b) {
     double largest = Math.max(Math.abs(a), Math.abs(b));
-    return Double.compare(a, b) == 0
-        || Math.abs(a - b) <= ABSOLUTE_ERROR + RELATIVE_ERROR * largest;
+    return Double.isFinite(largest)
+        ? Math.abs(a - b) <= ABSOLUTE_ERROR + RELATIVE_ERROR * largest
+        : Double.compare(a, b) == 0;
   }
 }

@@ -26,6 +26,14 @@ class VerifiedRequestBatcherTest {
   }
 
   @Test
+  void an_infinite_answer_matches_only_itself() {
+    float infinity = Float.POSITIVE_INFINITY;
+    assertThat(isLike(new float[] {1, infinity}, new float[] {Math.nextUp(1f), infinity})).isTrue();
+    assertThat(isLike(new float[] {infinity}, new float[] {1})).isFalse();
+    assertThat(isLike(new float[] {infinity}, new float[] {-infinity})).isFalse();
+  }
+
+  @Test
   void other_answers_must_be_equal() {
     assertThat(isLike(new String[] {"cat"}, new String[] {"cat"})).isTrue();
     assertThat(isLike(new long[] {1_000_000_000}, new long[] {1_000_000_001})).isFalse();
