@@ -100,6 +100,8 @@ public interface MessageBus extends Lifecycle {
    * Subscribes to all topics that match {@code pattern}, now and later.
    *
    * @param pattern a {@link TopicPattern}; without wildcards it names a topic that must exist
+   * @return fails as indeterminate if the broker's answer is lost. The subscription has then ended,
+   *     but the subscriber may have received messages
    * @throws IllegalArgumentException if the pattern is malformed
    */
   CompletableFuture<Subscription> subscribe(

@@ -35,6 +35,7 @@ class AnswersTest {
     final Broker real;
     final List<BrokerCommand> told = new ArrayList<>();
     Script script;
+    Listener listener;
 
     Scripted(Broker real) {
       this.real = real;
@@ -49,6 +50,7 @@ class AnswersTest {
 
     @Override
     public void listen(String session, Listener listener) {
+      this.listener = listener;
       real.listen(session, listener);
     }
 
@@ -73,9 +75,9 @@ class AnswersTest {
     return inbox;
   }
 
-  private Throwable failureOf(CompletableFuture<Receipt> receipt) {
-    sim.runUntil(receipt::isDone, LIMIT);
-    return receipt.handle((stored, failure) -> failure).join();
+  private Throwable failureOf(CompletableFuture<?> future) {
+    sim.runUntil(future::isDone, LIMIT);
+    return future.handle((result, failure) -> failure).join();
   }
 
   /** Carries out the first and loses its answer; does with later ones what {@code then} says. */
@@ -108,6 +110,43 @@ class AnswersTest {
     assertThat(failure)
         .isInstanceOf(IndeterminateException.class)
         .hasMessageContaining("an earlier attempt was not answered");
+  }
+
+  /** The session ends after the broker has taken the subscription, and before its answer. */
+  private CompletableFuture<Subscription> subscribeWithoutAnswer(Inbox inbox, String... stored) {
+    sim.await(bus.create("t", TopicOptions.of(TopicKind.MEMORY).withPartitions(1)), LIMIT);
+    for (String text : stored) {
+      sim.await(bus.publish("t", Message.of(text)), LIMIT);
+    }
+    CompletableFuture<List<Outcome>> answer = new CompletableFuture<>();
+    broker.script =
+        command -> {
+          CompletableFuture<List<Outcome>> real = broker.real.submit(command);
+          return command instanceof BrokerCommand.Subscribe ? answer : real;
+        };
+    CompletableFuture<Subscription> subscribed =
+        bus.subscribe("t", SubscribeOptions.defaults().withStart(StartPosition.EARLIEST), inbox);
+    sim.run(Duration.ofMillis(100));
+    broker.script = broker.real::submit;
+    broker.listener.lost("broker was restarted");
+    answer.completeExceptionally(new IndeterminateException("answer lost"));
+    sim.run(LIMIT);
+    return subscribed;
+  }
+
+  @Test
+  void an_unanswered_subscription_is_repeated_in_the_next_session() {
+    assertThat(subscribeWithoutAnswer(new Inbox())).isCompleted();
+  }
+
+  @Test
+  void an_unanswered_subscription_does_not_start_over_once_it_has_received_messages() {
+    Inbox inbox = new Inbox();
+
+    CompletableFuture<Subscription> subscribed = subscribeWithoutAnswer(inbox, "1");
+
+    assertThat(inbox.texts()).containsExactly("1");
+    assertThat(failureOf(subscribed)).isInstanceOf(IndeterminateException.class);
   }
 
   @Test

@@ -46,7 +46,7 @@ class BusSimulationTest {
   void no_storm_breaks_what_the_kinds_of_topics_promise() {
     Campaign.of(SWARM, (sim, plan) -> new BusStorm(sim, plan).run())
         .seeds(1, Scale.of(10, 200))
-        .regressions(383)
+        .regressions(54, 383)
         .mustReach("bus.session-lost", "remote-broker.restarted", "broker.snapshot")
         .run();
   }
@@ -60,6 +60,7 @@ class BusSimulationTest {
               new BusStorm(sim, plan).run();
             })
         .seeds(1_000, Scale.of(3, 40))
+        .regressions(1_033)
         .run();
   }
 

@@ -17,6 +17,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Supplier;
 
 /**
  * Buses on several nodes and their durable broker on another, under faults. The first node is the
@@ -81,17 +82,20 @@ final class BusStorm {
         String topic = kind.name().toLowerCase(Locale.ROOT);
         create(environment, topic, options);
         subscribe(
-            environment, topic, SubscribeOptions.group("g").acknowledgedByHand(), this::share);
+            environment,
+            topic,
+            SubscribeOptions.group("g").acknowledgedByHand(),
+            () -> this::share);
         subscribe(
             environment,
             topic,
             SubscribeOptions.defaults().withStart(StartPosition.EARLIEST),
-            ledger.alone(name, kind));
+            () -> ledger.alone(name, kind));
         subscribe(
             environment,
             topic,
             SubscribeOptions.defaults().acknowledgedByHand().withCredits(STUCK_CREDITS),
-            delivery -> ledger.stuck(name + topic, delivery));
+            () -> delivery -> ledger.stuck(name + topic, delivery));
       }
       create(environment, MODELS, TopicOptions.of(TopicKind.DURABLE).asCompacted());
       createKept(environment);
@@ -99,12 +103,12 @@ final class BusStorm {
           environment,
           "brief.*",
           SubscribeOptions.defaults().withStart(StartPosition.EARLIEST),
-          delivery -> brief.add(delivery.message().text()));
+          () -> delivery -> brief.add(delivery.message().text()));
       subscribe(
           environment,
           MODELS,
           SubscribeOptions.defaults().withStart(StartPosition.RETAINED),
-          delivery ->
+          () -> delivery ->
               models.put(delivery.message().key().orElseThrow(), delivery.message().text()));
     }
 
@@ -146,9 +150,13 @@ final class BusStorm {
               });
     }
 
+    /** Each attempt has its own subscriber, since a failed one may have received messages. */
     private void subscribe(
-        Environment environment, String topic, SubscribeOptions options, Subscriber subscriber) {
-      track(bus.subscribe(topic, options, subscriber))
+        Environment environment,
+        String topic,
+        SubscribeOptions options,
+        Supplier<Subscriber> subscriber) {
+      track(bus.subscribe(topic, options, subscriber.get()))
           .whenComplete(
               (done, failure) -> {
                 if (failure != null) {
@@ -201,6 +209,7 @@ final class BusStorm {
 
   private void healTheOthers() {
     sim.network().heal();
+    sim.network().options(sim.network().options().withCorruption(0));
     for (SimNode<?> node : sim.nodes()) {
       node.resume();
       node.disk().heal();

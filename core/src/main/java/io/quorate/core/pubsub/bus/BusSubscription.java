@@ -128,6 +128,14 @@ final class BusSubscription implements Subscription {
     return subscribe(session, number, pattern, options, start);
   }
 
+  /**
+   * On the loop: whether subscribing at the start position again would neither repeat nor skip
+   * messages. The broker keeps the position of a group.
+   */
+  boolean canStartOver() {
+    return lastTag == 0 || options.group().isPresent();
+  }
+
   private void dropDeliveries(String reason) {
     renewals.over(reason);
     queue.takeBack(delivery -> true, HeldDelivery::forget);

@@ -126,7 +126,7 @@ final class BusSubscriptionRegistry {
                 if (!bus.isSession(session)) {
                   bus.inSession(next -> move(made, next), problem -> {});
                 }
-              } else if (mayRepeat && !bus.isSession(session)) {
+              } else if (mayRepeat && !bus.isSession(session) && made.canStartOver()) {
                 bus.inSession(
                     next -> begin(made, next, false, future),
                     problem -> refused(made, session, outcomes, problem, future));
