@@ -129,7 +129,15 @@ final class DoctorRemedySteps<S> {
     return finding
         .first(RESTART)
         .or(() -> finding.first(RESTART_IT).filter(any -> faults.areOver()))
-        .map(site::named);
+        .map(site::named)
+        .or(() -> stoppedVoter(finding));
+  }
+
+  /** A node that the operator has stopped too early: it has its disk, and a majority needs it. */
+  private Optional<SimulatedMachine<S>> stoppedVoter(DoctorReport.Finding finding) {
+    return finding.remedy().startsWith("Start them with their directories")
+        ? site.living().stream().filter(SimulatedMachine::isStoppedByOperator).findFirst()
+        : Optional.empty();
   }
 
   /** Applies a remedy that {@linkplain #comesFirst comes first}; returns whether it is one. */
@@ -139,7 +147,7 @@ final class DoctorRemedySteps<S> {
     }
     faults.disturb();
     String command = finding.command().orElse("");
-    if (!givesUpData(finding)) {
+    if (!givesUpData(finding) || stoppedVoter(finding).isPresent()) {
       SimulatedMachine<S> machine = restarted(finding).orElseThrow();
       site.story.tell("the operator restarts " + machine);
       machine.stop();

@@ -208,6 +208,10 @@ final class SimulatedMachine<S> {
     node.crash();
   }
 
+  boolean isStoppedByOperator() {
+    return !wanted;
+  }
+
   /** A process without the service, on the files of this stopped machine. */
   Environment shell() {
     node.restart();

@@ -153,6 +153,33 @@ class ClosedStoresTest {
     replace("n2", "n5");
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void a_voter_that_was_stopped_too_early_restores_the_majority(boolean changeHasBegun) {
+    fillAndClose("group/x");
+    shop.node("n1").stop();
+    replace("n1", "n4");
+    shop.node("n2").stop();
+    shop.version = List.of("group/x");
+    List.of("n3", "n4").forEach(node -> shop.store(node, "group/x"));
+    shop.run(5);
+    if (changeHasBegun) {
+      assertThat(shop.replace("n2", "n5").code()).isNotZero();
+    }
+    assertThat(shop.quorate("doctor").text()).contains("Start them with their directories");
+
+    shop.node("n2").restart();
+    shop.run(60);
+    if (changeHasBegun) {
+      shop.node("n2").wipe();
+    } else {
+      replace("n2", "n5");
+    }
+
+    shop.succeed("doctor");
+    assertThat(shop.count("n5", "group/x", "k")).isEqualTo(KEYS);
+  }
+
   @Test
   void a_state_machine_that_was_opened_in_between_may_lose_another_node() {
     fillAndClose("group/x");
