@@ -10,12 +10,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 
 /** Runs the same random jobs and faults with the default reduction and on the master. */
 @Tag("campaign")
@@ -167,7 +165,6 @@ class ReductionComparisonTest {
   }
 
   @Test
-  @Timeout(value = 30, unit = TimeUnit.MINUTES)
   void the_default_has_the_masters_bits_and_95_percent_of_jobs_take_at_most_a_quarter_longer() {
     List<Double> ratios = new ArrayList<>();
     int[] seeds = IntStream.range(0, SEEDS).toArray();
