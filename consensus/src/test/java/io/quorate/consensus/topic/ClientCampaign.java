@@ -14,6 +14,7 @@ import io.quorate.core.pubsub.Redelivery;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
+import io.quorate.core.sim.NetworkOptions;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
@@ -89,9 +90,13 @@ final class ClientCampaign implements AutoCloseable {
     TopicOptions options =
         TopicOptions.of(TopicKind.DEDUP)
             .withRedelivery(Redelivery.defaults().withMaxDeliveries(100));
+    // The first delayed message needs an answer of each member, which a damaged frame can prevent.
+    NetworkOptions network = simulation.network().options();
+    simulation.network().options(network.withCorruption(0));
     simulation.await(bus.create("t", options), PATIENCE);
     simulation.await(bus.subscribe("t", SubscribeOptions.group("g"), this::receive), PATIENCE);
     simulation.await(publish(1), PATIENCE);
+    simulation.network().options(network);
 
     simulation.every(Duration.ofMillis(40), this::publishInStorm);
     group.storm(Duration.ofMillis(500), 200, 900, this::disturb);

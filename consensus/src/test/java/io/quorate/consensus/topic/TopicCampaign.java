@@ -148,6 +148,8 @@ final class TopicCampaign implements AutoCloseable {
     }
     group.heal();
     clients.publishOnEachNode();
+    // An attempt to connect during a partition lasts until its time-out.
+    simulation.run(simulation.network().options().idleTimeout());
     new TopicChecks(group, history).check();
   }
 

@@ -1,10 +1,11 @@
 package io.quorate.consensus.topic;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.quorate.consensus.topic.TopicCampaign.Style;
 import io.quorate.core.scale.Scale;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -33,6 +34,13 @@ class TopicCampaignTest {
     assertThat(fenced).isGreaterThan(seeds.length);
     assertThat(leaderKills).isGreaterThan(seeds.length);
     assertThat(restoredFiles).isPositive();
+  }
+
+  @Test
+  void a_leader_that_started_during_a_partition_reaches_its_follower_afterwards() {
+    try (TopicCampaign campaign = storm(920_812_589)) {
+      assertThat(campaign.acknowledged()).isPositive();
+    }
   }
 
   private static TopicCampaign storm(long seed) {
@@ -70,12 +78,11 @@ class TopicCampaignTest {
   void a_group_that_does_not_sync_loses_what_it_has_acknowledged() {
     Style memory = Style.STORM.withoutSync();
 
-    assertThatThrownBy(
-            () -> {
-              for (long seed = 1; seed <= 50; seed++) {
-                TopicCampaign.run(seed, memory).close();
-              }
-            })
-        .isInstanceOf(AssertionError.class);
+    boolean forgetsSettlement =
+        LongStream.rangeClosed(1, 50)
+            .mapToObj(seed -> catchThrowable(() -> TopicCampaign.run(seed, memory).close()))
+            .anyMatch(failure -> String.valueOf(failure).contains("was settled twice"));
+
+    assertThat(forgetsSettlement).isTrue();
   }
 }
