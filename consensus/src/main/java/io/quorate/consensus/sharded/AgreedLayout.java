@@ -94,6 +94,28 @@ final class AgreedLayout implements Registration {
     return agreed.read().thenApply(Optional::isPresent);
   }
 
+  /**
+   * Returns whether a new read finds no layout after {@code known}; false if the read fails. A
+   * later layout is followed without waiting for the watch.
+   */
+  CompletableFuture<Boolean> isLatest(ShardLayout known) {
+    return agreed
+        .read()
+        .thenApply(present -> present.map(version -> ShardLayout.decode(version.value())))
+        .handle(
+            (read, failure) -> {
+              if (failure != null) {
+                log.debug("move of a shard waits for the layout store={}", name, failure);
+                return false;
+              }
+              boolean isOutdated = read.filter(found -> found.isAfter(known)).isPresent();
+              if (isOutdated) {
+                scope.execute(this::look);
+              }
+              return !isOutdated;
+            });
+  }
+
   /** Completes with the first layout, however long that takes. */
   CompletableFuture<ShardLayout> first() {
     return first.copy();

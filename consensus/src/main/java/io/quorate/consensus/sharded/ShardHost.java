@@ -90,6 +90,9 @@ final class ShardHost implements AgreedLayout.Follower {
     /** Marks a layout as formed once all its shards answer. */
     CompletableFuture<Void> endForming(ShardLayout layout);
 
+    /** Returns whether a new read shows that no later layout has been agreed. */
+    CompletableFuture<Boolean> isLatest(ShardLayout layout);
+
     /** Changes the layout if the zones of its members have changed. */
     CompletableFuture<?> followZones(ShardLayout layout);
   }
@@ -383,14 +386,7 @@ final class ShardHost implements AgreedLayout.Follower {
     leaving.removeAll(owners);
     if (!joining.isEmpty() || !leaving.isEmpty()) {
       if (moves < MAX_MOVES) {
-        begin(
-            replica,
-            members
-                .openedBy(shard, joining)
-                .thenComposeAsync(
-                    opened ->
-                        move(shard, node, opened, opened.equals(joining) ? leaving : Set.of()),
-                    loop));
+        begin(replica, moveIfPossible(shard, node, joining, leaving));
       }
     } else if (shard == 0 && layout.forming()) {
       // Each attempt waits for a few seconds, so the next one needs no pause.
@@ -431,10 +427,36 @@ final class ShardHost implements AgreedLayout.Follower {
                         : CompletableFuture.completedFuture(null)));
   }
 
+  /**
+   * Adds the nodes that have opened the shard, and removes others once all have. Reads the layout
+   * again first: the group may differ from it because an earlier leader knew a later one.
+   */
+  private CompletableFuture<Void> moveIfPossible(
+      int shard, RaftNode<?, ?, ?> node, Set<NodeId> joining, Set<NodeId> leaving) {
+    ShardLayout known = layout;
+    return members
+        .openedBy(shard, joining)
+        .thenCompose(
+            opened -> {
+              Set<NodeId> replaced = opened.equals(joining) ? leaving : Set.of();
+              if (opened.isEmpty() && replaced.isEmpty()) {
+                return CompletableFuture.completedFuture(null);
+              }
+              return clients
+                  .isLatest(known)
+                  .thenComposeAsync(
+                      latest ->
+                          latest
+                              ? move(shard, node, opened, replaced)
+                              : CompletableFuture.completedFuture(null),
+                      loop);
+            });
+  }
+
   /** Changes the members of a shard, unless this node leads enough moves already. */
   private CompletableFuture<Void> move(
       int shard, RaftNode<?, ?, ?> node, Set<NodeId> joining, Set<NodeId> leaving) {
-    if (moves == MAX_MOVES || joining.isEmpty() && leaving.isEmpty()) {
+    if (moves == MAX_MOVES) {
       return CompletableFuture.completedFuture(null);
     }
     log.info("shard moves group={} joining={} leaving={}", group(name, shard), joining, leaving);

@@ -573,6 +573,11 @@ public final class ShardedStore<K, V> implements Lifecycle {
     }
 
     @Override
+    public CompletableFuture<Boolean> isLatest(ShardLayout known) {
+      return layout.isLatest(known);
+    }
+
+    @Override
     public CompletableFuture<?> followZones(ShardLayout known) {
       return members
           .zones(known.members())

@@ -138,6 +138,33 @@ class ShardHostTest {
     }
   }
 
+  @Test
+  void a_new_leader_with_an_outdated_layout_does_not_undo_a_move() {
+    try (ShardCluster cluster = new ShardCluster(1, 6)) {
+      List<NodeId> ids = cluster.ids;
+      ShardLayout before = form(cluster, 3, 5, options(16, 3));
+      cluster.simulation.run(Duration.ofSeconds(5));
+      ids.subList(0, 3).forEach(id -> cluster.simulation.network().block(id, ids.get(4)));
+      CompletableFuture<Void> added = cluster.store(0).addMember(ids.get(5), LIMIT);
+      ShardMemberQuery members =
+          new ShardMemberQuery(cluster.nodes.get(3).environment(), "accounts");
+
+      List<Long> movedShards = new ArrayList<>();
+      for (int sample = 0; sample < 100; sample++) {
+        cluster.simulation.run(Duration.ofMillis(200));
+        movedShards.add(
+            IntStream.range(0, before.shards())
+                .mapToObj(shard -> cluster.await(members.knownBy(shard, List.of(ids.get(3)))))
+                .filter(known -> known.get(0).contains(ids.get(5)))
+                .count());
+      }
+
+      assertThat(movedShards).isSorted().last().isNotEqualTo(0L);
+      cluster.simulation.network().heal();
+      cluster.await(added);
+    }
+  }
+
   private static List<Integer> shardsOf(ShardLayout layout, NodeId node) {
     return IntStream.range(0, layout.shards())
         .filter(shard -> layout.owners(shard).contains(node))
