@@ -146,6 +146,19 @@ final class NodeCluster implements AutoCloseable {
     return Files.readString(directory.resolve("n" + node + ".out")).lines().toList();
   }
 
+  /** The end of each node's output and errors, for the message of a failure. */
+  String lastLines() throws IOException {
+    StringBuilder text = new StringBuilder();
+    for (int node : processes.keySet()) {
+      for (List<String> lines : List.of(output(node), errors("n" + node))) {
+        lines.stream()
+            .skip(Math.max(0, lines.size() - 10))
+            .forEach(line -> text.append("n").append(node).append(": ").append(line).append('\n'));
+      }
+    }
+    return text.toString();
+  }
+
   /** The list of all members and their addresses that node {@code from} is given. */
   String members(int from) {
     StringBuilder text = new StringBuilder();

@@ -37,7 +37,9 @@ class NodeGrowthTest {
     }
   }
 
+  /** Four processes must answer every request in time, so they need the whole machine. */
   @Test
+  @Tag("alone")
   void a_fourth_node_joins_under_load_by_one_flag_and_an_old_one_is_taken_out() throws Exception {
     cluster = new NodeCluster(directory, 3, 4);
     cluster.startAll();
@@ -189,7 +191,7 @@ class NodeGrowthTest {
     for (int round = 0; round < 600 && !condition.getAsBoolean(); round++) {
       LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
     }
-    assertThat(condition.getAsBoolean()).as("n4 printed " + cluster.output(1)).isTrue();
+    assertThat(condition.getAsBoolean()).as("%s", cluster.lastLines()).isTrue();
   }
 
   /**
