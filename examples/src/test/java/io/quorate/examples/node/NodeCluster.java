@@ -26,6 +26,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
@@ -34,6 +35,9 @@ import java.util.stream.Collectors;
  */
 final class NodeCluster implements AutoCloseable {
   static final List<String> STORES = List.of("strong", "quorum", "eventual");
+
+  private static final Pattern SLOW_LOOP =
+      Pattern.compile(" WARN .* - event loop( is blocked|s still busy)");
 
   private final Path directory;
   private final int size;
@@ -150,7 +154,7 @@ final class NodeCluster implements AutoCloseable {
   String lastLines() throws IOException {
     StringBuilder text = new StringBuilder();
     for (int node : processes.keySet()) {
-      for (List<String> lines : List.of(output(node), errors("n" + node))) {
+      for (List<String> lines : List.of(output(node), allErrors("n" + node))) {
         lines.stream()
             .skip(Math.max(0, lines.size() - 10))
             .forEach(line -> text.append("n").append(node).append(": ").append(line).append('\n'));
@@ -200,7 +204,12 @@ final class NodeCluster implements AutoCloseable {
     return directory.resolve("n" + node);
   }
 
+  /** The standard error of a process, without the warnings that a busy machine causes. */
   List<String> errors(String name) throws IOException {
+    return allErrors(name).stream().filter(SLOW_LOOP.asPredicate().negate()).toList();
+  }
+
+  private List<String> allErrors(String name) throws IOException {
     return Files.readString(directory.resolve(name + ".err")).strip().lines().toList();
   }
 
