@@ -55,6 +55,11 @@ class StoreSweepTest {
     sweep((node, call) -> node.disk().failAt(call));
   }
 
+  @Test
+  void a_snapshot_may_end_just_after_the_log_has_stopped() {
+    survives((node, call) -> node.disk().failAt(call), 184);
+  }
+
   private void sweep(BiConsumer<SimNode<?>, Long> harm) {
     long calls;
     try (Simulation simulation = Simulation.seeded(1)) {

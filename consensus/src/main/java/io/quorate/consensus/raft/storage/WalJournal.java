@@ -2,14 +2,19 @@ package io.quorate.consensus.raft.storage;
 
 import io.quorate.consensus.raft.core.Effect;
 import io.quorate.consensus.raft.core.Units;
+import io.quorate.core.storage.StorageException;
 import io.quorate.core.wal.LogicalLog;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Units as entries of one logical log of the node's write-ahead log. */
 public final class WalJournal implements Journal {
+  private static final Logger logger = LoggerFactory.getLogger(WalJournal.class);
+
   /** The heap that the write-ahead log needs to find one record. */
   private static final int POSITION_BYTES = 16;
 
@@ -79,6 +84,11 @@ public final class WalJournal implements Journal {
 
   @Override
   public void dropBefore(long unit) {
-    log.dropPrefix(unit);
+    try {
+      log.dropPrefix(unit);
+    } catch (StorageException e) {
+      // The log has just stopped, and is about to report that to all its groups.
+      logger.debug("obsolete units stay in the stopped log before={}", unit, e);
+    }
   }
 }
