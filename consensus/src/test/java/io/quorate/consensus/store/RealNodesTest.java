@@ -67,13 +67,16 @@ class RealNodesTest {
 
   @Test
   void clients_that_use_all_connections_do_not_lock_out_a_member() {
-    TransportLimits one = TransportLimits.defaults().withMaxConnections(1, 1);
-    Environment a = start(member(A).withTransport(TransportOptions.defaults().withLimits(one)));
+    // The refused client dials again, which takes one handshake of the shared address.
+    TransportLimits two = TransportLimits.defaults().withMaxConnections(2, 2);
+    Environment a = start(member(A).withTransport(TransportOptions.defaults().withLimits(two)));
     ConsistentStore<String, String> atA = open(a);
     Environment first = start(EnvironmentOptions.of(NodeId.of("first"), "test"));
     Environment second = start(EnvironmentOptions.of(NodeId.of("second"), "test"));
+    Environment third = start(EnvironmentOptions.of(NodeId.of("third"), "test"));
     assertThat(refusalBy(a, first)).contains("no service");
-    assertThat(refusalBy(a, second)).contains("limit of 1 connections (maxConnections)");
+    assertThat(refusalBy(a, second)).contains("no service");
+    assertThat(refusalBy(a, third)).contains("limit of 2 connections (maxConnections)");
     PeerAuthorizer.of(a).use(AccessRules.parse("operators ada"));
     try (Environment operator = start(EnvironmentOptions.of(NodeId.of("ada"), "test"))) {
       assertThat(refusalBy(a, operator)).contains("no service");
