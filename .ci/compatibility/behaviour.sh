@@ -9,8 +9,9 @@ check_behaviour() {
   # A test that injects a bug edits the sources of its own release, which do not fit the new jars. It skips itself.
   sed -i '/ class MutantLab /a { org.junit.jupiter.api.Assumptions.abort(); }' \
     "$previous/core/testkit/src/main/java/io/quorate/core/mutation/MutantLab.java"
-  $MVN -f "$PWD/pom.xml" -pl "$(IFS=,; echo "${libraries[*]}")" dependency:copy-dependencies \
-    -DexcludeGroupIds=io.quorate -DoutputDirectory="$previous/lib"
+  # With "-am compile", Maven finds our modules in the checkout, so they need not be installed.
+  $MVN -f "$PWD/pom.xml" -pl "$(IFS=,; echo "${libraries[*]}")" -am compile dependency:copy-dependencies \
+    -Dmaven.main.skip -DexcludeGroupIds=io.quorate -DoutputDirectory="$previous/lib"
   cp "$tools"/junit-platform-launcher-*.jar "$previous/lib"
   javac --release 17 -proc:none -d "$work/behaviour" -cp "$previous/lib/*" "$here"/behaviour/io/quorate/compatibility/*.java
 
