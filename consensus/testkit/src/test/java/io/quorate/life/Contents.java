@@ -101,7 +101,7 @@ final class Contents {
     this.life = life;
     this.store = store;
     life.losses.listen(this::keepOnly);
-    life.losses.listen((disks, sinceNanos) -> keepOnlyQuorumCopies(disks));
+    life.losses.listen((disks, sinceNanos) -> keepOnlyReplicaCopies(disks));
     life.losses.listenToRecoveries(this::keepOnlyReplicated);
     life.losses.listenToBackups(disks -> archived = valuesOn(disks, path -> path.contains(store)));
   }
@@ -161,16 +161,16 @@ final class Contents {
   }
 
   /**
-   * Once too many disks are lost, excuses the quorum puts that are on none of {@code disks}. It
-   * also excuses leaderless puts that may have moved: a former replica never serves its copy.
+   * Once too many disks are lost, excuses the leaderless puts that no replica on {@code disks} has.
+   * A hint does not count, because its bytes outlast its delivery. Puts that may have moved are
+   * excused too: a former replica never serves its copy.
    */
-  private void keepOnlyQuorumCopies(List<SimDisk> disks) {
+  private void keepOnlyReplicaCopies(List<SimDisk> disks) {
     if (life.losses.exceedTolerance()) {
-      List<Write> puts = all().filter(write -> write.isTraced(Durability.TWO_DISKS)).toList();
-      trace(puts, disks, path -> path.contains(store + "/cells/"));
-      all()
-          .filter(write -> write.level != Durability.MAJORITY)
-          .forEach(write -> write.destroyed |= life.losses.mayHaveMoved(write.beganNanos));
+      List<Write> leaderless = all().filter(write -> write.level != Durability.MAJORITY).toList();
+      List<Write> puts = leaderless.stream().filter(write -> write.value.isPresent()).toList();
+      trace(puts, disks, path -> path.contains(store + "/") && !path.contains("-hints/"));
+      leaderless.forEach(write -> write.destroyed |= life.losses.mayHaveMoved(write.beganNanos));
     }
   }
 

@@ -17,6 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** The model of a store rejects each kind of wrong content. */
@@ -116,6 +117,26 @@ class ContentsTest {
     life.losses.keysMoved();
     life.losses.diskDestroyed(List.of(survivor.disk()));
     contents.require(Map.of());
+  }
+
+  @ParameterizedTest
+  @CsvSource({"notes/cells-hints, true", "notes/cells, false", "notes, false"})
+  void after_two_lost_disks_a_weak_write_needs_a_replica_and_not_only_a_hint(
+      String directory, boolean isExcused) {
+    write(Durability.ONE_DISK);
+    SimNode<Storage> survivor = simulation.node(NodeId.of("survivor"), Environment::storage);
+    byte[] values = String.join("", store.values()).getBytes(StandardCharsets.UTF_8);
+    survivor.service().createDirectories(directory);
+    survivor.service().replace(directory + "/log", values);
+    life.losses.diskDestroyed(List.of(survivor.disk()));
+    assertRejected(Map::clear);
+
+    life.losses.diskDestroyed(List.of(survivor.disk()));
+    if (isExcused) {
+      contents.require(Map.of());
+    } else {
+      assertRejected(Map::clear);
+    }
   }
 
   @Test
