@@ -104,7 +104,7 @@ public record ComponentStatus(
     return is(HealthAspect.RUNNING) && !isNot(HealthAspect.SERVING);
   }
 
-  /** Returns whether the component runs, but has not opened its files yet. */
+  /** Returns whether the component runs, and is still reading its files. */
   public boolean isOpening() {
     return is(HealthAspect.RUNNING)
         && condition(HealthAspect.SERVING).reason() == HealthCondition.Reason.OPENING;

@@ -29,12 +29,16 @@ public final class StatusReportCodec {
   /** The fields of a component's report. */
   public static Map<String, Object> encode(ComponentStatus status) {
     HealthCondition serving = status.condition(HealthAspect.SERVING);
+    boolean awaitsCluster = serving.reason() == HealthCondition.Reason.AWAITING_CLUSTER;
     ReportFields out =
         new ReportFields()
             .put("ready", known(status, HealthAspect.SERVING))
             .put("failure", status.failure())
             .put("unreported", status.unreported())
-            .put("opening", ifSet(serving.reason() == HealthCondition.Reason.OPENING))
+            .put(
+                "opening",
+                ifSet(awaitsCluster || serving.reason() == HealthCondition.Reason.OPENING))
+            .put("awaitsCluster", ifSet(awaitsCluster))
             .put("caughtUp", known(status, HealthAspect.CAUGHT_UP))
             .put("writable", known(status, HealthAspect.WRITABLE))
             .put("backup", ifSet(status.backup()))
@@ -343,10 +347,12 @@ public final class StatusReportCodec {
                     !in.map().containsKey("failure"), in.text("failure").orElse(""))));
     String message = in.text("problem").orElse("") + in.text("reason").orElse("");
     if (in.isSet("opening")) {
+      HealthCondition.Reason reason =
+          in.isSet("awaitsCluster")
+              ? HealthCondition.Reason.AWAITING_CLUSTER
+              : HealthCondition.Reason.OPENING;
       all.put(
-          HealthAspect.SERVING,
-          new HealthCondition(
-              HealthCondition.Truth.FALSE, HealthCondition.Reason.OPENING, message));
+          HealthAspect.SERVING, new HealthCondition(HealthCondition.Truth.FALSE, reason, message));
     } else if (in.map().containsKey("ready")) {
       all.put(HealthAspect.SERVING, HealthCondition.of(in.isSet("ready"), message));
     }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.cluster.ClusterOptions;
+import io.quorate.consensus.coordination.MissedHandoffException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
@@ -37,6 +38,8 @@ import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Quorum, eventual and merging stores that are opened on a cluster. */
 class ClusterStoresTest {
@@ -128,6 +131,29 @@ class ClusterStoresTest {
       assertThat(found(fleet, "a", 20, Consistency.ALL))
           .isPositive()
           .isGreaterThanOrEqualTo(written);
+    }
+  }
+
+  /** The stores of that node wait for a cluster that no longer sends it the log. */
+  @ParameterizedTest
+  @ValueSource(strings = {"quorum", "eventual"})
+  void a_replacement_ends_although_the_dead_node_returns_with_an_empty_disk(String kind) {
+    Function<Cluster, Object> open =
+        kind.equals("quorum") ? ClusterStoresTest::quorum : ClusterStoresTest::eventual;
+    try (var fleet = new Fleet<>(1, "a b c d", open).ready()) {
+      fleet.node("d").wipe();
+      fleet.run(5);
+      fleet.start("e");
+      CompletableFuture<Void> change =
+          fleet.cluster("a").nodes().replace(NodeId.of("d"), NodeId.of("e"), Fleet.LIMIT);
+      fleet.run(3);
+      assertThat(change).isNotDone();
+      fleet.node("d").restart();
+      fleet.run(60);
+
+      assertThat(change).isDone();
+      assertThatThrownBy(change::join).hasCauseInstanceOf(MissedHandoffException.class);
+      assertThat(fleet.report("d", kind).flag("opening")).isTrue();
     }
   }
 

@@ -49,6 +49,7 @@ public final class BackgroundStoreOpener {
       new java.util.concurrent.ConcurrentLinkedDeque<>();
 
   private volatile Optional<String> stoppedBy = Optional.empty();
+  private volatile HealthCondition.Reason phase = HealthCondition.Reason.OPENING;
   private volatile long generation = 1;
   private volatile Registration claimEnd = () -> {};
 
@@ -118,6 +119,15 @@ public final class BackgroundStoreOpener {
     claimEnd = claim.end();
   }
 
+  /**
+   * Reports the store as waiting for the cluster until {@code answer} completes. A removed node
+   * gets no answer, so a handoff must not wait for such a store.
+   */
+  public <T> CompletableFuture<T> awaitCluster(CompletableFuture<T> answer) {
+    phase = HealthCondition.Reason.AWAITING_CLUSTER;
+    return answer.whenComplete((value, failure) -> phase = HealthCondition.Reason.OPENING);
+  }
+
   /** Gives the node to {@code onOpen}, and then opens the gate. */
   public <N extends Node> void begin(CompletableFuture<N> opening, Consumer<N> onOpen) {
     opening.whenComplete(
@@ -141,8 +151,7 @@ public final class BackgroundStoreOpener {
    * has stopped the store.
    */
   public CompletableFuture<Report> report(Supplier<CompletableFuture<ComponentStatus>> status) {
-    HealthCondition opening =
-        new HealthCondition(HealthCondition.Truth.FALSE, HealthCondition.Reason.OPENING, "");
+    HealthCondition opening = new HealthCondition(HealthCondition.Truth.FALSE, phase, "");
     ComponentStatus unopened =
         ComponentStatus.of(List.of(), new ComponentDetail.None())
             .with(HealthAspect.SERVING, opening);

@@ -104,7 +104,10 @@ abstract class MemberStore<K, V> implements Lifecycle {
   /** Opens the node in the background, and hands this store over to {@code cluster}. */
   final void serve(ClusterNode cluster, Operable operations) {
     Supplier<CompletableFuture<List<NodeId>>> listed =
-        () -> opener.scope().call(cluster::listedNodes).thenApply(StoreNodeListCodec::idsOf);
+        () ->
+            opener
+                .awaitCluster(opener.scope().call(cluster::listedNodes))
+                .thenApply(StoreNodeListCodec::idsOf);
     String shared = SharedOptions.valueName(kind, options.name());
     Spec spec =
         Spec.of(Spec.Data.LOCAL).withDirectories(options.local().directory()).withValues(shared);

@@ -100,8 +100,9 @@ final class PlacementBootstrap {
    */
   CompletableFuture<PlacementState> form(boolean hasFiles) {
     // The list answers only once the catalog names this node as a holder of the store.
-    return scope.repeat(
-        () -> cluster.listedNodes().thenCompose(nodes -> form(nodes, hasFiles)), INSISTING);
+    return opener.awaitCluster(
+        scope.repeat(
+            () -> cluster.listedNodes().thenCompose(nodes -> form(nodes, hasFiles)), INSISTING));
   }
 
   private CompletableFuture<PlacementState> form(List<ListedNode> nodes, boolean hasFiles) {
