@@ -24,8 +24,11 @@ final class LaneLimit {
 
   private static final int FULL_TRIPS = 10;
 
-  /** The delay by other senders that causes no pause. */
+  /** The delay by other senders that causes no pause on any link. */
   private static final long HARMLESS_NANOS = 10_000_000;
+
+  /** The turn of another transfer: one piece, and a margin for small messages. */
+  private static final double TURN_PIECES = 1.1;
 
   /** The pause after {@link #MIN_BYTES}, as a multiple of the further delay. */
   private static final int PAUSE_FACTOR = 16;
@@ -119,7 +122,7 @@ final class LaneLimit {
     pacer.answered(sample, carriedBytes, hasBeenFull);
     long othersNanos = crossTraffic.answered(carriedBytes, sample.delayNanos(), nowNanos);
     boolean pauses = isLate && isFull(nowNanos) && loweredBytes == MIN_BYTES;
-    long pauseNanos = pauses ? pauseNanos(othersNanos - sample.resendNanos(), carriedBytes) : 0;
+    long pauseNanos = pauses ? pauseNanos(sample, othersNanos, carriedBytes) : 0;
     readyNanos = nowNanos + Math.max(pauseNanos, readyNanos - nowNanos);
   }
 
@@ -132,9 +135,16 @@ final class LaneLimit {
     return nowNanos - fullUntilNanos < 0;
   }
 
-  private static long pauseNanos(long othersNanos, long carriedBytes) {
+  private static long pauseNanos(TransferSample sample, long othersNanos, long carriedBytes) {
+    // Two transfers that take turns delay each other by one piece, less the round trip. If both
+    // paused for that, the link would be idle.
+    double nanosPerByte = (double) (sample.delayNanos() - othersNanos) / Math.max(1, carriedBytes);
+    double turnNanos = TURN_PIECES * nanosPerByte * Math.min(sample.bytes(), MIN_BYTES);
+    if (othersNanos <= turnNanos - sample.distanceNanos()) {
+      return 0;
+    }
     double part = Math.min(1, (double) carriedBytes / MIN_BYTES);
-    long excessNanos = Math.max(0, othersNanos - HARMLESS_NANOS);
+    long excessNanos = Math.max(0, othersNanos - sample.resendNanos() - HARMLESS_NANOS);
     return Math.min(MAX_PAUSE_NANOS, (long) (PAUSE_FACTOR * part * excessNanos));
   }
 }

@@ -14,12 +14,12 @@ import org.junit.jupiter.api.Test;
 
 /** Endless transfers of indivisible pieces on a model of one link. */
 class TransferBudgetTest {
-  private static final int PIECE_BYTES = 30_000;
   private static final long MILLI = 1_000_000;
 
   private final Simulation sim = Simulation.of(SimulationOptions.seeded(1).withBuggify(false));
   private final Environment node = sim.environment(NodeId.of("self"));
   private final Scope scope = new Scope(node.eventLoop("test"), node.clock(), "test");
+  private int pieceBytes = 30_000;
   private long pieceNanos = 120 * MILLI;
   private long distanceNanos = MILLI;
   private long freeNanos;
@@ -32,6 +32,17 @@ class TransferBudgetTest {
 
     assertThat(longestQueueNanos).isEqualTo(pieceNanos);
     assertThat(all).allSatisfy(transfer -> assertThat(transfer.answered).isBetween(30, 34));
+  }
+
+  @Test
+  void the_transfers_of_two_nodes_keep_a_narrow_link_busy() {
+    pieceBytes = LaneLimit.MIN_BYTES;
+    Transfer first = new Transfer("source");
+    Transfer second = new Transfer(sim.environment(NodeId.of("other")), "source");
+    sim.run(Duration.ofSeconds(12));
+
+    // The link carries 100 pieces.
+    assertThat(List.of(first.answered, second.answered)).allMatch(pieces -> pieces >= 45);
   }
 
   @Test
@@ -135,15 +146,19 @@ class TransferBudgetTest {
     int answered;
 
     Transfer(String peer) {
-      lane = TransferBudget.of(node).lane(NodeId.of(peer), scope, this::proceed);
-      TransferBudget.of(node).measured(NodeId.of(peer), distanceNanos);
+      this(node, peer);
+    }
+
+    Transfer(Environment owner, String peer) {
+      lane = TransferBudget.of(owner).lane(NodeId.of(peer), scope, this::proceed);
+      TransferBudget.of(owner).measured(NodeId.of(peer), distanceNanos);
       scope.execute(this::proceed);
     }
 
     void proceed() {
-      while (hasMore && lane.admits(PIECE_BYTES)) {
+      while (hasMore && lane.admits(pieceBytes)) {
         int number = sent++;
-        lane.sent(number, PIECE_BYTES);
+        lane.sent(number, pieceBytes);
         freeNanos = Math.max(freeNanos, sim.nowNanos()) + pieceNanos;
         longestQueueNanos = Math.max(longestQueueNanos, freeNanos - sim.nowNanos());
         if (!isSilent) {
@@ -154,7 +169,7 @@ class TransferBudgetTest {
 
     void answer(int number) {
       answered++;
-      lane.answered(number, PIECE_BYTES);
+      lane.answered(number, pieceBytes);
       proceed();
     }
   }
