@@ -50,6 +50,8 @@ behaviour_of() { # behaviour_of MODULE
 
 released_tests() ( # released_tests MODULE VERSION TAGS CLASS...
   cd "$previous/$1"
+  # The time limits of campaigns assume the optimizing compiler.
+  [ "$SCALE" = small ] || java_small+=(-XX:TieredStopAtLevel=4)
   "${java_small[@]}" -ea -Xmx1g -Dorg.slf4j.simpleLogger.defaultLogLevel=info -Dkeystore.pkcs12.keyPbeIterationCount=1 \
     -cp "target/test-classes:$work/behaviour:$2/jars/*:$previous/lib/*" io.quorate.compatibility.ReleasedTestRun "${@:3}"
 )
