@@ -41,8 +41,10 @@ behaviour_of() { # behaviour_of MODULE
   "${java_small[@]}" -cp "$work/behaviour:$newest/jars/*:$previous/lib/*" io.quorate.compatibility.ReleasedTestSelection \
     "$newest/jars" "$folder/target/test-classes" >"$folder/target/selected" 2>"$folder/target/selection.log" ||
     { cat "$folder/target/selection.log"; fail "the tests of $1 cannot be selected"; }
-  # These examine or edit the sources and class files of their own release.
-  mapfile -t classes < <(grep -Ev 'ArchitectureTest|Mutant|InjectedBugs|\.mutation\.' "$folder/target/selected")
+  # These examine or edit the sources and class files of their own release. ExchangeTest of 3244aec measures garbage,
+  # and fails on a busy machine even with that release's jars.
+  mapfile -t classes < <(grep -Ev 'ArchitectureTest|Mutant|InjectedBugs|\.mutation\.|\.training\.ExchangeTest$' \
+    "$folder/target/selected")
   released_tests "$1" "$work" "$tags" "${classes[@]}" >"$log" 2>&1 && grep -q '^RAN [1-9]' "$log" ||
     { tail -40 "$log"; fail "the tests of $1 did not run to their end"; }
   say "behaviour: $1: $(tail -1 "$folder/target/selection.log"); $(sed -n 's/^RAN //p' "$log") tests ran"

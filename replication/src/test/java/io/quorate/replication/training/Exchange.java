@@ -25,16 +25,21 @@ final class Exchange {
   /**
    * What a run came to, without the steps before it was warm.
    *
-   * @param allocatedBytes in each step, by all threads of this JVM
+   * @param allocations the bytes that all threads of this JVM allocated in each step
    */
-  record Run(List<StepStats> steps, long allocatedBytes) {}
+  record Run(List<StepStats> steps, List<Long> allocations) {
+    /** The mean of a step. */
+    long allocatedBytes() {
+      return allocations.stream().mapToLong(Long::longValue).sum() / allocations.size();
+    }
+  }
 
   /** Notes steps, and what was allocated from the last cold one to the last. */
   private static final class Watch implements TrainingListener {
     private final int cold;
     private final List<StepStats> steps = new ArrayList<>();
+    private final List<Long> allocations = new ArrayList<>();
     private long before;
-    private long after;
 
     Watch(int cold) {
       this.cold = cold;
@@ -42,12 +47,12 @@ final class Exchange {
 
     @Override
     public void onStep(StepStats stats) {
-      if (stats.step() < cold) {
-        before = allocatedBytes();
-      } else {
+      long now = allocatedBytes();
+      if (stats.step() >= cold) {
         steps.add(stats);
-        after = allocatedBytes();
+        allocations.add(now - before);
       }
+      before = now;
     }
 
     private static long allocatedBytes() {
@@ -106,7 +111,7 @@ final class Exchange {
           .open();
       master.report().get(10, TimeUnit.MINUTES);
     }
-    return new Run(watch.steps, (watch.after - watch.before) / watch.steps.size());
+    return new Run(watch.steps, watch.allocations);
   }
 
   private static Environment environment(NodeId id) {
