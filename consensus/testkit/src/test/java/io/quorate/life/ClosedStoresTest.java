@@ -86,6 +86,19 @@ class ClosedStoresTest {
   }
 
   @Test
+  void doctor_is_content_only_once_a_new_disk_has_the_closed_stores() {
+    fillAndClose("quorum/q");
+    for (String node : List.of("n3", "n2")) {
+      shop.node(node).wipe();
+      shop.node(node).restart();
+      for (int left = 20; shop.quorate("doctor").code() != 0; left--) {
+        assertThat(left).as("further calls of doctor after the loss of %s", node).isPositive();
+      }
+    }
+    assertThat(shop.count("n2", "quorum/q", "k")).isEqualTo(KEYS);
+  }
+
+  @Test
   void the_application_opens_a_maintained_store_with_other_options() {
     fillAndClose("quorum/q");
     QuorumOptions options = QuorumOptions.in("q").withOnDisk(true);

@@ -135,21 +135,35 @@ final class ComponentRules {
   /** Names a component that does not serve on {@code node}. */
   private Optional<HealthFinding> checkReady(NodeStatus node) {
     // A node that was silent in the first survey was not ready either.
-    List<ComponentId> unready = new ArrayList<>(ProbeRules.notServing(node));
+    List<ComponentId> unready = notServing(node);
     if (before.isUp(node.name())) {
-      unready.retainAll(ProbeRules.notServing(before.node(node.name())));
+      unready.retainAll(notServing(before.node(node.name())));
     }
     return node.parts().stream()
         .filter(part -> unready.contains(part.id()))
         // The cluster waits for the other components, so these have the better reasons.
         .min(Comparator.comparing(part -> part.kind().equals("cluster")))
-        .map(ComponentRules::notReady);
+        .map(part -> notReady(node, part));
   }
 
-  private static HealthFinding notReady(ReportedComponent part) {
-    String reason = part.status().condition(HealthAspect.SERVING).message();
+  /** The cluster counts during the node's whole start, which ends with the maintained stores. */
+  private static List<ComponentId> notServing(NodeStatus node) {
+    List<ComponentId> ids = new ArrayList<>(ProbeRules.notServing(node));
+    if (node.part(ComponentKinds.CLUSTER).isEmpty() || !node.closed().awaited().isEmpty()) {
+      ids.add(ComponentKinds.CLUSTER);
+    }
+    return ids;
+  }
+
+  private static HealthFinding notReady(NodeStatus node, ReportedComponent part) {
+    String reason =
+        part.status().isReady()
+            ? ProbeRules.reason(node, part.id())
+            : part.status().condition(HealthAspect.SERVING).message();
+    String component =
+        part.id().equals(ComponentKinds.CLUSTER) ? "cluster" : part.kind() + " " + part.name();
     return new HealthFinding(
-        "The " + part.kind() + " " + part.name() + " is not ready on " + part.node() + ".",
+        "The " + component + " is not ready on " + part.node() + ".",
         reason.isEmpty() ? "The node does not have all its data yet." : reason,
         "Keep all nodes running, and wait. If this persists, read the log of " + part.node() + ".");
   }

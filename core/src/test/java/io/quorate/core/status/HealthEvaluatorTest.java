@@ -55,13 +55,28 @@ class HealthEvaluatorTest {
 
   private static Report cluster(
       ComponentDetail.Standing standing, List<ComponentId> opened, List<ComponentId> awaited) {
+    return cluster(standing, opened, awaited, ComponentDetail.Closed.NONE);
+  }
+
+  private static Report cluster(
+      ComponentDetail.Standing standing,
+      List<ComponentId> opened,
+      List<ComponentId> awaited,
+      ComponentDetail.Closed closed) {
     Catalog catalog = new Catalog(1, new TreeMap<>(), entries(Spec.Data.LOCAL, Phase.ACTIVE));
     return Report.from(
             StatusReportCodec.encode(
                 ComponentStatus.of(
                     List.of(),
                     new ComponentDetail.Cluster(
-                        standing, List.of(), opened, awaited, List.of(), catalog))))
+                        standing,
+                        List.of(),
+                        opened,
+                        awaited,
+                        List.of(),
+                        catalog,
+                        ComponentDetail.Reads.ANSWERED,
+                        closed))))
         .with("kind", "cluster")
         .with("name", "cluster");
   }
@@ -75,11 +90,20 @@ class HealthEvaluatorTest {
   private static ClusterSurvey survey(String states) {
     List<NodeStatus> nodes = new ArrayList<>();
     Report member = cluster(ComponentDetail.Standing.MEMBER, List.of(), List.of());
+    Report maintainer =
+        cluster(
+            ComponentDetail.Standing.MEMBER,
+            List.of(),
+            List.of(),
+            new ComponentDetail.Closed(List.of(), List.of(), List.of(STORE), List.of(), List.of()));
     for (String state : states.split(" ", -1)) {
       String name = ALL.get(nodes.size()).value();
       nodes.add(
           switch (state) {
             case "down" -> StatusReportCodec.missing(name, NodeStatus.State.SILENT, "timeout");
+            case "bare" -> node(name);
+            case "due" -> node(name, maintainer);
+            case "refill" -> node(name, maintainer, part("quorum", "behind"));
             case "closed" -> node(name, member);
             default -> node(name, member, part("quorum", state));
           });
@@ -191,6 +215,11 @@ class HealthEvaluatorTest {
           fine fine full   | fine fine full   | No writes reach quorum x on c.
           fine fine fine   | fine fine failed | The quorum x on c has stopped.
           fine fine behind | fine fine behind | Store x has not caught up on c.
+          fine fine due    | fine fine refill | The cluster is not ready on c.
+          fine fine bare   | fine fine refill | The cluster is not ready on c.
+          fine fine down   | fine fine due    | The cluster is not ready on c.
+          fine fine due    | fine fine fine   | ''
+          fine fine fine   | fine fine due    | ''
           """)
   void lasting_problems_are_named(String before, String now, String problem) {
     assertThat(
