@@ -12,6 +12,7 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the operating guide against processes with TLS, which contain no code for operations. */
@@ -42,7 +43,9 @@ class GuideTest {
       wipe() { for id; do rm -r quorate-data/$id; done; }
       """;
 
-  @TempDir private Path directory;
+  /** Keeps the logs of the nodes after a failure. */
+  @TempDir(cleanup = CleanupMode.ON_SUCCESS)
+  private Path directory;
 
   @Test
   void the_guide_works_with_a_plain_java_service() throws Exception {
