@@ -10,11 +10,15 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.function.Consumer;
 import java.util.function.ToIntBiFunction;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -27,6 +31,10 @@ class ReleaseTableTest {
 
   /** A small run follows only the beginning of an equal version's probation. */
   private static final int EQUAL_PROBATION_SECONDS = Scale.of(90, LONGEST_SECONDS);
+
+  /** Failed calls record their stack, which is much shorter on these threads than under JUnit. */
+  @AutoClose("shutdownNow")
+  private final ExecutorService threads = Executors.newFixedThreadPool(2);
 
   /** One candidate, named "two", against the main version. */
   private record Row(
@@ -242,9 +250,11 @@ class ReleaseTableTest {
   @MethodSource("rows")
   void equal_versions_stay_and_harmful_ones_are_rolled_back(Row row) {
     long[] seeds = Scale.seeds(1, 100).toArray();
+    List<CompletableFuture<OptionalInt>> runs =
+        LongStream.of(seeds).mapToObj(seed -> start(row, seed)).toList();
     int[] seconds =
-        LongStream.of(seeds)
-            .mapToObj(each -> Scale.get(each, seed -> secondsUntilRollback(row, seed)))
+        runs.stream()
+            .map(CompletableFuture::join)
             .flatMapToInt(OptionalInt::stream)
             .sorted()
             .toArray();
@@ -258,6 +268,11 @@ class ReleaseTableTest {
         seconds.length == 0 ? "" : seconds[seconds.length / 2] + " s");
     assertThat(100.0 * seconds.length / seeds.length)
         .isBetween(row.isHarmful ? 95.0 : 0, row.isHarmful ? 100.0 : 1);
+  }
+
+  private CompletableFuture<OptionalInt> start(Row row, long seed) {
+    return CompletableFuture.supplyAsync(
+        () -> Scale.get(seed, each -> secondsUntilRollback(row, each)), threads);
   }
 
   private static OptionalInt secondsUntilRollback(Row row, long seed) {
