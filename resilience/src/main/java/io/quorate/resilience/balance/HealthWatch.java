@@ -86,6 +86,8 @@ final class HealthWatch<T> {
   }
 
   private void begin() {
+    // The timer may run this before the timeout of the previous round.
+    timeOut(probes());
     long current;
     boolean busy;
     lock.lock();
@@ -165,18 +167,7 @@ final class HealthWatch<T> {
   }
 
   private void timeOut(long current) {
-    CompletionStage<Boolean> late;
-    lock.lock();
-    try {
-      late = current == round && waiting ? answer : null;
-    } finally {
-      lock.unlock();
-    }
     end(current, false, true, null);
-    interrupt(call, target, timeoutNanos);
-    if (late != null) {
-      elsewhere(() -> cancel(late), () -> cancel(late));
-    }
   }
 
   /** Interrupts a probe that has not returned in time, and logs the cause. */
@@ -202,12 +193,14 @@ final class HealthWatch<T> {
 
   /** {@code failure} is null unless the probe has thrown. */
   private void end(long current, boolean passed, boolean timedOut, Throwable failure) {
+    CompletionStage<Boolean> stage;
     lock.lock();
     try {
       if (stopped || current != round || !waiting) {
         return;
       }
       waiting = false;
+      stage = answer;
       answer = null;
       cancelTimeout.run();
       lastPassedRound = passed ? current : lastPassedRound;
@@ -230,6 +223,12 @@ final class HealthWatch<T> {
       lock.unlock();
     }
     notices.deliver();
+    if (timedOut) {
+      interrupt(call, target, timeoutNanos);
+      if (stage != null) {
+        elsewhere(() -> cancel(stage), () -> cancel(stage));
+      }
+    }
   }
 
   private void logHealth(boolean healthy, boolean timedOut, Throwable failure) {

@@ -82,6 +82,22 @@ class HealthCheckerTest {
   }
 
   @Test
+  void a_probe_times_out_even_if_the_next_round_begins_first() {
+    CompletableFuture<Boolean> hanging = new CompletableFuture<>();
+    answer = target -> hanging;
+    Duration second = Duration.ofSeconds(1);
+    HealthChecker<String> tied = checker(new HealthChecker.Options(second, second, 0, 1, 1));
+    tied.watch("a");
+    time.runNext();
+
+    answers("++");
+
+    assertThat(hanging).isCancelled();
+    assertThat(tied.stats().unanswered()).isOne();
+    assertThat(told).containsExactly("a down", "a up");
+  }
+
+  @Test
   void the_first_answer_decides_at_once() {
     checker.watch("a");
     assertThat(checker.healthy("a")).isFalse();
