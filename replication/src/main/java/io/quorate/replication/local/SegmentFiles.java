@@ -73,8 +73,12 @@ final class SegmentFiles implements AutoCloseable {
     this.segmentBytes = maxSegmentBytes;
     this.pieceBytes = Math.min(MAX_PIECE_BYTES, options.segmentBytes());
     storage.createDirectories(directory);
-    for (String name : storage.list(directory)) {
+    List<String> names = storage.list(directory);
+    for (String name : names) {
       if (name.matches(PREFIX + "[0-9]{10}") && !name.equals(PREFIX + FENCE)) {
+        if (names.contains(FailedSyncRepair.markerOf(name))) {
+          FailedSyncRepair.repair(storage, directory + "/" + name);
+        }
         files.put(
             Integer.parseInt(name.substring(PREFIX.length())),
             storage.open(directory + "/" + name));
@@ -151,7 +155,7 @@ final class SegmentFiles implements AutoCloseable {
     if (last != null) {
       // Groups that were not forced one by one are forced when their segment ends, so no data is
       // missing before an existing segment.
-      last.force(true);
+      FailedSyncRepair.force(storage, last, true);
     }
     StorageFile file;
     try {
@@ -165,7 +169,7 @@ final class SegmentFiles implements AutoCloseable {
     } catch (StorageException e) {
       throw new NoRoomException(e);
     }
-    file.force(true);
+    FailedSyncRepair.force(storage, file, true);
     files.put(segment, file);
     storage.syncDirectory(directory);
     count();
@@ -196,7 +200,7 @@ final class SegmentFiles implements AutoCloseable {
     }
     file.write(offset, ByteBuffer.wrap(bytes, 0, length));
     if (forced) {
-      file.force(false);
+      FailedSyncRepair.force(storage, file, false);
     }
     return large || end >= segmentBytes || hasRoomAhead(file, end);
   }
@@ -241,7 +245,7 @@ final class SegmentFiles implements AutoCloseable {
   /** Forces and counts the new length of the last segment. */
   private void lengthened(StorageFile file) {
     if (forced) {
-      file.force(true);
+      FailedSyncRepair.force(storage, file, true);
     }
     totalBytes = sealedBytes + allocated;
     longestBytes = Math.max(longestBytes, allocated);
@@ -262,7 +266,11 @@ final class SegmentFiles implements AutoCloseable {
     file.truncate(offset);
     allocated = offset;
     extend(file, (long) offset + RecordFormat.GROUP_HEADER_BYTES + RecordFormat.ALIGNMENT);
-    file.force(true);
+    FailedSyncRepair.force(storage, file, true);
+    if (offset == RecordFormat.SEGMENT_HEADER_BYTES) {
+      // Only a group shows that the process which created the segment has synced its name.
+      storage.syncDirectory(directory);
+    }
     count();
   }
 

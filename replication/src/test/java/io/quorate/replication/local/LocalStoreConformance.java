@@ -7,8 +7,10 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.sim.SimDisk;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
+import io.quorate.core.storage.NoSpaceException;
 import io.quorate.replication.Tag;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -18,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.ObjLongConsumer;
 import java.util.random.RandomGenerator;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -281,6 +284,93 @@ abstract class LocalStoreConformance {
                 .isInstanceOf(RefusedException.class);
           });
       assertThat(machine.read(key(1))).contains(cell(1, 10));
+    }
+  }
+
+  @Test
+  void a_failed_sync_a_restart_and_a_power_failure_lose_nothing_that_was_durable() {
+    for (int count = 0; count < 24; count++) {
+      try (Machine machine = new Machine(count)) {
+        failSyncAfter(machine, count);
+        requireKeysAfterPowerFailure(machine, count);
+      }
+    }
+  }
+
+  @Test
+  void a_segment_whose_creation_has_failed_at_any_call_keeps_the_writes_of_the_next_process() {
+    for (int run = 0; run < 60; run++) {
+      try (Machine machine = new Machine(run)) {
+        machine.store();
+        machine.node.disk().failAt(1 + run % 10);
+        machine.put(key(-1), cell(1, 3_000));
+        machine.simulation.run(SECOND);
+        machine.node.kill();
+        machine.node.disk().heal();
+        requireKeysAfterPowerFailure(machine, 0);
+      }
+    }
+  }
+
+  @Test
+  void the_start_after_a_failed_sync_may_crash_or_fail_at_any_call() {
+    List<ObjLongConsumer<SimDisk>> faults = List.of(SimDisk::crashAfter, SimDisk::failAt);
+    for (ObjLongConsumer<SimDisk> fault : faults) {
+      for (int call = 1; call < 40; call++) {
+        try (Machine machine = new Machine(call)) {
+          failSyncAfter(machine, 2);
+          fault.accept(machine.node.disk(), call);
+          machine.node.restart();
+          machine.simulation.run(SECOND);
+          if (machine.node.isRunning()) {
+            machine.node.kill();
+          }
+          machine.node.disk().disarmCrash();
+          machine.node.disk().heal();
+          requireKeysAfterPowerFailure(machine, 2);
+        }
+      }
+    }
+  }
+
+  @Test
+  void the_start_after_a_failed_sync_does_not_fill_a_disk_that_lacks_room_for_it() {
+    try (Machine machine = new Machine(1)) {
+      failSyncAfter(machine, 2);
+      long usedBytes = machine.node.disk().usedBytes();
+      machine.node.disk().freeBytes(5_000);
+      machine.node.restart();
+      assertThatThrownBy(machine::store).hasRootCauseInstanceOf(NoSpaceException.class);
+      assertThat(machine.node.disk().usedBytes()).isEqualTo(usedBytes);
+
+      machine.node.kill();
+      machine.node.disk().restoreCapacity();
+      requireKeysAfterPowerFailure(machine, 2);
+    }
+  }
+
+  /** Stores {@code count} keys, fails the next sync, and kills the process. */
+  private static void failSyncAfter(Machine machine, int count) {
+    machine.store();
+    for (int i = 0; i < count; i++) {
+      machine.putDurably(key(i), cell(1, 3_000));
+    }
+    machine.node.disk().failNextSync();
+    machine.put(key(-1), cell(1, 3_000));
+    machine.simulation.run(SECOND);
+    machine.node.kill();
+  }
+
+  /** Restarts a machine with {@code count} keys, and stores one more before the power fails. */
+  private static void requireKeysAfterPowerFailure(Machine machine, int count) {
+    machine.node.restart();
+    machine.store();
+    machine.putDurably(key(count), cell(1, 3_000));
+    machine.node.crash();
+    machine.node.restart();
+    machine.store();
+    for (int i = 0; i <= count; i++) {
+      assertThat(machine.read(key(i))).as("key %d of %d", i, count).contains(cell(1, 3_000));
     }
   }
 
