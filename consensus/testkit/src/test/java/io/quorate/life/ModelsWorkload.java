@@ -29,7 +29,7 @@ import java.util.random.RandomGenerator;
 final class ModelsWorkload {
   private static final String MODEL = "ranker";
   private static final String BROKEN = "broken";
-  private static final ReleaseOptions QUICK =
+  static final ReleaseOptions QUICK =
       ReleaseOptions.defaults()
           .withSteps(50)
           .withStepTime(Duration.ofSeconds(1))

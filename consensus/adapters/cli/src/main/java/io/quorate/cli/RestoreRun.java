@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 
 /** Writes a checked archive to its targets. */
 final class RestoreRun {
@@ -22,6 +23,7 @@ final class RestoreRun {
   private static final Duration MAX_CLOCK_SKEW = Duration.ofSeconds(2);
 
   private static final int SKIP_ATTEMPTS = 5;
+  private static final String MODEL_FILES = "checkpoints/quorate-models";
 
   private final ClusterSession session;
   private final CommandOutput out;
@@ -146,18 +148,12 @@ final class RestoreRun {
       }
       for (ArchiveLayer layer : ArchiveLayer.values()) {
         if (layer == ArchiveLayer.TOPICS) {
+          // Until its catalog was restored, a registry could delete these files as unused.
+          send(part -> part.title().equals(MODEL_FILES), false);
           // As late as possible, but before consumers can write again.
           emptied.forEach(this::clear);
         }
-        if (!targets.in(layer).isEmpty()) {
-          archive.send(
-              (title, section) ->
-                  targets
-                      .of(title)
-                      .filter(layer::includes)
-                      .map(part -> open(part, section, replace)),
-              new ArchiveTally(out, session, "restoring"));
-        }
+        send(layer::includes, replace);
       }
       if (!targets.in(ArchiveLayer.SCANNED).isEmpty()) {
         session.pause(MAX_CLOCK_SKEW);
@@ -172,6 +168,15 @@ final class RestoreRun {
       throw new IndeterminateException(
           "the restore has stopped in " + reached + ": " + e.getMessage() + ". It may be repeated",
           e);
+    }
+  }
+
+  private void send(Predicate<ReportedComponent> chosen, boolean replace) throws IOException {
+    if (targets.parts().stream().anyMatch(chosen)) {
+      archive.send(
+          (title, section) ->
+              targets.of(title).filter(chosen).map(part -> open(part, section, replace)),
+          new ArchiveTally(out, session, "restoring"));
     }
   }
 
