@@ -112,6 +112,7 @@ final class ReconfigurationSteps<S> {
       return false;
     }
     site.leaving.add(old);
+    site.life.losses.keysMove();
     CompletableFuture<Void> done =
         caller.get().call(service -> call.apply(caller.get().cluster().nodes()));
     if (!site.within(2 * (int) JAVA_TIMEOUT.toSeconds(), done::isDone)) {
@@ -125,6 +126,7 @@ final class ReconfigurationSteps<S> {
                     (none, failure) -> failure == null ? "done" : FailureInspector.reason(failure))
                 .join());
     site.story.count("change in Java");
+    site.life.losses.keysMoved();
     return !done.isCompletedExceptionally();
   }
 

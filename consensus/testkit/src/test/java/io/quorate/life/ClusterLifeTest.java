@@ -42,7 +42,8 @@ class ClusterLifeTest {
                   1, 9, 16, 30, 34, 44, 54, 55, 71, 75, 1004, 1093, 1140, 1187, 1199, 1219, 1232,
                   1313, 1337, 1372, 1386, 1452, 1801, 2029, 3074, 3115, 3266, 3301, 3388, 3444,
                   4004, 4277, 5133, 5234, 5302, 5346, 5413, 5441, 7256, 7295, 8252, 9224, 9245,
-                  9339, 9490, 152081543, 152081700, 582526592, 634673033, 666984171),
+                  9339, 9490, 152081543, 152081700, 172472192, 172472300, 172472358, 172472362,
+                  582526592, 634673033, 666984171),
               "payments",
               List.of(9, 14, 289),
               "counter",
@@ -351,6 +352,22 @@ class ClusterLifeTest {
       mishaps.destroy(site.members.subList(0, 1), false);
       mishaps.destroy(site.members.subList(1, 3), false);
       assertThat(site.story.lines()).anyMatch(line -> line.contains("begins a new cluster"));
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void the_checker_knows_that_keys_move_in_a_change_through_the_node_list() {
+    try (SimulatedSite<Shop> site = founded(3)) {
+      site.loaded = false;
+      ReconfigurationSteps<Shop> changes = new SimulatedOperator<>(site).changes;
+      while (site.story.lines().stream().noneMatch(line -> line.contains("NodeList: "))) {
+        site.run(1_000);
+        long beganNanos = site.simulation.nowNanos();
+        assertThat(site.life.losses.mayHaveMoved(beganNanos)).isFalse();
+        changes.replace(site.members.get(0));
+        assertThat(site.life.losses.mayHaveMoved(beganNanos)).isTrue();
+      }
     }
   }
 
