@@ -106,6 +106,8 @@ final class Recovery {
               + ", not to "
               + Text.quote(options.identity()));
     }
+    // The previous process may have ended before it synced the name of a segment or a manifest.
+    storage.syncDirectory(directory);
     files.deleteBefore(manifest.oldest());
     Recovered recovered = read(openAll(files), lock);
     if (tornTail) {
@@ -269,6 +271,8 @@ final class Recovery {
     Segment segment = found.get(at).segment();
     boolean isIntact = found.get(at).damage().isEmpty();
     if (isBlank && isIntact && segment.bytes == options.segmentBytes()) {
+      // Its header must be durable before its predecessor is sealed.
+      segment.file.force(true);
       return Optional.of(segment);
     }
     segment.file.close();
