@@ -124,12 +124,6 @@ class TopicMutantTest {
               "",
               List.of("was not told")),
           new Bug(
-              "sessions do not learn that the replica has skipped part of the log",
-              HERE + "TopicMachine",
-              "    listeners.jumped(before, core.sessions());\n",
-              "",
-              List.of("was not told", "has missed", "no member", "was given", "replicas differ")),
-          new Bug(
               "a deleted topic stays on some replicas",
               HERE + "TopicMachine",
               "    BrokerCore.Step step = core.step(at.timeMillis(), command);",
@@ -238,6 +232,27 @@ class TopicMutantTest {
     assertThat(failure).isPresent().get().asString().contains("expected: 2L");
   }
 
+  private static final Bug SILENT_JUMP =
+      new Bug(
+          "sessions do not learn that the replica has skipped part of the log",
+          HERE + "TopicMachine",
+          "    listeners.jumped(before, core.sessions());\n",
+          "",
+          List.of());
+
+  /** Too few seeds of the campaign show this bug. */
+  @Test
+  void a_snapshot_that_sessions_do_not_learn_of_is_found_by_the_test_of_the_machine() {
+    Optional<String> failure =
+        SILENT_JUMP
+            .laboratory()
+            .failureOf(
+                TopicMachineTest.class,
+                "a_snapshot_that_skips_part_of_the_log_is_reported_to_the_sessions_here");
+
+    assertThat(failure).isPresent().get().asString().contains("to contain exactly", "[\"s\"]");
+  }
+
   @Test
   void the_unchanged_sources_pass_in_the_same_laboratory() {
     Bug none = new Bug("none", HERE + "Streams", "LOAD = 0.75f", "LOAD = 0.75f", List.of());
@@ -246,7 +261,7 @@ class TopicMutantTest {
   }
 
   static List<Mutant> mutants() {
-    return Stream.of(BUGS, BUGS_OF_CLIENTS, List.of(LATE_BATCH, STILL_TIME))
+    return Stream.of(BUGS, BUGS_OF_CLIENTS, List.of(LATE_BATCH, STILL_TIME, SILENT_JUMP))
         .flatMap(List::stream)
         .map(bug -> new Mutant(bug.name(), bug.type(), bug.original(), bug.replacement()))
         .toList();
