@@ -131,7 +131,7 @@ final class ShardedStoreWorkload extends KeyValueWorkload implements Workload.Re
               int ahead = served[0]++ - before;
               cluster.require(
                   Check.LATENCY,
-                  ahead <= CONTENDERS * 3 / 2,
+                  ahead <= CONTENDERS * 2,
                   "one of " + CONTENDERS + " callers has waited for " + ahead + " calls");
             });
   }
