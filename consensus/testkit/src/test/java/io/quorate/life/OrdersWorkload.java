@@ -1,5 +1,7 @@
 package io.quorate.life;
 
+import io.quorate.consensus.store.Transaction;
+import io.quorate.consensus.store.Versioned;
 import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
 import io.quorate.core.pubsub.Delivery;
@@ -95,17 +97,12 @@ final class OrdersWorkload {
         () ->
             end.isDone()
                 ? end
-                : shop.booked
-                    .get("position")
-                    .thenCompose(
-                        stored ->
-                            read(
-                                shop,
-                                stored.map(last -> Long.parseLong(last.value()) + 1).orElse(0L),
-                                end)));
+                : shop.booked.get("position").thenCompose(position -> read(shop, position, end)));
   }
 
-  private CompletableFuture<?> read(Shop shop, long from, CompletableFuture<?> end) {
+  private CompletableFuture<?> read(
+      Shop shop, Optional<Versioned<String>> position, CompletableFuture<?> end) {
+    long from = position.map(last -> Long.parseLong(last.value()) + 1).orElse(0L);
     CompletableFuture<Object> over = new CompletableFuture<>();
     end.whenComplete((done, failure) -> over.complete(null));
     SubscribeOptions options =
@@ -115,21 +112,14 @@ final class OrdersWorkload {
             .acknowledgedByHand();
     Subscriber reader =
         new Subscriber() {
-          /** The last write; after a failure, no later position is stored. */
-          private CompletableFuture<?> stored = CompletableFuture.completedFuture(null);
+          /** The version of the last position; after a failure, no later position is stored. */
+          private CompletableFuture<Optional<Long>> stored =
+              CompletableFuture.completedFuture(position.map(Versioned::version));
 
           @Override
           public void onDelivery(Delivery order) {
             stored =
-                stored
-                    .thenCompose(
-                        before ->
-                            shop.booked
-                                .transaction()
-                                .put("read/" + order.message().text(), "")
-                                .put("position", "" + order.sequence())
-                                .commit())
-                    .thenRun(order::ack);
+                stored.thenCompose(version -> store(shop, order, version)).thenApply(Optional::of);
             stored.whenComplete(
                 (done, failure) ->
                     Optional.ofNullable(failure).ifPresent(over::completeExceptionally));
@@ -144,6 +134,27 @@ final class OrdersWorkload {
         .topics()
         .subscribe("orders", options, reader)
         .thenCompose(subscription -> over.whenComplete((done, failure) -> subscription.close()));
+  }
+
+  /**
+   * Fails if a restore has moved the position back, since the reader would otherwise skip orders.
+   */
+  private static CompletableFuture<Long> store(Shop shop, Delivery order, Optional<Long> version) {
+    Transaction<String, String> write = shop.booked.transaction();
+    version.ifPresentOrElse(
+        last -> write.ifVersion("position", last), () -> write.ifAbsent("position"));
+    return write
+        .put("read/" + order.message().text(), "")
+        .put("position", "" + order.sequence())
+        .commit()
+        .thenApply(
+            outcome -> {
+              if (!outcome.held()) {
+                throw new RefusedException("the position has changed");
+              }
+              order.ack();
+              return outcome.version();
+            });
   }
 
   CompletableFuture<?> work(Shop shop, RandomGenerator random) {
