@@ -90,7 +90,7 @@ final class OrdersWorkload {
   }
 
   /** Reads the orders behind the stored position until {@code end}, or until a write fails. */
-  void read(Shop shop, CompletableFuture<?> end) {
+  static void read(Shop shop, CompletableFuture<?> end) {
     Environment node = shop.cluster.environment();
     Retry.until(
         node,
@@ -100,7 +100,7 @@ final class OrdersWorkload {
                 : shop.booked.get("position").thenCompose(position -> read(shop, position, end)));
   }
 
-  private CompletableFuture<?> read(
+  private static CompletableFuture<?> read(
       Shop shop, Optional<Versioned<String>> position, CompletableFuture<?> end) {
     long from = position.map(last -> Long.parseLong(last.value()) + 1).orElse(0L);
     CompletableFuture<Object> over = new CompletableFuture<>();

@@ -44,7 +44,7 @@ final class ShopApplication implements Application<Shop> {
   @Override
   public Shop open(Cluster cluster) {
     Shop shop = new Shop(cluster, life.seed(), life.version(cluster.environment().self()));
-    locks.open(shop, end -> orders.read(shop, end));
+    locks.open(shop, end -> OrdersWorkload.read(shop, end));
     cluster.ready().thenRun(() -> orders.open(shop));
     cluster.ready().thenRun(() -> parcels.open(shop));
     partner.ifPresent(client -> client.open(cluster.environment()));
