@@ -4,25 +4,33 @@ import io.quorate.consensus.raft.core.Effect.ReadFailed;
 import io.quorate.consensus.raft.core.Effect.ReadReady;
 import io.quorate.consensus.raft.core.Message.ReadIndex;
 import io.quorate.consensus.raft.core.Message.ReadIndexReply;
+import java.util.Iterator;
+import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
  * Requests read indexes from the leader for the reads of this node, and tracks the pending
- * requests.
+ * requests. A repeated request keeps its id, so that a late answer still confirms the read.
  */
 public final class ReadIndexClient {
   /** In election time-outs. */
   private static final int MAX_PATIENCE = 8;
 
+  /** In election time-outs. The core does not learn that a reader has stopped waiting. */
+  private static final int MAX_AGE = 32;
+
+  /** The times at which a request was sent first and last. */
+  private record Request(long firstNanos, long lastNanos) {}
+
   private final RaftCoreState state;
   private final long firstId;
 
-  /** The time at which each request was sent, by the id that the leader sees. */
-  private final SortedMap<Long, Long> askedNanos = new TreeMap<>();
+  /** The pending requests, by the id that the leader sees. */
+  private final SortedMap<Long, Request> requests = new TreeMap<>();
 
   /**
-   * The time after which a request counts as lost. It grows while no request is answered, since the
+   * The time after which a request is sent again. It grows while no request is answered, since the
    * leader may just be far away.
    */
   private long patienceNanos;
@@ -35,7 +43,7 @@ public final class ReadIndexClient {
   }
 
   boolean isEmpty() {
-    return askedNanos.isEmpty();
+    return requests.isEmpty();
   }
 
   /** Asks the leader, or fails the read if there is none. */
@@ -45,40 +53,48 @@ public final class ReadIndexClient {
       return;
     }
     long unique = firstId + id;
-    askedNanos.put(unique, state.nowNanos);
+    requests.put(unique, new Request(state.nowNanos, state.nowNanos));
     state.out.sendNow(state.leader, new ReadIndex(state.term, unique));
   }
 
   void answered(ReadIndexReply reply) {
-    Long asked = askedNanos.remove(reply.id());
+    Request asked = requests.remove(reply.id());
     if (asked != null) {
-      patienceNanos = Math.max(state.options.electionTimeoutNanos(), 2 * (state.nowNanos - asked));
+      setPatience(2 * (state.nowNanos - asked.firstNanos));
       long id = reply.id() - firstId;
       state.out.add(reply.known() ? new ReadReady(id, reply.index()) : new ReadFailed(id));
     }
   }
 
-  /** Fails the reads whose requests have timed out. */
+  /** Repeats the overdue requests, and fails the reads whose requests are too old. */
   void expire() {
-    boolean late =
-        askedNanos
-            .entrySet()
-            .removeIf(
-                asked -> {
-                  boolean lost = state.nowNanos - asked.getValue() > patienceNanos;
-                  if (lost) {
-                    state.out.add(new ReadFailed(asked.getKey() - firstId));
-                  }
-                  return lost;
-                });
+    boolean late = false;
+    long maxAgeNanos = MAX_AGE * state.options.electionTimeoutNanos();
+    Iterator<Map.Entry<Long, Request>> pending = requests.entrySet().iterator();
+    while (pending.hasNext()) {
+      Map.Entry<Long, Request> next = pending.next();
+      Request request = next.getValue();
+      if (state.leader == null || state.nowNanos - request.firstNanos > maxAgeNanos) {
+        state.out.add(new ReadFailed(next.getKey() - firstId));
+        pending.remove();
+      } else if (state.nowNanos - request.lastNanos > patienceNanos) {
+        late = true;
+        next.setValue(new Request(request.firstNanos, state.nowNanos));
+        state.out.sendNow(state.leader, new ReadIndex(state.term, next.getKey()));
+      }
+    }
     if (late) {
-      patienceNanos =
-          Math.min(2 * patienceNanos, MAX_PATIENCE * state.options.electionTimeoutNanos());
+      setPatience(2 * patienceNanos);
     }
   }
 
+  private void setPatience(long nanos) {
+    long timeoutNanos = state.options.electionTimeoutNanos();
+    patienceNanos = Math.max(timeoutNanos, Math.min(nanos, MAX_PATIENCE * timeoutNanos));
+  }
+
   void failAll() {
-    askedNanos.keySet().forEach(id -> state.out.add(new ReadFailed(id - firstId)));
-    askedNanos.clear();
+    requests.keySet().forEach(id -> state.out.add(new ReadFailed(id - firstId)));
+    requests.clear();
   }
 }
