@@ -85,7 +85,7 @@ final class CoreNetwork {
 
     final SortedMap<Long, Reading> asked = new TreeMap<>();
     final SortedMap<Long, List<Reading>> ready = new TreeMap<>();
-    final SnapshotMark first;
+    SnapshotMark first;
     File snapshot;
     File incoming;
     ByteWriter received;
@@ -125,6 +125,10 @@ final class CoreNetwork {
       lostSnapshot = snapshot;
       durable.clear();
       snapshot = null;
+      if (weather.voters == 1) {
+        // A sole founder cannot tell this from its first start, so it must join without members.
+        first = SnapshotMark.initial(Electorate.of(List.of()));
+      }
       // A new directory does not look like a copy of the one before.
       birth += copying ? 1L << 52 : 1;
     }
