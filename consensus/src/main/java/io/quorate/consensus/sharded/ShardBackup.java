@@ -4,6 +4,7 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.Versioned;
 import io.quorate.consensus.store.access.LocalStores;
+import io.quorate.consensus.store.access.RestoreWrites;
 import io.quorate.consensus.store.access.StoreBackupStream;
 import io.quorate.consensus.store.access.StoreRecovery;
 import io.quorate.consensus.store.state.StoreMutation;
@@ -266,7 +267,8 @@ final class ShardBackup implements Recoverable {
   private CompletableFuture<Optional<Long>> apply(StoreMutation item) {
     ShardWrite write =
         new ShardWrite(Optional.ofNullable(item.value()), Duration.ofMillis(item.ttlMillis()));
-    return access.write(shards.shardOf(item.key()), item.key(), write, KeyExpectation.ANYTHING);
+    return RestoreWrites.retrying(
+        () -> access.write(shards.shardOf(item.key()), item.key(), write, KeyExpectation.ANYTHING));
   }
 
   private <T> CompletableFuture<List<T>> onAll(IntFunction<CompletableFuture<T>> step) {

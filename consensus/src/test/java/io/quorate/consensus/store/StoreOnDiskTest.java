@@ -410,6 +410,22 @@ class StoreOnDiskTest {
     assertThat(memory.usedBytes()).isLessThan(before + 100_000);
   }
 
+  @Test
+  void a_restore_waits_for_memory_longer_than_a_single_write() {
+    start();
+    fill(0, 10);
+    ByteArrayOutputStream backup = new ByteArrayOutputStream();
+    await(store(0).backup(backup));
+    for (SimNode<?> node : nodes) {
+      MemoryBudget.Account other = MemoryBudget.of(node.environment()).account("other");
+      other.add(budget);
+      simulation.at(Duration.ofSeconds(12), other::close);
+    }
+
+    assertThat(await(store(0).restore(new ByteArrayInputStream(backup.toByteArray()))))
+        .isEqualTo(10);
+  }
+
   private ConsistentStore<String, String> outside() {
     return simulation
         .node(

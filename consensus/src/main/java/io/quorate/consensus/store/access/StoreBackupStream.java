@@ -195,7 +195,7 @@ public final class StoreBackupStream {
         List<KeyCondition> absent =
             List.of(new KeyCondition(item.key(), KeyCondition.Kind.ABSENT, 0));
         StoreCommand command = new StoreCommand(absent, List.of(item), List.of());
-        agreed = agreed.thenCompose(before -> access.submitInternally(command).thenRun(() -> {}));
+        agreed = agreed.thenCompose(before -> submit(command));
       } else {
         others.add(item);
       }
@@ -266,9 +266,7 @@ public final class StoreBackupStream {
   /** Writes all items together if possible: the store may accept only smaller commands. */
   CompletableFuture<Void> put(List<StoreMutation> changes) {
     try {
-      return access
-          .submitInternally(new StoreCommand(List.of(), changes, List.of()))
-          .thenApply(result -> null);
+      return submit(new StoreCommand(List.of(), changes, List.of()));
     } catch (IllegalArgumentException e) {
       if (changes.size() == 1) {
         throw e;
@@ -277,6 +275,10 @@ public final class StoreBackupStream {
       return put(changes.subList(0, half))
           .thenCompose(done -> put(changes.subList(half, changes.size())));
     }
+  }
+
+  private CompletableFuture<Void> submit(StoreCommand command) {
+    return RestoreWrites.retrying(() -> access.submitInternally(command)).thenRun(() -> {});
   }
 
   private interface Work<T, R> {
