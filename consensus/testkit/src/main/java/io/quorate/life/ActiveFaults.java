@@ -201,6 +201,7 @@ final class ActiveFaults<S> {
     SimulatedMachine<S> target = SimulatedSite.pick(site.members, random);
     Runnable request = random.nextBoolean() ? site::request : () -> site.request(target);
     site.burstNanos = site.simulation.nowNanos();
+    site.burstRequests += requests;
     site.story.tell("a burst of " + requests + " requests in " + millis + " ms");
     for (int i = 0; i < requests; i++) {
       site.simulation.at(Duration.ofMillis(random.nextLong(millis)), request);

@@ -31,7 +31,8 @@ public interface Application<S> {
 
   /**
    * Examines the data after the faults and the work have ended. It is called on each node, and is
-   * repeated for up to two minutes while it fails, since work may still be in progress.
+   * repeated for up to two minutes while it fails, since work may still be in progress. Each
+   * request of a {@link Step#BURST} adds a second.
    */
   CompletableFuture<?> check(S service);
 

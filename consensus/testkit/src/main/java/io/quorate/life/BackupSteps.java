@@ -83,6 +83,7 @@ final class BackupSteps<S> {
   private void rehearse() {
     try (SimulatedSite<S> second = site.second(site.plan.seed(), SimulatedSite.names(3))) {
       second.loaded = false;
+      second.burstRequests = site.burstRequests;
       second.advanceWallClocks(Duration.ofNanos(site.simulation.nowNanos()));
       second.members.forEach(member -> second.life.versions.put(member.id, site.version));
       second.life.losses.named(0);

@@ -69,6 +69,9 @@ final class SimulatedSite<S> implements AutoCloseable {
   /** The beginning of the last burst of requests; 0 if there was none. */
   long burstNanos;
 
+  /** The requests of all bursts so far. */
+  int burstRequests;
+
   private final RandomGenerator requests;
 
   SimulatedSite(
@@ -311,9 +314,12 @@ final class SimulatedSite<S> implements AutoCloseable {
     check(members, application::check);
   }
 
-  /** Repeats {@code check} on each of {@code nodes} for up to two minutes. */
+  /**
+   * Repeats {@code check} on each of {@code nodes} for up to two minutes, and a second more for
+   * each request of a burst, since a consumer may still have that backlog.
+   */
   void check(List<SimulatedMachine<S>> nodes, Function<S, CompletableFuture<?>> check) {
-    failure(nodes, 120, check)
+    failure(nodes, 120 + burstRequests, check)
         .ifPresent(
             failure -> {
               boolean silent = failure.getValue() instanceof OperationException;

@@ -3,6 +3,7 @@ package io.quorate.life;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.scale.Scale;
+import java.util.Collections;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.TreeMap;
@@ -36,6 +37,21 @@ class ServicesCampaignTest {
             passed(PaymentService.lives(PaymentService.Bug.NONE))
                 .get("subscriber \"payments\" returned"))
         .isPositive();
+  }
+
+  @Test
+  @Tag("slow")
+  void a_slow_consumer_gets_the_time_for_the_backlog_of_bursts() {
+    SimulationPlan plan =
+        new SimulationPlan(
+            2,
+            3,
+            3,
+            159,
+            Collections.nCopies(5, new SimulationPlan.Move(Step.BURST, 1)),
+            LifeOptions.defaults());
+
+    assertThat(Lives.verdict(PaymentService.lives(PaymentService.Bug.NONE).run(plan))).isEmpty();
   }
 
   @Test
