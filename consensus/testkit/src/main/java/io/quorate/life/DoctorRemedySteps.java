@@ -19,6 +19,7 @@ final class DoctorRemedySteps<S> {
    */
   private static final long PERSISTENCE_NANOS = 10_000_000_000L;
 
+  private static final Pattern NODE = Pattern.compile("\\bn\\d+\\b");
   private static final Pattern SURVIVOR = Pattern.compile("stop (n\\d+), run this");
   private static final Pattern RESTART = Pattern.compile("[Rr]estart (n\\d+)");
   private static final Pattern RESTART_IT = Pattern.compile("(n\\d+)\\b.*restart it");
@@ -113,8 +114,16 @@ final class DoctorRemedySteps<S> {
 
   /** Returns whether the remedy restores a majority or a process. */
   private boolean comesFirst(DoctorReport.Finding finding) {
-    return givesUpData(finding) && site.life.losses.exceedTolerance()
+    return givesUpData(finding) && site.life.losses.exceedTolerance() && !awaitsLivingNode(finding)
         || restarted(finding).isPresent();
+  }
+
+  /** Returns whether the remedy asks to start a node that may still have the data. */
+  private boolean awaitsLivingNode(DoctorReport.Finding finding) {
+    return finding.problem().startsWith("No node that answers has data")
+        && NODE.matcher(finding.remedy())
+            .results()
+            .anyMatch(name -> !site.named(name.group()).dead);
   }
 
   private static boolean givesUpData(DoctorReport.Finding finding) {

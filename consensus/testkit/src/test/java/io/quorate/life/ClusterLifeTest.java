@@ -43,7 +43,7 @@ class ClusterLifeTest {
                   1313, 1337, 1372, 1386, 1452, 1801, 2029, 3074, 3115, 3266, 3301, 3388, 3444,
                   4004, 4277, 5133, 5234, 5302, 5346, 5413, 5441, 7256, 7295, 8252, 9224, 9245,
                   9339, 9490, 152081543, 152081700, 172472192, 172472300, 172472358, 172472362,
-                  297726156, 582526592, 634673033, 666984171),
+                  297726156, 304850344, 582526592, 634673033, 666984171),
               "payments",
               List.of(9, 14, 289, 756757968),
               "counter",
@@ -340,6 +340,20 @@ class ClusterLifeTest {
       founder.node.wipe();
       site.run(10_000);
       assertThat(console.ask("doctor").text()).contains("stop n2, run this on its machine");
+    }
+  }
+
+  @Test
+  void doctor_names_the_way_out_if_only_a_node_without_data_answers() {
+    try (SimulatedSite<Shop> site = founded(3)) {
+      site.members.subList(1, 3).forEach(SimulatedMachine::switchOff);
+      site.members.get(0).node.wipe();
+      site.run(10_000);
+
+      assertThat(new DoctorReport(new OperatorConsole<>(site).ask("doctor")).findings())
+          .filteredOn(finding -> finding.problem().startsWith("No node that answers has data"))
+          .isNotEmpty()
+          .allMatch(finding -> finding.remedy().endsWith("restore a backup into a new cluster."));
     }
   }
 

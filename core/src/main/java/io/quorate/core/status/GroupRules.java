@@ -189,7 +189,10 @@ final class GroupRules {
         : new HealthFinding(
             "No node that answers has data of " + GROUPS + ".",
             "A new cluster begins once its founders run, and an existing one needs its disks.",
-            "Start " + PhraseFormatter.names(silent) + ".");
+            "Start "
+                + PhraseFormatter.names(silent)
+                + ". Only if all disks with that data are lost for good: restore a backup into a"
+                + " new cluster.");
   }
 
   private static HealthFinding leaderless(ReportedRaftGroup group) {
