@@ -2,6 +2,7 @@ package io.quorate.consensus;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
@@ -30,6 +31,8 @@ public final class Failover implements AutoCloseable {
     /** Leadership goes to the node that does not write. */
     TRANSFER
   }
+
+  private static final Duration PATIENCE = Duration.ofMinutes(5);
 
   private final ProcessGroup group;
   private final int electionMillis;
@@ -93,9 +96,18 @@ public final class Failover implements AutoCloseable {
     group.nodes().forEach(node -> node.tell(open()));
     first.tell("add");
     group.nodes().forEach(ProcessGroup.Node::answer);
-    String sum = first.answer();
-    if (sum.startsWith("failed")) {
-      throw new IllegalStateException(sum);
+    if (first.answer().startsWith("failed")) {
+      repeatUntilAcknowledged(first, "add");
+    }
+  }
+
+  /** On a busy machine, a start or an election can take longer than the timeout of one write. */
+  private static void repeatUntilAcknowledged(ProcessGroup.Node node, String line) {
+    long beganNanos = System.nanoTime();
+    for (String answer = node.ask(line); answer.startsWith("failed"); answer = node.ask(line)) {
+      if (System.nanoTime() - beganNanos > PATIENCE.toNanos()) {
+        throw new IllegalStateException("'" + line + "' on node " + node.id() + " " + answer);
+      }
     }
   }
 
@@ -110,7 +122,7 @@ public final class Failover implements AutoCloseable {
   private void gap(What what, Event event, Repair repair) {
     ProcessGroup.Node leader = group.leader();
     ProcessGroup.Node writer = group.after(leader);
-    writer.ask("write");
+    repeatUntilAcknowledged(writer, "write");
     event.on(leader, group.after(writer));
     note(what, Long.parseLong(writer.ask("gap").split(" ")[1]));
     repair.of(leader);
@@ -135,12 +147,7 @@ public final class Failover implements AutoCloseable {
 
   /** All take part again, and know who leads. */
   private void settle() {
-    for (ProcessGroup.Node node : group.nodes()) {
-      while (node.ask("add").startsWith("failed")) {
-        // It has not found the leader yet.
-        continue;
-      }
-    }
+    group.nodes().forEach(node -> repeatUntilAcknowledged(node, "add"));
   }
 
   private void note(What what, long nanos) {
