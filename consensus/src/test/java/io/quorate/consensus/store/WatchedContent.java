@@ -5,7 +5,10 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** The content of a store as a watcher outside knows it: it scans the store after each gap. */
+/**
+ * The content of a store as a watcher outside knows it: it scans the store when its watch is ready,
+ * and after each gap.
+ */
 final class WatchedContent {
   private final ConsistentStore<String, String> store;
 
@@ -19,7 +22,7 @@ final class WatchedContent {
 
   WatchedContent(ConsistentStore<String, String> store) {
     this.store = store;
-    store.watch(WatchOptions.prefix("k"), this::changed);
+    store.watch(WatchOptions.prefix("k"), this::changed).ready().thenRun(() -> scan(gaps));
   }
 
   private void changed(StoreEvent<String, String> event) {
