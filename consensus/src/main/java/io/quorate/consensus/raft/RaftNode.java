@@ -99,8 +99,8 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
   /**
    * Evaluates {@code query} on this node's state, on the thread that applies commands or, if that
    * can be done at once, on the calling one; never at the same time as a command or another query.
-   * It must be quick and must not let go of what can change. A read that fails was refused, or the
-   * query threw what it fails with.
+   * It must be quick and must not return mutable state. A read that fails was refused, or the query
+   * threw what it fails with.
    */
   public <T> CompletableFuture<T> read(Function<? super M, ? extends T> query, Read mode) {
     Objects.requireNonNull(query, "query");
