@@ -10,7 +10,10 @@ final class AdaptiveByteLimit {
   /** The delay that a full limit adds: less than half of the default election timeout. */
   static final long QUEUE_NANOS = 120_000_000;
 
+  /** A larger item's own transmission does not count as a queue, up to {@link #MAX_OWN_NANOS}. */
   private static final int MAX_ITEM_BYTES = 128 << 10;
+
+  /** The limit before the first answer. Sudden load waits until the limit has grown. */
   private static final long FIRST_BYTES = 128 << 10;
 
   /** On a narrow link, a second large item in flight would delay the renewal of leases. */

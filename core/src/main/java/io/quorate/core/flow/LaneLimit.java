@@ -33,6 +33,7 @@ final class LaneLimit {
   /** The pause after {@link #MIN_BYTES}, as a multiple of the further delay. */
   private static final int PAUSE_FACTOR = 16;
 
+  /** Bounds a pause, so that the transfer continues slowly during an overload. */
   private static final long MAX_PAUSE_NANOS = 1_000_000_000;
 
   private final CrossTrafficEstimator crossTraffic;

@@ -8,8 +8,12 @@ final class RetransmissionDetector {
   /** Shorter paths repair a loss within the delay that a queue may have. */
   private static final long MIN_NANOS = 50_000_000;
 
+  /** The longest delay that a retransmission explains. Any further delay counts as a queue. */
   private static final long MAX_NANOS = 250_000_000;
+
+  /** Answers that arrive this close together after a silence show a retransmission. */
   private static final long TOGETHER_NANOS = 300_000;
+
   private static final long MEMORY_NANOS = 3_000_000_000L;
 
   /** Smaller batches may arrive together even on a narrow link. */

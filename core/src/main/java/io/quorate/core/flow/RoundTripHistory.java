@@ -9,6 +9,10 @@ import java.util.function.LongSupplier;
 /**
  * The shortest recent round trip of a node's control requests to each peer. A transfer that starts
  * behind a queue cannot measure its distance itself. Thread-safe.
+ *
+ * <p>Training, model downloads and hints start from this time. The catch-up of a Raft log does not,
+ * since it must pass a standing queue. Nor do checkpoint copies and repairs, whose round trips
+ * include a disk.
  */
 public final class RoundTripHistory {
   /** A round trip counts for one or two periods, since the path may become longer. */

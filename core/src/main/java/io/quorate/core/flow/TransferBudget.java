@@ -101,6 +101,7 @@ public final class TransferBudget {
     return distances.computeIfAbsent(peer, unknown -> new BaseRttEstimator(clock.getAsLong()));
   }
 
+  /** Returns the node's limit, which starts again at its minimum after three idle periods. */
   private long limitBytes(long nowNanos) {
     long ageNanos = nowNanos - periodNanos;
     if (ageNanos > PERIOD_NANOS) {

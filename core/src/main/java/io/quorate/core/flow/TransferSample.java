@@ -28,6 +28,7 @@ record TransferSample(int bytes, long tookNanos, long distanceNanos, long resend
   /** The longest queue of so few pieces, besides half of the round trip. */
   private static final long MAX_QUEUE_NANOS = 100_000_000;
 
+  /** The factor by which a limit may grow in one round trip. */
   private static final int MAX_GROWTH = 4;
 
   long delayNanos() {
