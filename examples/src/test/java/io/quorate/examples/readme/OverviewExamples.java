@@ -5,6 +5,9 @@ import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.election.DistributedLock;
 import io.quorate.consensus.election.LeaderElection;
+import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.raft.StateMachine;
 import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.consensus.sharded.ShardedStore;
 import io.quorate.consensus.store.ConsistentStore;
@@ -19,6 +22,9 @@ import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.transport.TlsOptions;
 import io.quorate.models.ModelRegistry;
+import io.quorate.partitioning.ConsistentHashRing;
+import io.quorate.partitioning.Member;
+import io.quorate.partitioning.RingOptions;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.checkpoint.SaveProgress;
 import io.quorate.replication.checkpoint.ShardSource;
@@ -31,6 +37,8 @@ import io.quorate.replication.training.TrainingJob;
 import io.quorate.replication.training.TrainingMaster;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.TrainingWorker;
+import io.quorate.resilience.CircuitBreaker;
+import io.quorate.resilience.CircuitBreakerOptions;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.Guard;
 import io.quorate.resilience.balance.LoadBalancer;
@@ -50,6 +58,10 @@ abstract class OverviewExamples {
   Deadline deadline;
   float[] inputs;
   byte[] bytes;
+
+  interface Stock extends StateMachine<String, Long> {
+    long count(String item);
+  }
 
   abstract String ask(URI replica);
 
@@ -79,6 +91,22 @@ abstract class OverviewExamples {
     clicks.put("user-7", 1L).join();
   }
 
+  void replicate(Stock machine) {
+    RaftNode<String, Long, Stock> group =
+        cluster.raft().group("stock").open(machine, Codec.STRING, Codec.LONG);
+    cluster.follow(group);
+    cluster.ready().join();
+    group.submit("add tea 3").join();
+    long tea = group.read(stock -> stock.count("tea"), Read.LINEARIZABLE).join();
+  }
+
+  void partition() {
+    List<Member<String>> nodes = Member.all(List.of("n1", "n2", "n3"));
+    ConsistentHashRing<String> ring = ConsistentHashRing.of(nodes, RingOptions.defaults());
+    String owner = ring.ownerOf("user-7");
+    String nextOwner = ring.with(Member.of("n4")).after().ownerOf("user-7"); // the same, or n4
+  }
+
   void coordinate() {
     Coordination shared = cluster.coordination();
     shared.counter("orders").add(1).join();
@@ -105,6 +133,18 @@ abstract class OverviewExamples {
 
     LoadBalancer<URI> replicas = LoadBalancer.of(List.of(first, second));
     String answer = guard.call(replicas, (uri, attempt) -> ask(uri));
+  }
+
+  void protectWithoutGuard(URI first) {
+    CircuitBreaker breaker = CircuitBreaker.create("ranker", CircuitBreakerOptions.defaults());
+    long token = breaker.acquire(); // throws while the breaker is open
+    try {
+      System.out.println(ask(first));
+      breaker.success(token);
+    } catch (RuntimeException e) {
+      breaker.failure(token);
+      throw e;
+    }
   }
 
   void trainAndServe(
