@@ -8,11 +8,6 @@ import java.util.function.LongFunction;
 
 /** Keeps the calls about one key at one replica, as long as that is reasonable. */
 final class Affinity<T> extends Policy<T> {
-  /** Ids and 32-bit hash codes are below this bound; only one 64-bit hash in a million is. */
-  private static final long SMALL = 1L << 44;
-
-  private static final long[] PROBES = {0, 1, 2, 3, 4, 5, 6, 7, Integer.MAX_VALUE};
-
   private final LongFunction<? extends List<? extends T>> preference;
   private final double maxLoad;
   private final Policy<T> fallback;
@@ -46,37 +41,10 @@ final class Affinity<T> extends Policy<T> {
       return true;
     }
     try {
-      List<? extends T> targets = targetsOf(affinity);
+      List<? extends T> targets = preference.apply(affinity);
       return !targets.isEmpty() && member.target.equals(targets.get(0));
     } catch (RuntimeException | Error e) {
       failures.add(e);
-      return false;
-    }
-  }
-
-  /**
-   * A preference that reads its argument as a position among 2^64 sees all small keys in one place.
-   * Any other preference gets the key unchanged, since it may be the index of a shard.
-   */
-  private List<? extends T> targetsOf(long key) {
-    List<? extends T> targets = preference.apply(key);
-    if (key <= -SMALL || key >= SMALL) {
-      return targets;
-    }
-    // Consecutive keys differ in a table or a modulus, and distant ones differ in ranges.
-    for (long other : PROBES) {
-      if (!isAlso(targets, key < 0 ? ~other : other)) {
-        return targets;
-      }
-    }
-    return preference.apply(PickRandom.mix(key));
-  }
-
-  private boolean isAlso(List<? extends T> targets, long otherKey) {
-    try {
-      return targets.equals(preference.apply(otherKey));
-    } catch (RuntimeException outOfRange) {
-      // The preference knows only the application's own keys, so it is no ring.
       return false;
     }
   }
@@ -109,7 +77,7 @@ final class Affinity<T> extends Policy<T> {
       return null;
     }
     try {
-      return preferred(targetsOf(affinity), group, tried, level, affinity);
+      return preferred(preference.apply(affinity), group, tried, level, affinity);
     } catch (RuntimeException | Error e) {
       // Users' code, null lists among it: the call goes where it would without affinity.
       failures.add(e);

@@ -71,8 +71,7 @@ public abstract class Policy<T> {
    *
    * @param preference maps the number of {@code withAffinity} to targets, the owner first; for a
    *     ring, pass {@code ring::ownersOf}. It must be fast. If it fails, calls go where they would
-   *     without it. If it gives all small numbers the same targets, as {@code ring::ownersOfHash}
-   *     does, such numbers are hashed first
+   *     without it. It gets the number unchanged, so {@code ring::ownersOfHash} needs a 64-bit hash
    * @param maxLoad bound of the load relative to the mean, above 1; infinity for none
    */
   public static <T> Policy<T> affinity(

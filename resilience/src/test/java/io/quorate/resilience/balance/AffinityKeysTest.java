@@ -42,8 +42,8 @@ class AffinityKeysTest {
   }
 
   @Test
-  void small_numbers_hash_codes_texts_and_calls_without_a_key_spread() {
-    try (LoadBalancer<String> balancer = balancer(RING)) {
+  void a_preference_that_hashes_spreads_numbers_texts_and_calls_without_a_key() {
+    try (LoadBalancer<String> balancer = balancer(key -> RING.apply(key * 0x9E3779B97F4A7C15L))) {
       assertSpread(balancer::withAffinity);
       assertSpread(i -> balancer.withAffinity(-i));
       assertSpread(i -> balancer.withAffinity(("user-" + i).hashCode()));
@@ -76,5 +76,21 @@ class AffinityKeysTest {
       call(balancer.withAffinity("ada"));
     }
     assertThat(seen).containsExactly(0x7d3c4ad372fc321dL);
+  }
+
+  @Test
+  void every_key_reaches_the_owner_that_its_preference_names() {
+    long noon = 1_700_000_000_000L;
+    List<LongFunction<List<String>>> preferences =
+        List.of(
+            millis -> List.of(millis < noon ? "a" : "b"),
+            id -> List.of(Math.floorMod(id, 100) < 50 ? "c" : "d"));
+    for (LongFunction<List<String>> preference : preferences) {
+      try (LoadBalancer<String> balancer = balancer(preference)) {
+        for (long key = noon - 200; key < noon + 200; key++) {
+          assertThat(call(balancer.withAffinity(key))).isEqualTo(preference.apply(key).get(0));
+        }
+      }
+    }
   }
 }
