@@ -83,6 +83,11 @@ final class TimedModel<I, O> implements Model<I, O> {
   }
 
   @Override
+  public int chooseBatchRows(int configured) {
+    return model.chooseBatchRows(configured);
+  }
+
+  @Override
   public int concurrency() {
     return model.concurrency();
   }

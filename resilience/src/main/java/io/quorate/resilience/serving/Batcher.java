@@ -120,7 +120,8 @@ public final class Batcher<I, O> implements AutoCloseable {
     this.model = Objects.requireNonNull(model, "model");
     this.maxRows = model.maxRows();
     this.newest = model;
-    this.options = Objects.requireNonNull(options, "options");
+    Objects.requireNonNull(options, "options");
+    this.options = options.withMaxRows(model.chooseBatchRows(options.maxRows()));
     this.clock = Objects.requireNonNull(clock, "clock");
     this.timer = Objects.requireNonNull(timer, "timer");
     this.lanes = Stream.generate(Lane::new).limit(concurrency).toList();
@@ -238,7 +239,7 @@ public final class Batcher<I, O> implements AutoCloseable {
    * former one. The future completes when the former model is no longer in use and may be closed.
    */
   public CompletableFuture<Void> replace(Model<I, O> next) {
-    Objects.requireNonNull(next, "next");
+    Objects.requireNonNull(next, "next").chooseBatchRows(options.maxRows());
     Request<I, O> replacement = new Request<>(null, next.maxRows(), Deadline.none(), next);
     replacing.lock();
     try {

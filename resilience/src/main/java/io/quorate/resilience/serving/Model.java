@@ -46,6 +46,18 @@ public interface Model<I, O> extends AutoCloseable {
   }
 
   /**
+   * Chooses the batch size of this model. A {@link Batcher} calls this before its first batch, and
+   * uses the result as {@link BatchOptions#maxRows}. It keeps that size when its model is replaced.
+   *
+   * @param configured the batch size of the batcher
+   * @return at least 1
+   * @since 0.2.0
+   */
+  default int chooseBatchRows(int configured) {
+    return configured;
+  }
+
+  /**
    * The number of batches that a {@link ModelServer} may compute at once, 1 to 1,024. A thread-safe
    * model that uses one core for a batch should return the number of cores.
    */

@@ -1,6 +1,8 @@
 package io.quorate.resilience.serving;
 
+import java.util.Collection;
 import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
@@ -10,10 +12,18 @@ import java.util.TreeMap;
  * Tensors by name: the inputs or outputs of a model. Immutable, apart from the arrays.
  *
  * @param byName sorted by name
+ * @param requestedOutputs the outputs that the sender of these inputs needs; empty for all. A model
+ *     may omit the other outputs
  */
-public record Tensors(SortedMap<String, Tensor> byName) {
+public record Tensors(SortedMap<String, Tensor> byName, List<String> requestedOutputs) {
   public Tensors {
     byName = Collections.unmodifiableSortedMap(new TreeMap<>(byName));
+    requestedOutputs = List.copyOf(requestedOutputs);
+  }
+
+  /** Creates outputs, or inputs that request all outputs. */
+  public Tensors(SortedMap<String, Tensor> byName) {
+    this(byName, List.of());
   }
 
   public static Tensors of(String name, Tensor tensor) {
@@ -25,7 +35,18 @@ public record Tensors(SortedMap<String, Tensor> byName) {
   public Tensors with(String name, Tensor tensor) {
     TreeMap<String, Tensor> more = new TreeMap<>(byName);
     more.put(name, tensor);
-    return new Tensors(more);
+    return new Tensors(more, requestedOutputs);
+  }
+
+  /**
+   * The same inputs with other {@link #requestedOutputs}.
+   *
+   * @since 0.2.0
+   */
+  public Tensors withRequestedOutputs(Collection<String> names) {
+    return names.isEmpty() && requestedOutputs.isEmpty()
+        ? this
+        : new Tensors(byName, List.copyOf(names));
   }
 
   /**

@@ -39,11 +39,13 @@ final class InferRequestDecoder {
                   ? raw(request, index)
                   : TensorContentsCodec.toRaw(input.getContents(), type, count));
     }
+    List<String> outputs = outputs(request);
     InferResponseEncoder form =
         new InferResponseEncoder(
-            request.getModelName(), name("id", request.getId()), outputs(request), rawCount > 0);
+            request.getModelName(), name("id", request.getId()), outputs, rawCount > 0);
     long micros = Math.min(remainingMicros, timeoutMicros(request));
-    return new InferenceService.Request<>(inputs.tensors(), micros, form::encode);
+    return new InferenceService.Request<>(
+        inputs.tensors().withRequestedOutputs(outputs), micros, form::encode);
   }
 
   private static ByteBuffer raw(ModelInferRequest request, int index) {

@@ -81,6 +81,9 @@ class GrpcServerTest {
   private Model<Tensors, Tensors> load(String name, String version) throws IOException {
     return switch (name) {
       case "echo" -> inputs -> inputs;
+      case "selective" ->
+          inputs ->
+              List.of(Tensors.of(inputs.get(0).requestedOutputs().get(0), inputs.get(0).get("x")));
       case "slow" -> new Slow();
       case "broken" -> throw new IOException("/secret/folder");
       default -> throw new NoSuchFileException("/secret/folder");
@@ -141,6 +144,14 @@ class GrpcServerTest {
 
   private void assertInvalid(ModelInferRequest.Builder request, String reason) throws Exception {
     assertThat(outcome(infer(request))).startsWith("INVALID_ARGUMENT").contains(reason);
+  }
+
+  @Test
+  void the_model_learns_which_outputs_a_request_names() throws Exception {
+    ModelInferRequest.Builder request = to("selective");
+    request.addOutputsBuilder().setName("pooled");
+
+    assertThat(outcome(infer(request))).isEqualTo("OK");
   }
 
   @Test

@@ -125,7 +125,7 @@ final class HttpInferenceRouter {
       InferenceHttpExchange exchange, String model) {
     InferenceMessage request = exchange.decode();
     return new InferenceService.Request<>(
-        request.tensors(),
+        request.tensors().withRequestedOutputs(request.outputs().keySet()),
         request.timeoutMicros(),
         (version, outputs) ->
             reply(exchange, InferenceMessageWriter.response(model, version, request, outputs)));

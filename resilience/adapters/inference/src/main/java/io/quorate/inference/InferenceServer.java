@@ -21,6 +21,8 @@ import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.net.URI;
 import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -101,7 +103,7 @@ public final class InferenceServer implements AutoCloseable {
    */
   public static InferenceServer open(
       ModelServer<Tensors, Tensors> models, InferenceOptions options) {
-    return open(models, Function.identity(), Function.identity(), options);
+    return open(ModelSource.of(models), options);
   }
 
   /**
@@ -115,8 +117,13 @@ public final class InferenceServer implements AutoCloseable {
       Function<Tensors, I> toInput,
       Function<O, Tensors> toOutputs,
       InferenceOptions options) {
+    // The client names the outputs of toOutputs, which may need any output of the model.
+    Function<Tensors, I> withAllOutputs =
+        Objects.requireNonNull(toInput, "toInput")
+            .compose(inputs -> inputs.withRequestedOutputs(List.of()));
     return new InferenceServer(
-        new ModelInferenceService<>(ModelSource.of(models), toInput, toOutputs, options), options);
+        new ModelInferenceService<>(ModelSource.of(models), withAllOutputs, toOutputs, options),
+        options);
   }
 
   /**
