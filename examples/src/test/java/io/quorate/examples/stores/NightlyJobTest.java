@@ -388,7 +388,7 @@ class NightlyJobTest {
   }
 
   @Test
-  void other_data_fails_one_node_and_takes_effect_for_a_majority() {
+  void other_data_fails_one_node_when_the_run_ends_without_it() {
     schedule = master -> master.run(1).steps(400);
     start(1, "a b c");
     String odd = workerAfter(7);
@@ -396,7 +396,14 @@ class NightlyJobTest {
     restart(odd);
     assertThatThrownBy(() -> publishedBy(odd))
         .hasMessageContaining("batchSize=5 in the run, batchSize=4 here");
+  }
 
+  @Test
+  void other_data_takes_effect_for_a_majority() {
+    schedule = master -> master.run(1).steps(400);
+    start(1, "a b c");
+    workerAfter(7);
+    batchSize = 4;
     fleet.restartAll();
     fleet.running().forEach(this::open);
     assertThat(published()).contains("batchSize=4", "step=400}");

@@ -24,9 +24,11 @@ import java.util.function.Supplier;
  *
  * <p>A run is an agreed record: its data, steps and settings, its newest checkpoint and its
  * outcome. A node that restarts takes them from the record. Other arguments are only a request,
- * which needs a majority of the job's nodes: a higher {@linkplain MasterBuilder#run run number}
- * waits for that majority, and a retry, other steps, other settings or replaced data wait for 30
- * seconds. After that time the record applies.
+ * which stands until this job is closed or opened again. It takes effect when all running nodes of
+ * the job make it, at any pace, or a majority within 30 seconds. After a run has ended, any two
+ * nodes begin one with a higher {@linkplain MasterBuilder#run number}. A node that requests a
+ * change or a retry of an ended run gets the recorded outcome after 30 seconds, and still takes
+ * part if its request is granted later.
  *
  * <pre>{@code
  * Environment node = cluster.environment();
@@ -164,8 +166,9 @@ public final class TrainingJob implements Lifecycle {
   }
 
   /**
-   * Ends this node's part; the other nodes continue the job. A master first saves a checkpoint, for
-   * up to 20 seconds, so wait for {@link #ended} or close the cluster before the process exits.
+   * Ends this node's part and its request; the other nodes continue the job. A master first saves a
+   * checkpoint, for up to 20 seconds, so wait for {@link #ended} or close the cluster before the
+   * process exits.
    */
   @Override
   public void close() {

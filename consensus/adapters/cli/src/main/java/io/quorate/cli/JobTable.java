@@ -3,8 +3,10 @@ package io.quorate.cli;
 import io.quorate.core.admin.Report;
 import io.quorate.core.status.ClusterSurvey;
 import io.quorate.core.status.ReportedComponent;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 
 /** Shows the progress and the outcome of training jobs. */
 final class JobTable {
@@ -28,11 +30,23 @@ final class JobTable {
     return parts.stream()
         .map(part -> Report.from(part.fields()).with("job", part.name()))
         .max(PROGRESS)
-        .orElseThrow();
+        .orElseThrow()
+        .with("requests", Optional.of(requests(parts)).filter(all -> !all.isEmpty()));
+  }
+
+  private static List<String> requests(List<ReportedComponent> parts) {
+    return parts.stream()
+        .filter(part -> part.fields().containsKey("request"))
+        .map(part -> part.node() + " waits for " + part.fields().get("request"))
+        .toList();
   }
 
   /** Earlier releases report no state. */
   static List<String> cells(Report job) {
+    List<String> causes = new ArrayList<>(job.texts("requests"));
+    if (job.has("cause")) {
+      causes.add(0, job.text("cause"));
+    }
     return List.of(
         job.text("job"),
         job.number("run") > 0 ? Long.toString(job.number("run")) : "-",
@@ -41,6 +55,6 @@ final class JobTable {
             ? job.number("step") + (job.has("steps") ? " of " + job.number("steps") : "")
             : "-",
         String.join(", ", job.texts("participants")),
-        job.has("cause") ? job.text("cause") : "-");
+        causes.isEmpty() ? "-" : String.join("; ", causes));
   }
 }

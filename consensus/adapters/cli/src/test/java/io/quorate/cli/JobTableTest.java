@@ -66,6 +66,16 @@ class JobTableTest {
       assertThat(cluster.quorate("doctor").out())
           .containsOnlyOnce("training job ranker has failed")
           .contains("row 17");
+
+      Environment early = cluster.node(1).environment();
+      TrainingJob.open(
+          cluster.on(1).cluster(),
+          JOB,
+          TrainingMaster.builder(early, JOB, Optimizer.sgd(1)).initial(new float[1]).run(8),
+          TrainingWorker.builder(early, JOB, gradient, STEPS).parameters(1));
+      cluster.run(35);
+      assertThat(cluster.quorate("status").text()).contains("n1 waits for run 8");
+      assertThat(cluster.quorate("doctor").out()).contains("node n1 waits", "requests run 8");
     }
   }
 }

@@ -124,7 +124,18 @@ public record JobState(
     return requesting.size() > Math.max(hadOthers ? 1 : 0, nodes.participants.size() / 2);
   }
 
-  /** Begins the attempt that a majority has requested, unless another one has begun. */
+  /** Returns whether {@code requesting} may begin {@code run}, whatever the other nodes request. */
+  boolean suffice(List<NodeId> requesting, long run) {
+    if (run > plan.run) {
+      return isMajority(requesting) || (phase != Phase.ACTIVE && requesting.size() > 1);
+    }
+    // A change retires the nodes that it has outvoted. They count again when they object.
+    long outvoted =
+        phase == Phase.FAILED ? 0 : requesting.stream().filter(nodes.retired::contains).count();
+    return isMajority(requesting) && requesting.size() > (nodes.participants.size() + outvoted) / 2;
+  }
+
+  /** Begins the attempt that was decided, unless another one has begun. */
   public JobState begin(RunRecord.Decision decided) {
     if (decided.attempt() != attempt + 1) {
       return this;

@@ -24,7 +24,7 @@ public record RunRecord(List<NodeId> nodes, List<Request> requests, Optional<Dec
   public record Request(NodeId node, long run, long after) {}
 
   /**
-   * An attempt that a majority has requested.
+   * An attempt that enough nodes have requested.
    *
    * @param starters the nodes that have requested it; empty once the job's state has the attempt
    * @param inputs empty if the attempt continues a run whose inputs were never recorded
@@ -69,12 +69,19 @@ public record RunRecord(List<NodeId> nodes, List<Request> requests, Optional<Dec
             .map(Request::node)
             .sorted()
             .toList();
-    if (state.attempt() > 0 && !state.isMajority(starters)) {
-      return new RunRecord(nodes, all, decision);
-    }
-    all.removeIf(own -> own.run <= plan.run());
+    RunRecord requested = new RunRecord(nodes, all, decision);
+    return state.attempt() == 0 || state.suffice(starters, plan.run())
+        ? requested.grant(state, starters, plan, inputs)
+        : requested;
+  }
+
+  /** Decides that {@code starters} begin the attempt after {@code state}. */
+  public RunRecord grant(
+      JobState state, List<NodeId> starters, JobState.Plan plan, Optional<RunInputs> inputs) {
     return new RunRecord(
-        nodes, all, Optional.of(new Decision(state.attempt() + 1, plan, starters, inputs)));
+        nodes,
+        requests.stream().filter(own -> own.run > plan.run()).toList(),
+        Optional.of(new Decision(state.attempt() + 1, plan, starters, inputs)));
   }
 
   /** The decision that may still be missing from the job's state. */

@@ -162,7 +162,7 @@ final class FencedJournal implements JobJournal {
     if (fitted.isEmpty() && !ledger.run().nodes().containsAll(state.nodes().participants())) {
       return RunProvenance.NONE;
     }
-    return inputs.isEmpty()
+    return inputs.isEmpty() && !resumed.equals(RunProvenance.NONE)
         ? resumed
         : RunProvenance.of(tenure.job, tenure.plan.run(), data, fitted.orElse(Map.of()));
   }

@@ -15,6 +15,7 @@ import io.quorate.core.catalog.Phase;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
+import io.quorate.core.status.HealthFinding;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
 import io.quorate.replication.cluster.StoreNodeListCodec;
 import io.quorate.replication.training.BatchSource;
@@ -38,6 +39,9 @@ import org.slf4j.LoggerFactory;
  * One node's part in a job on a cluster. It joins the job's record, runs {@link JobRoleRunner}
  * while its attempt is active, and ends with the recorded outcome. Thread-safe; the state belongs
  * to the job's loop.
+ *
+ * <p>If the node still has a request when its attempt ends, a second driver upholds the request in
+ * the background, and takes part in the attempt that grants it.
  */
 public final class JobDriver implements Lifecycle {
   private static final Logger log =
@@ -87,17 +91,20 @@ public final class JobDriver implements Lifecycle {
 
   private List<NodeId> listed = List.of();
   private volatile boolean ending;
+  private boolean isClosed;
+  private boolean isBackground;
+  private Optional<JobDriver> successor = Optional.empty();
 
-  private JobDriver(ClusterNode cluster, String job, JobFactory factory) {
+  private JobDriver(ClusterNode cluster, JobLedger ledger, JobFactory factory) {
     Environment environment = cluster.environment();
     this.cluster = cluster;
     this.self = environment.self();
-    this.job = job;
+    this.job = ledger.job();
     this.arguments = factory.arguments();
     this.data = factory.data();
     this.factory = factory;
     this.scope = new Scope(environment.eventLoop(JobLedger.LOOP), environment.clock(), "the job");
-    this.ledger = new JobLedger(cluster, job);
+    this.ledger = ledger;
     this.reader =
         new DataReader(
             scope,
@@ -109,14 +116,28 @@ public final class JobDriver implements Lifecycle {
 
   /** Joins {@code job}. Returns at once. */
   public static JobDriver start(ClusterNode cluster, String job, JobFactory factory) {
-    JobDriver driver = new JobDriver(cluster, job, factory);
+    JobDriver driver = new JobDriver(cluster, new JobLedger(cluster, job), factory);
     Part part = driver.new Part();
     driver.registrations.add(cluster.adopt(JobLedger.KIND, job, part));
-    driver.ledger.follow(part);
-    driver.registrations.add(ClosingStage.JOBS.add(cluster.environment(), part::shutdown));
-    driver.registrations.add(
-        cluster.watchNodes(nodes -> driver.scope.execute(() -> driver.follow(nodes))));
+    driver.rolesStopped = driver.ledger.follow(part);
+    driver.watch(part);
     return driver;
+  }
+
+  private void watch(Part part) {
+    registrations.add(ClosingStage.JOBS.add(cluster.environment(), part::shutdown));
+    registrations.add(cluster.watchNodes(nodes -> scope.execute(() -> follow(nodes))));
+  }
+
+  /** The cluster does not adopt the successor, so the application can open the job again. */
+  private void startSuccessor() {
+    JobDriver next = new JobDriver(cluster, ledger, factory);
+    Part part = next.new Part();
+    next.isBackground = true;
+    next.entry.succeed(entry);
+    successor = Optional.of(next);
+    ledger.attach(part);
+    next.watch(part);
   }
 
   private void follow(List<ListedNode> nodes) {
@@ -213,6 +234,7 @@ public final class JobDriver implements Lifecycle {
 
   /** Acts on the state of this node's own attempt. */
   private void follow(JobState own) {
+    entry.reached(own);
     String settings = arguments.plan().settings();
     if (own.phase() == Phase.ACTIVE) {
       takePart(own, true);
@@ -380,13 +402,16 @@ public final class JobDriver implements Lifecycle {
   @Override
   public void close() {
     scope.finish(
-        () ->
-            end(
-                Optional.empty(),
-                null,
-                awaitsRetry && !ending
-                    ? ledger.update(state -> state.withdraw(self))
-                    : CompletableFuture.allOf()));
+        () -> {
+          isClosed = true;
+          successor.ifPresent(JobDriver::close);
+          end(
+              Optional.empty(),
+              null,
+              awaitsRetry && !ending
+                  ? ledger.update(state -> state.withdraw(self))
+                  : CompletableFuture.allOf());
+        });
   }
 
   private void end(Optional<JobState> state, Throwable failure) {
@@ -398,16 +423,21 @@ public final class JobDriver implements Lifecycle {
       return;
     }
     ending = true;
+    boolean keepsRequest = entry.outlastsAttempt();
     stopRoles(state.isEmpty() && failure == null);
     CompletableFuture<?> writes = CompletableFuture.allOf(lastWrite, entry.close());
     scope.then(
         rolesStopped.thenCompose(
             done -> JobRoleRunner.within(scope, JobRoleRunner.RECORD_NANOS, writes)),
-        (done, never) -> settle(state, failure));
+        (done, never) -> settle(state, failure, keepsRequest));
   }
 
-  private void settle(Optional<JobState> state, Throwable failure) {
-    ledger.detach();
+  private void settle(Optional<JobState> state, Throwable failure, boolean keepsRequest) {
+    if (keepsRequest && !isClosed) {
+      startSuccessor();
+    } else {
+      ledger.detach(isClosed && !isBackground && state.isEmpty());
+    }
     registrations.forEach(Registration::close);
     FutureCombinators.settle(
         ready,
@@ -499,6 +529,16 @@ public final class JobDriver implements Lifecycle {
     }
 
     @Override
+    public void superseded(long run) {
+      overtaken("superseded by run " + run);
+    }
+
+    @Override
+    public void satisfied() {
+      end(Optional.empty(), null);
+    }
+
+    @Override
     public void refuse(JobState state, Throwable error) {
       leave(state.attempt(), error);
     }
@@ -544,7 +584,17 @@ public final class JobDriver implements Lifecycle {
       return roles
           .map(JobRoleRunner::describe)
           .orElseGet(JobLedger.Observer.NONE::report)
-          .with("awaitedRun", entry.awaitedRun());
+          .with(entry.report());
+    }
+
+    @Override
+    public Optional<HealthFinding> finding() {
+      return entry.finding();
+    }
+
+    @Override
+    public CompletableFuture<Void> giveWay() {
+      return shutdown();
     }
   }
 }

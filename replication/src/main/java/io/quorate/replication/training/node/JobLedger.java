@@ -23,6 +23,7 @@ import io.quorate.replication.training.core.JobStateCodec;
 import io.quorate.replication.training.core.RunInputs;
 import io.quorate.replication.training.core.RunRecord;
 import io.quorate.replication.training.core.RunRecordCodec;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -40,6 +41,10 @@ import java.util.function.UnaryOperator;
 final class JobLedger {
   static final String KIND = "training";
   static final String LOOP = "training-job";
+
+  /** The report's flag for a node that has closed the job before it had an outcome. */
+  static final String LEFT = "left";
+
   private static final StepRetryRule INSISTING =
       StepRetryRule.pausing(100_000_000L, 2_000_000_000L);
 
@@ -59,6 +64,16 @@ final class JobLedger {
     default Report report() {
       return Report.of("role", "none");
     }
+
+    /** A problem of this node alone. */
+    default Optional<HealthFinding> finding() {
+      return Optional.empty();
+    }
+
+    /** Ends the part, since the application has opened the job again. */
+    default CompletableFuture<Void> giveWay() {
+      return CompletableFuture.allOf();
+    }
   }
 
   private final Environment environment;
@@ -77,6 +92,7 @@ final class JobLedger {
   private CompletableFuture<?> last = CompletableFuture.completedFuture(null);
 
   private boolean refreshWaits;
+  private volatile boolean hasLeft;
 
   JobLedger(ClusterNode cluster, String job) {
     this.environment = cluster.environment();
@@ -86,11 +102,22 @@ final class JobLedger {
     this.runRecord = cluster.agreed("training-run." + job);
   }
 
-  /** Follows the record in place of the ledger of an earlier {@code open}. */
-  void follow(Observer part) {
+  String job() {
+    return job;
+  }
+
+  /**
+   * Follows the record in place of the ledger of an earlier {@code open}.
+   *
+   * @return completes once the part of that ledger has ended
+   */
+  CompletableFuture<Void> follow(Observer part) {
     observer = part;
-    Optional.ofNullable(environment.shared(Open.class, Open::new).byJob.put(job, this))
-        .ifPresent(JobLedger::release);
+    Optional<JobLedger> earlier =
+        Optional.ofNullable(environment.shared(Open.class, Open::new).byJob.put(job, this));
+    CompletableFuture<Void> vacated =
+        earlier.map(its -> its.observer).orElse(Observer.NONE).giveWay();
+    earlier.ifPresent(JobLedger::release);
     registrations.add(
         Admin.of(environment)
             .register(KIND, job, () -> CompletableFuture.completedFuture(report())));
@@ -108,10 +135,17 @@ final class JobLedger {
               release();
               return CompletableFuture.allOf();
             }));
+    return vacated;
+  }
+
+  /** Replaces the observer. */
+  void attach(Observer part) {
+    observer = part;
   }
 
   /** Releases the observer, which holds the model and the data. */
-  void detach() {
+  void detach(boolean leaves) {
+    hasLeft = leaves;
     observer = Observer.NONE;
   }
 
@@ -302,22 +336,27 @@ final class JobLedger {
             .with("participants", now.nodes().participants())
             .with("checkpoint", now.checkpoint().map(saved -> saved.id().toString()))
             .with("holders", now.checkpoint().map(JobState.Saved::holders))
+            .with(LEFT, Optional.of(hasLeft).filter(left -> left))
             .with(observer.report());
-    if (finished || now.note().isEmpty()) {
-      return report;
+    List<HealthFinding> findings = new ArrayList<>(observer.finding().stream().toList());
+    if (!finished && !now.note().isEmpty()) {
+      report = report.with("cause", now.note());
+      findings.add(0, findingOf(now));
     }
-    HealthFinding finding =
-        failed
-            ? new HealthFinding(
-                "training job " + job + " has failed",
-                now.note(),
-                "correct the cause, and open the job again on its nodes" + keptVersion(now))
-            : new HealthFinding(
-                "training job " + job + " has a problem",
-                now.note(),
-                "check that the job's nodes run, with equal options and data");
-    return report
-        .with("cause", now.note())
-        .with(Report.from(StatusReportCodec.problems(List.of(finding))));
+    return findings.isEmpty()
+        ? report
+        : report.with(Report.from(StatusReportCodec.problems(findings)));
+  }
+
+  private HealthFinding findingOf(JobState now) {
+    return now.phase() == Phase.FAILED
+        ? new HealthFinding(
+            "training job " + job + " has failed",
+            now.note(),
+            "correct the cause, and open the job again on its nodes" + keptVersion(now))
+        : new HealthFinding(
+            "training job " + job + " has a problem",
+            now.note(),
+            "check that the job's nodes run, with equal options and data");
   }
 }

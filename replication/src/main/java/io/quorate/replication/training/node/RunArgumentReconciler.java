@@ -1,15 +1,18 @@
 package io.quorate.replication.training.node;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.admin.Report;
 import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.catalog.Phase;
 import io.quorate.core.cluster.ClusterNode;
+import io.quorate.core.status.HealthFinding;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.core.DataDescription;
 import io.quorate.replication.training.core.JobState;
 import io.quorate.replication.training.core.RunInputs;
+import io.quorate.replication.training.core.RunRecord;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -22,7 +25,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Compares the arguments of one node with its job's record. The node enters the recorded run with
  * the recorded steps and data. Any difference is only a request, which takes effect if a majority
- * of the job's nodes make one too. Owned by the job's loop.
+ * of the job's nodes make one within 30 seconds, or else as a {@link StandingRequest}. Owned by the
+ * job's loop.
  */
 final class RunArgumentReconciler {
   private static final Logger log =
@@ -39,8 +43,16 @@ final class RunArgumentReconciler {
     /** The node waits for a later run, and can compute gradients for the active one meanwhile. */
     void assist(JobState state, RunData<?> data);
 
-    /** The request for a later run is recorded. */
+    /** The node waits for other nodes to make its request. */
     void waiting();
+
+    /**
+     * No node is left to open the awaited run, since all others await {@code run} or later ones.
+     */
+    void superseded(long run);
+
+    /** The node has reported its outcome, and has no request left. */
+    void satisfied();
 
     /** The node cannot take part in the attempt of {@code state}. */
     void refuse(JobState state, Throwable error);
@@ -60,7 +72,20 @@ final class RunArgumentReconciler {
   private final RunArguments arguments;
   private final RunData<?> data;
   private final Outcomes outcomes;
+  private final StandingRequest standing;
   private RunInputs own;
+
+  /** The state in which the application has found its run. */
+  private Optional<JobState> first = Optional.empty();
+
+  /** True if the application has its outcome, and the node only upholds its request. */
+  private boolean isBackground;
+
+  /** The difference that keeps this node out of the active attempt; empty if there is none. */
+  private volatile String obstacle = "";
+
+  /** True once the node has waited for longer than nodes need that start together. */
+  private volatile boolean isOverdue;
 
   /** The attempt and phase that were compared last; empty if the next state must be compared. */
   private Optional<List<Object>> compared = Optional.empty();
@@ -91,6 +116,37 @@ final class RunArgumentReconciler {
     this.arguments = factory.arguments();
     this.data = factory.data();
     this.outcomes = outcomes;
+    this.standing = new StandingRequest(cluster.environment(), scope, ledger, this::outrun);
+  }
+
+  /** Upholds the request of {@code ended}. Call this before {@link #open}. */
+  void succeed(RunArgumentReconciler ended) {
+    first = ended.first;
+    isBackground = true;
+  }
+
+  /** Returns whether the node requests a successor of an attempt that has ended. */
+  boolean outlastsAttempt() {
+    return standing
+        .current()
+        .filter(request -> request.laterRun() == 0)
+        .flatMap(request -> ledger.state().find(its -> its.attempt() == request.after()))
+        .filter(its -> its.phase() != Phase.ACTIVE)
+        .isPresent();
+  }
+
+  /** Drops a request that was made before the attempt of {@code state}. */
+  void reached(JobState state) {
+    if (standing.current().filter(request -> request.after() != state.attempt()).isPresent()) {
+      standing.withdraw();
+      obstacle = "";
+    }
+  }
+
+  private void outrun(long run) {
+    if (isOverdue) {
+      outcomes.superseded(run);
+    }
   }
 
   /** Describes the node's own data. Must complete before the first {@link #compare}. */
@@ -101,15 +157,31 @@ final class RunArgumentReconciler {
         .thenCompose(described -> ledger.decide((run, state) -> run.open(self)));
   }
 
-  /** The run for which this node waits. Thread-safe. */
-  Optional<Long> awaitedRun() {
-    return Optional.of(arguments.plan().run()).filter(any -> waitsForRun);
+  /** The node's request, as fields of its report. Thread-safe. */
+  Report report() {
+    return standing.current().map(RunRequest::report).orElse(Report.EMPTY);
+  }
+
+  /** Describes a long wait that keeps the node from training. Thread-safe. */
+  Optional<HealthFinding> finding() {
+    return standing
+        .current()
+        .filter(any -> isOverdue && (waitsForRun || !obstacle.isEmpty()))
+        .map(
+            request ->
+                new HealthFinding(
+                    "node " + self + " waits for other nodes of training job " + ledger.job(),
+                    "it requests " + request.summary(),
+                    "open the job in the same way on its other nodes, or restart "
+                        + self
+                        + " with their arguments"));
   }
 
   /** Withdraws this node's request, and ignores comparisons that are under way. */
   CompletableFuture<?> close() {
     round++;
     requestExpired = true;
+    standing.withdraw();
     return hasRequested ? withdraw() : CompletableFuture.allOf();
   }
 
@@ -125,8 +197,14 @@ final class RunArgumentReconciler {
   /** Acts on {@code state}, whose run is at most the last one that the node accepts. */
   void compare(JobState state) {
     boolean isEarlier = !arguments.accepts(state);
-    if (isEarlier) {
+    reached(state);
+    if (isEarlier && isBackground) {
+      outcomes.satisfied();
+      return;
+    } else if (isEarlier) {
       requestRun();
+    } else if (first.isEmpty()) {
+      first = Optional.of(state);
     }
     waitsForRun = isEarlier;
     List<Object> key = List.of(state.attempt(), state.phase());
@@ -149,6 +227,7 @@ final class RunArgumentReconciler {
           if (number == round && failure == null) {
             next.accept(value);
           } else if (number == round) {
+            standing.withdraw();
             outcomes.refuse(state, FailureInspector.cause(failure));
           }
         });
@@ -164,6 +243,13 @@ final class RunArgumentReconciler {
     }
     counted = Optional.of(key);
     hasRequested = true;
+    if (ledger.state().attempt() > 0) {
+      standing.make(
+          RunRequest.ofRun(ledger.state().attempt(), arguments.plan().run()),
+          Optional.of(
+              (run, now, starters) ->
+                  run.grant(now, starters, arguments.newRun(now, own), Optional.of(own))));
+    }
     scope.then(
         ledger.decide(
             (run, now) ->
@@ -181,8 +267,9 @@ final class RunArgumentReconciler {
 
   private void warnIfWaiting() {
     if (waitsForRun && !requestExpired) {
+      isOverdue = true;
       log.warn(
-          "run waits until a majority of the job's nodes open it job={} run={} nodes={}",
+          "run waits until more of the job's nodes open it job={} run={} nodes={}",
           arguments.options().job(),
           arguments.plan().run(),
           ledger.state().nodes().participants());
@@ -194,11 +281,11 @@ final class RunArgumentReconciler {
     scope.then(
         openData(state),
         (opened, failure) -> {
-          String obstacle = failure == null ? opened.difference : FailureInspector.reason(failure);
-          if (number == round && obstacle.isEmpty()) {
+          String reason = failure == null ? opened.difference : FailureInspector.reason(failure);
+          if (number == round && reason.isEmpty()) {
             outcomes.assist(state, opened.data);
           } else if (number == round) {
-            log.info("node does not assist the earlier run reason={}", obstacle);
+            log.info("node does not assist the earlier run reason={}", reason);
           }
         });
   }
@@ -257,51 +344,99 @@ final class RunArgumentReconciler {
           state.plan().steps(),
           arguments.steps(own));
     }
-    if (differs && challenged == 0) {
+    String missed = obstacle;
+    obstacle = state.phase() == Phase.ACTIVE ? opened.difference : "";
+    if (differs || isRetry(state)) {
+      uphold(state, opened, differs);
+    } else {
+      standing.withdraw();
+    }
+    if (differs && challenged == 0 && !isBackground) {
       challenged = state.attempt();
       requestChange(state, opened);
     }
-    boolean waits = differs && challenged == state.attempt() && !requestExpired;
-    if (opened.difference.isEmpty() && (!waits || state.phase() == Phase.ACTIVE)) {
-      if (differs && state.phase() == Phase.FAILED) {
-        outcomes.refuse(state, ledger.failureOf(state));
-      } else {
-        outcomes.enter(state, opened.data);
-      }
-    } else if (!waits) {
-      outcomes.refuse(
-          state,
-          state.phase() == Phase.FAILED
-              ? ledger.failureOf(state)
-              : new TrainingException(
-                  "node "
-                      + self
-                      + " has "
-                      + opened.difference
-                      + "; to change the run, open it in this way on a majority of its nodes"));
+    boolean awaitsMajority = differs && challenged == state.attempt() && !requestExpired;
+    if (!obstacle.isEmpty()) {
+      outcomes.waiting();
+    } else if (state.phase() == Phase.ACTIVE) {
+      outcomes.enter(state, opened.data);
+    } else if (isBackground && standing.current().isEmpty()) {
+      outcomes.satisfied();
+    } else if (!isBackground && !awaitsMajority) {
+      conclude(state, opened, differs, missed);
     }
   }
 
+  /** Gives the application the outcome of an attempt that has ended. */
+  private void conclude(JobState ended, Opened opened, boolean differs, String missed) {
+    if (differs && ended.phase() == Phase.FAILED) {
+      outcomes.refuse(ended, ledger.failureOf(ended));
+    } else if (missed.isEmpty() || !requestExpired) {
+      outcomes.enter(ended, opened.data);
+    } else {
+      outcomes.refuse(
+          ended,
+          new TrainingException(
+              "node "
+                  + self
+                  + " has "
+                  + missed
+                  + "; to change a run, open it in this way on all of its nodes"));
+    }
+  }
+
+  private boolean isRetry(JobState state) {
+    return isAsFound(state) && first.orElseThrow().phase() == Phase.FAILED;
+  }
+
+  private boolean isAsFound(JobState state) {
+    return first.orElseThrow().attempt() == state.attempt();
+  }
+
+  private void uphold(JobState state, Opened opened, boolean differs) {
+    String length = state.plan().run() > 0 ? "" : arguments.length();
+    String change = opened.difference.isEmpty() ? length : opened.difference;
+    RunRequest request =
+        new RunRequest(
+            state.attempt(),
+            0,
+            String.join(" ", length, arguments.plan().settings(), opened.difference).strip(),
+            differs ? change : "a retry");
+    StandingRequest.Grant grant =
+        (run, now, starters) ->
+            run.grant(now, starters, planOf(state, opened), inputsOf(run, now, opened));
+    // Nodes that a change has outvoted must not undo it while its supporters are down.
+    standing.make(request, Optional.of(grant).filter(any -> isAsFound(state)));
+  }
+
+  private JobState.Plan planOf(JobState state, Opened opened) {
+    boolean keepsSteps =
+        state.plan().run() > 0
+            || (opened.inputs.isEmpty() && opened.difference.isEmpty() && arguments.epochs() > 0);
+    return arguments.with(
+        state.plan().run(),
+        keepsSteps ? state.plan().steps() : arguments.steps(opened.inputs.orElse(own)));
+  }
+
+  private static Optional<RunInputs> inputsOf(RunRecord run, JobState now, Opened opened) {
+    // The parameters continue, so their inputs must keep their scale.
+    Optional<Map<String, String>> fitted =
+        run.inputsOf(now)
+            .flatMap(RunInputs::preprocessing)
+            .filter(any -> now.checkpoint().isPresent());
+    return opened.inputs.map(next -> next.withPreprocessing(fitted));
+  }
+
   private void requestChange(JobState state, Opened opened) {
-    long steps =
-        state.plan().run() > 0 ? state.plan().steps() : arguments.steps(opened.inputs.orElse(own));
-    JobState.Plan plan = arguments.with(state.plan().run(), steps);
     hasRequested = true;
     BackgroundFailureLogger.watch(
         scope,
         "request a change of job " + arguments.options().job(),
         ledger.decide(
-            (run, now) -> {
-              // The parameters continue, so their inputs must keep their scale.
-              Optional<Map<String, String>> fitted =
-                  run.inputsOf(now)
-                      .flatMap(RunInputs::preprocessing)
-                      .filter(any -> now.checkpoint().isPresent());
-              return now.attempt() == state.attempt()
-                  ? run.request(
-                      now, self, plan, opened.inputs.map(next -> next.withPreprocessing(fitted)))
-                  : run;
-            }));
+            (run, now) ->
+                now.attempt() == state.attempt()
+                    ? run.request(now, self, planOf(state, opened), inputsOf(run, now, opened))
+                    : run));
     scope.later(REQUEST_NANOS, this::expire);
   }
 
@@ -314,12 +449,14 @@ final class RunArgumentReconciler {
               outcomes.refuse(JobState.NONE, failure);
             } else if (!requestExpired) {
               requestExpired = true;
+              isOverdue = true;
               if (state.attempt() == challenged) {
                 log.warn(
-                    "run keeps its recorded arguments: to change them, open the job on a majority"
-                        + " of its nodes within 30 s job={} steps={} nodes={}",
+                    "run keeps its recorded arguments until all of its running nodes request the"
+                        + " same change job={} steps={} request={} nodes={}",
                     arguments.options().job(),
                     state.plan().steps(),
+                    report().text("request"),
                     state.nodes().participants());
               }
               reset();

@@ -50,6 +50,11 @@ public record RunArguments(TrainingOptions options, JobState.Plan plan, long las
     return plan.run() == 0 && epochs > 0 && steps(own) != state.plan().steps();
   }
 
+  /** The requested length of an unnumbered run, which does not depend on the node's data. */
+  String length() {
+    return epochs > 0 ? epochs + " epochs" : plan.steps() + " steps";
+  }
+
   JobState.Plan with(long run, long steps) {
     return new JobState.Plan(run, steps, plan.settings());
   }

@@ -1,0 +1,40 @@
+package io.quorate.replication.training.node;
+
+import io.quorate.core.admin.Report;
+import java.util.Optional;
+
+/**
+ * One node's request for the next attempt of its job. It exists only in the node's memory and in
+ * its report, so it ends with the process.
+ *
+ * @param after the attempt that the node has compared its arguments with
+ * @param laterRun the requested run; 0 for a change or a retry of the present one
+ * @param arguments equal on all nodes that request the same change
+ * @param summary the request as operators see it
+ */
+record RunRequest(long after, long laterRun, String arguments, String summary) {
+  static RunRequest ofRun(long after, long run) {
+    return new RunRequest(after, run, "", "run " + run);
+  }
+
+  /** Reads the request for the attempt {@code after} from a node's report of the job. */
+  static Optional<RunRequest> from(Report job, long after) {
+    if (job.has("awaitedRun")) {
+      return Optional.of(ofRun(after, job.number("awaitedRun")));
+    }
+    return job.has("request") && job.number("requestedAfter") == after
+        ? Optional.of(new RunRequest(after, 0, job.text("requestedArguments"), job.text("request")))
+        : Optional.empty();
+  }
+
+  boolean agreesWith(RunRequest other) {
+    return laterRun == other.laterRun && arguments.equals(other.arguments);
+  }
+
+  Report report() {
+    Report report = Report.of("request", summary);
+    return laterRun > 0
+        ? report.with("awaitedRun", laterRun)
+        : report.with("requestedAfter", after).with("requestedArguments", arguments);
+  }
+}
