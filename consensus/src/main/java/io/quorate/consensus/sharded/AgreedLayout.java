@@ -95,19 +95,15 @@ final class AgreedLayout implements Registration {
   }
 
   /**
-   * Returns whether a new read finds no layout after {@code known}; false if the read fails. A
-   * later layout is followed without waiting for the watch.
+   * Returns whether a new read finds no layout after {@code known}. A later layout is followed
+   * without waiting for the watch.
    */
   CompletableFuture<Boolean> isLatest(ShardLayout known) {
     return agreed
         .read()
         .thenApply(present -> present.map(version -> ShardLayout.decode(version.value())))
-        .handle(
-            (read, failure) -> {
-              if (failure != null) {
-                log.debug("move of a shard waits for the layout store={}", name, failure);
-                return false;
-              }
+        .thenApply(
+            read -> {
               boolean isOutdated = read.filter(found -> found.isAfter(known)).isPresent();
               if (isOutdated) {
                 scope.execute(this::look);

@@ -4,6 +4,7 @@ import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.Role;
+import io.quorate.consensus.replica.FinalFailureClassifier;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.StoreOptions;
 import io.quorate.core.Lifecycle;
@@ -50,6 +51,9 @@ final class ShardHost implements AgreedLayout.Follower {
 
   /** The rounds between two comparisons of the zones of the nodes with those of the layout. */
   private static final int ZONE_ROUNDS = 30;
+
+  /** The rounds between two checks that a node that leads shards can still read the layout. */
+  private static final int LAYOUT_ROUNDS = 30;
 
   /** The time without a layout after which the stored replicas are opened all the same. */
   private static final long LAYOUT_PATIENCE_NANOS = 2_000_000_000L;
@@ -112,6 +116,12 @@ final class ShardHost implements AgreedLayout.Follower {
     /** The commit index in the last round; the largest number if this node was no voter then. */
     long committedBefore = Long.MAX_VALUE;
 
+    /** True if this node should stop leading, since it can no longer learn of moves. */
+    boolean resigns;
+
+    /** The attempts to resign; each asks another voter. */
+    int resignations;
+
     boolean caughtUp;
     boolean busy;
     int pause;
@@ -125,6 +135,10 @@ final class ShardHost implements AgreedLayout.Follower {
       this.store = store;
       this.firstRound = firstRound;
       this.receiving = receiving;
+    }
+
+    boolean leads() {
+      return store.node().status().role() == Role.LEADER;
     }
 
     void close() {
@@ -322,6 +336,10 @@ final class ShardHost implements AgreedLayout.Follower {
       log.warn("shard not opened store={} reason={}", name, e.getMessage());
     }
     rounds++;
+    if (rounds % LAYOUT_ROUNDS == 0 && replicas.values().stream().anyMatch(Replica::leads)) {
+      // The watch of a removed node is silent, so its layout may look complete.
+      checkLayout(layout);
+    }
     for (int shard : List.copyOf(replicas.keySet())) {
       Replica replica = replicas.get(shard);
       RaftStatus status = replica.store.node().status();
@@ -384,7 +402,9 @@ final class ShardHost implements AgreedLayout.Follower {
     joining.removeAll(status.configuration().voters());
     SortedSet<NodeId> leaving = new TreeSet<>(status.configuration().members());
     leaving.removeAll(owners);
-    if (!joining.isEmpty() || !leaving.isEmpty()) {
+    if (replica.resigns) {
+      resign(shard, replica, status);
+    } else if (!joining.isEmpty() || !leaving.isEmpty()) {
       if (moves < MAX_MOVES) {
         begin(replica, moveIfPossible(shard, node, joining, leaving));
       }
@@ -396,6 +416,40 @@ final class ShardHost implements AgreedLayout.Follower {
           .leader(shard, raft.options().leaderZone())
           .filter(successor -> !successor.equals(raft.self()))
           .ifPresent(successor -> transfer(shard, replica, successor));
+    }
+  }
+
+  /**
+   * Returns whether a new read finds no layout after {@code known}; false if the read fails. A node
+   * that was removed from the layout's group while it was unreachable can never read the layout
+   * again, so it leaves its shards to other leaders. An outage of that group changes no leader.
+   */
+  private CompletableFuture<Boolean> checkLayout(ShardLayout known) {
+    return clients
+        .isLatest(known)
+        .handleAsync(
+            (latest, failure) -> {
+              if (failure != null && FinalFailureClassifier.isHopeless(failure)) {
+                log.info(
+                    "layout is unreadable here, transferring the leadership of shards store={}"
+                        + " reason={}",
+                    name,
+                    FailureInspector.reason(failure));
+                replicas.values().forEach(replica -> replica.resigns = replica.leads());
+              } else if (failure != null) {
+                log.debug("moves of shards wait for the layout store={}", name, failure);
+              }
+              return failure == null && latest;
+            },
+            loop);
+  }
+
+  private void resign(int shard, Replica replica, RaftStatus status) {
+    replica.resigns = false;
+    List<NodeId> others = new ArrayList<>(status.configuration().voters());
+    others.remove(raft.self());
+    if (!others.isEmpty()) {
+      transfer(shard, replica, others.get(replica.resignations++ % others.size()));
     }
   }
 
@@ -442,8 +496,7 @@ final class ShardHost implements AgreedLayout.Follower {
               if (opened.isEmpty() && replaced.isEmpty()) {
                 return CompletableFuture.completedFuture(null);
               }
-              return clients
-                  .isLatest(known)
+              return checkLayout(known)
                   .thenComposeAsync(
                       latest ->
                           latest

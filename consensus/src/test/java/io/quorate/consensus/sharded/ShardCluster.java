@@ -17,7 +17,9 @@ import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
@@ -29,6 +31,9 @@ final class ShardCluster implements AutoCloseable {
   final Simulation simulation;
   final List<NodeId> ids;
   final List<SimNode<ShardedStore<String, Long>>> nodes;
+
+  /** The store that keeps the layout, on each node. */
+  final Map<NodeId, ConsistentStore<String, byte[]>> layoutStores = new TreeMap<>();
 
   private final RaftOptions options;
   private StoreOptions storeOptions = StoreOptions.defaults();
@@ -60,6 +65,7 @@ final class ShardCluster implements AutoCloseable {
         three.contains(environment.self())
             ? ConsistentStore.open(raft, "agreed", three, Codec.STRING, Codec.BYTES)
             : ConsistentStore.remote(environment, "agreed", three, Codec.STRING, Codec.BYTES);
+    layoutStores.put(environment.self(), agreed);
     return ShardedStore.open(
         raft, "accounts", agreed.item("accounts"), Codec.STRING, Codec.LONG, storeOptions);
   }

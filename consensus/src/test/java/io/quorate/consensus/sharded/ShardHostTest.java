@@ -165,6 +165,29 @@ class ShardHostTest {
     }
   }
 
+  @Test
+  void shards_move_off_a_leader_that_has_left_the_group_with_the_layout() {
+    try (ShardCluster cluster = new ShardCluster(1, 4)) {
+      List<NodeId> ids = cluster.ids;
+      form(cluster, 0, 3, options(8, 3));
+      cluster.await(cluster.store(0).put("ada", 7L));
+      cluster.simulation.run(Duration.ofSeconds(10));
+      cluster.await(
+          cluster
+              .layoutStores
+              .get(ids.get(0))
+              .node()
+              .changeMembers(List.of(), List.of(ids.get(2)), LIMIT));
+      cluster.simulation.run(Duration.ofSeconds(5));
+
+      cluster.await(
+          cluster.store(0).changeNodes(List.of(ids.get(0), ids.get(1), ids.get(3)), LIMIT));
+
+      cluster.nodes.get(2).crash();
+      assertThat(cluster.await(cluster.store(3).get("ada")).orElseThrow().value()).isEqualTo(7);
+    }
+  }
+
   private static List<Integer> shardsOf(ShardLayout layout, NodeId node) {
     return IntStream.range(0, layout.shards())
         .filter(shard -> layout.owners(shard).contains(node))
