@@ -81,8 +81,9 @@ public final class DistributedLock {
   /**
    * Takes the lock, runs {@code work} on a callback thread, and releases the lock when the stage of
    * the work completes. If the caller cancels, work that has begun keeps the lock until it ends,
-   * and other work never begins. Closing a cluster or the store waits for the work for up to 30
-   * seconds; after that the lock expires instead of being released.
+   * and other work never begins. Closing a cluster or the store asks the work to stop, through
+   * {@link Held#lost} and {@link Held#isHeld}. The lock is renewed until the work ends, for up to
+   * 30 seconds; after that the lock expires instead of being released.
    *
    * @return the outcome of the work. Fails with a {@link RefusedException} if the lock does not
    *     become free within {@code patience}, and with an {@link IndeterminateException} if the lock
@@ -142,14 +143,15 @@ public final class DistributedLock {
       return kept.fencingToken();
     }
 
-    /** Returns whether this holder still has exclusive access. */
+    /** Returns whether this holder has exclusive access, and has not been asked to stop. */
     public boolean isHeld() {
       return kept.isKept();
     }
 
     /**
      * Completes when the lock is held no more, be it released or lost: a tenth of its time to live
-     * before another can have it.
+     * before another can have it. Under {@link #withLock}, it also completes when closing begins
+     * to wait for the work.
      */
     public CompletableFuture<Void> lost() {
       return kept.lost();

@@ -11,6 +11,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 
 /**
  * The values that this process keeps in one store. They are deleted when the store or its
@@ -26,6 +27,10 @@ public final class KeptValues {
   private final int maxCommandBytes;
   private final Set<LeaseRenewal> open = Collections.synchronizedSet(new LinkedHashSet<>());
   private final RunningWork work = new RunningWork();
+
+  /** The work of all stores. A cluster node drains it together, since locks may be nested. */
+  private final RunningWork nodeWork;
+
   private final Registration environmentEnd;
   private final Registration workEnd;
 
@@ -36,12 +41,23 @@ public final class KeptValues {
   public KeptValues(Environment environment, int maxCommandBytes) {
     this.maxCommandBytes = maxCommandBytes;
     this.environment = environment;
+    this.nodeWork = environment.shared(RunningWork.class, RunningWork::new);
     this.environmentEnd = ClosingStage.COMPONENTS.add(environment, this::end);
-    this.workEnd = ClosingStage.LOCKED_WORK.add(environment, work::drain);
+    this.workEnd = ClosingStage.LOCKED_WORK.add(environment, this::drainWithEnvironment);
   }
 
-  RunningWork work() {
-    return work;
+  private CompletableFuture<Void> drainWithEnvironment() {
+    return (OwnedComponents.haveStages(environment) ? nodeWork : work).drain();
+  }
+
+  /** See {@link RunningWork#add}. Complete {@code ended} even if the work may not begin. */
+  boolean addWork(CompletableFuture<Void> ended, Runnable requestStop) {
+    return work.add(ended, requestStop) && nodeWork.add(ended, requestStop);
+  }
+
+  /** See {@link RunningWork#call}. */
+  <T> T callWork(CompletableFuture<Void> ended, Supplier<T> task) {
+    return work.call(ended, () -> nodeWork.call(ended, task));
   }
 
   /** Rejects a value that is too large: it is written later, when the call has returned. */
@@ -72,7 +88,8 @@ public final class KeptValues {
 
   /** Waits for running work, deletes the values, then closes the store with {@code closeStore}. */
   public void close(Runnable closeStore) {
-    CompletableFuture<Void> drained = work.drain();
+    CompletableFuture<Void> drained =
+        nodeWork.isDraining() ? CompletableFuture.allOf() : work.drain();
     if (drained.isDone() || BlockingWaitGuard.areAllowed(environment)) {
       if (!drained.isDone()) {
         BlockingWaitGuard.await(drained, OwnedComponents.WORK_NANOS);

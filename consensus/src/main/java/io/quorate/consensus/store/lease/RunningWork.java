@@ -1,27 +1,29 @@
 package io.quorate.consensus.store.lease;
 
 import io.quorate.core.callback.FutureCombinators;
-import java.util.LinkedHashSet;
-import java.util.Set;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
-/** The work that runs under the locks and permits of one store. Thread-safe. */
+/** The work that runs under the locks and permits of one store, or of one node. Thread-safe. */
 final class RunningWork {
-  /** The end of each piece of work. Guarded by this. */
-  private final Set<CompletableFuture<Void>> running = new LinkedHashSet<>();
+  /** The end of each piece of work, and the action that asks it to stop. Guarded by this. */
+  private final Map<CompletableFuture<Void>, Runnable> running = new LinkedHashMap<>();
 
   /** The end of the work that the calling thread executes. */
   private final ThreadLocal<CompletableFuture<Void>> current = new ThreadLocal<>();
 
   private boolean draining;
+  private boolean closed;
 
-  /** Counts work until {@code ended} completes. Returns false if the store is closing. */
-  synchronized boolean add(CompletableFuture<Void> ended) {
-    if (draining) {
+  /** Counts work until {@code ended} completes. Returns false if no further work may begin. */
+  synchronized boolean add(CompletableFuture<Void> ended, Runnable requestStop) {
+    if (closed) {
       return false;
     }
-    running.add(ended);
+    running.put(ended, requestStop);
     ended.whenComplete((done, never) -> remove(ended));
     return true;
   }
@@ -40,16 +42,35 @@ final class RunningWork {
     }
   }
 
+  synchronized boolean isDraining() {
+    return draining;
+  }
+
   /**
-   * Admits no further work. Completes when the running work has ended, apart from that of the
-   * caller. Only the first call waits, so that all steps of closing share one deadline.
+   * Asks the running work to stop, and completes when all work has ended, apart from that of the
+   * caller. The running work may need further locks, so new work may begin until it has ended. That
+   * new work is then asked to stop, too. Only the first call waits, so that all steps of closing
+   * share one deadline.
    */
-  synchronized CompletableFuture<Void> drain() {
-    if (draining) {
-      return CompletableFuture.allOf();
+  CompletableFuture<Void> drain() {
+    synchronized (this) {
+      if (draining) {
+        return CompletableFuture.allOf();
+      }
+      draining = true;
     }
-    draining = true;
-    return FutureCombinators.all(
-        running.stream().filter(ended -> !ended.equals(current.get())).toList());
+    CompletableFuture<Void> own = current.get();
+    return stopOthers(own, false).thenCompose(ended -> stopOthers(own, true));
+  }
+
+  private CompletableFuture<Void> stopOthers(CompletableFuture<Void> own, boolean close) {
+    Map<CompletableFuture<Void>, Runnable> others;
+    synchronized (this) {
+      closed = close;
+      others = new LinkedHashMap<>(running);
+    }
+    others.remove(own);
+    others.values().forEach(Runnable::run);
+    return FutureCombinators.all(List.copyOf(others.keySet()));
   }
 }

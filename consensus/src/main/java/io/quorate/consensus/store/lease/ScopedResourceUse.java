@@ -16,8 +16,8 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * Holds a resource for exactly as long as some work runs. A closing store waits for the work; if
- * the work takes too long, the resource expires instead of being released.
+ * Holds a resource for exactly as long as some work runs. A closing store asks the work to stop,
+ * and waits for it; if the work takes too long, the resource expires instead of being released.
  *
  * @param name the resource in messages
  * @param lease returns the lease of a resource
@@ -50,15 +50,18 @@ public record ScopedResourceUse<R>(Environment environment, String name, Functio
     CompletableFuture<Void> ended = new CompletableFuture<>();
     held.leaveAtClose();
     boolean released = result.isGivenUp() || !held.isKept();
-    if (released || !held.work().add(ended)) {
+    if (released || !held.owner().addWork(ended, held::requestStop)) {
       held.close();
+      ended.complete(null);
       String reason = name + " was released before the work began";
       result.settle(null, new RefusedException(released ? reason : reason + ": " + CLOSING));
       return;
     }
     CompletableFuture.completedFuture(held)
         .<T>thenCompose(
-            kept -> Objects.requireNonNull(kept.work().call(ended, work), "the work returned null"))
+            kept ->
+                Objects.requireNonNull(
+                    kept.owner().callWork(ended, work), "the work returned null"))
         .whenComplete(
             (value, thrown) -> {
               result.settle(value, release(held, thrown));
@@ -67,8 +70,8 @@ public record ScopedResourceUse<R>(Environment environment, String name, Functio
   }
 
   /** Returns the failure for the caller, or null. */
-  private Throwable release(Kept held, Throwable thrown) {
-    boolean lost = !held.isKept();
+  private Throwable release(LeaseRenewal held, Throwable thrown) {
+    boolean lost = !held.isValid();
     held.close();
     if (thrown != null && OperationException.hadNoEffect(thrown)) {
       // A refusal promises that nothing has happened, but earlier steps of the work may have.
