@@ -118,7 +118,7 @@ final class RaftBroker implements Broker, WindowedBroker, ClientSessionAuthorize
     return node.read(machine -> machine.core().level(), Read.LOCAL)
         .thenCompose(
             level ->
-                TopicFeatureGate.isImpliedBy(command, level)
+                releases.isImplied(command, level)
                     ? CompletableFuture.completedFuture(null)
                     : releases.requireAll(command));
   }
@@ -142,7 +142,7 @@ final class RaftBroker implements Broker, WindowedBroker, ClientSessionAuthorize
             level ->
                 level > 1
                     ? CompletableFuture.completedFuture(null)
-                    : releases.requireAll(command).thenCompose(known -> clock.tell()))
+                    : requireSupport(command).thenCompose(known -> clock.tell()))
         .thenCompose(
             told -> {
               knowsTime = true;

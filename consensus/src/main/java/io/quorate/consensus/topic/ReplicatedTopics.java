@@ -139,8 +139,7 @@ public final class ReplicatedTopics extends TopicsBus {
         .gauge("topics_queued_bytes", outbound::queuedBytes, "group", name);
     GroupLagGauges lags = new GroupLagGauges(environment.metrics(), name);
     TopicFeatureGate releases =
-        new TopicFeatureGate(
-            environment, name, () -> node.status().configuration(), machine::hasHadReaders, replica.files().isEmpty());
+        new TopicFeatureGate(environment, node, machine::hasHadReaders, replica.files().isEmpty());
     machine.fileSnapshots().consult(releases);
     RaftBroker broker =
         new RaftBroker(
@@ -166,10 +165,12 @@ public final class ReplicatedTopics extends TopicsBus {
         SessionExpiry.LOOK_NANOS,
         broker,
         () -> {
-          if (host.sessions().needGrants()) {
+          // Learners may be many, so they probe only until the first read-only subscription.
+          if (node.status().configuration().voters().contains(environment.self())
+              || host.sessions().needGrants() && !machine.hasHadReaders()) {
             releases.probe();
-            host.sessions().expectReaders();
           }
+          host.sessions().expectReaders();
           return expiry.look();
         });
     // As this replica sees them: others may be ahead of it.

@@ -1,6 +1,8 @@
 package io.quorate.consensus.topic;
 
 import io.quorate.consensus.raft.Configuration;
+import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.raft.admin.ManagedGroupRegistry;
 import io.quorate.core.Clock;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
@@ -59,6 +61,7 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
   /** Supports read-only subscriptions; they came with the same release. */
   private static final int READERS = READ_AHEAD;
 
+  private static final String CLUSTER_GROUP = "quorate-topics";
   private static final Duration SHORT_PATIENCE = Duration.ofSeconds(1);
 
   private static final Duration PATIENCE = Duration.ofSeconds(5);
@@ -103,27 +106,37 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
   /** The members whose last answer said that they keep no files. */
   private final Set<NodeId> inMemory = new ConcurrentSkipListSet<>();
 
+  /** Tells whether these are the topics of a cluster. No release below level 2 opens those. */
+  private final BooleanSupplier isOfCluster;
+
   private final BooleanSupplier hasHadReaders;
   private final boolean isInMemory;
 
   TopicFeatureGate(
       Environment environment,
-      String group,
-      Supplier<Configuration> members,
+      RaftNode<?, ?, ?> node,
       BooleanSupplier hasHadReaders,
       boolean isInMemory) {
     this.isInMemory = isInMemory;
     this.hasHadReaders = hasHadReaders;
     this.self = environment.self();
-    this.members = members;
+    this.members = () -> node.status().configuration();
+    this.isOfCluster =
+        () ->
+            node.group().equals(CLUSTER_GROUP)
+                && ManagedGroupRegistry.of(environment).ownerOf(node).isPresent();
     this.clock = environment.clock();
     this.peers =
         PeerService.open(
-            environment, "topics-" + group, environment.eventLoop("topics"), PROTOCOL, this);
+            environment, "topics-" + node.group(), environment.eventLoop("topics"), PROTOCOL, this);
   }
 
   @Override
   public CompletableFuture<Support> answer(NodeId from, byte[] request) {
+    if (!levels.containsKey(from)) {
+      // The member may have opened its topics after the last probe.
+      probed.remove(from);
+    }
     return CompletableFuture.completedFuture(
         new Support(READ_AHEAD, OptionalLong.of(clock.wallMillis()), isInMemory));
   }
@@ -139,9 +152,12 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
     return levelOf(command) > 0;
   }
 
-  /** Returns whether the level of the broker's state shows that all members support it. */
-  static boolean isImpliedBy(BrokerCommand command, int stateLevel) {
-    return stateLevel > 1 && levelOf(command) <= MESSAGES_FOR_LATER;
+  /**
+   * Returns whether all members support {@code command}, by the level of the broker's state or by
+   * their cluster.
+   */
+  boolean isImplied(BrokerCommand command, int stateLevel) {
+    return (stateLevel > 1 || isOfCluster.getAsBoolean()) && levelOf(command) <= MESSAGES_FOR_LATER;
   }
 
   private static int levelOf(BrokerCommand command) {
@@ -200,11 +216,11 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
                 });
   }
 
-  /** Learns the levels in advance, since a subscription cannot wait for the answers. */
+  /**
+   * Learns the levels in advance: a subscription cannot wait for the answers, and a member may be
+   * down later.
+   */
   void probe() {
-    if (hasHadReaders.getAsBoolean()) {
-      return;
-    }
     for (NodeId member : others()) {
       if (probed.add(member)) {
         peers
