@@ -10,6 +10,7 @@ import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.pubsub.Message;
+import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
@@ -105,9 +106,8 @@ class LockedWorkTest {
   }
 
   @Test
-  void a_closing_node_begins_no_further_work_and_says_why() {
-    run("a", false, new CompletableFuture<>());
-    nodes.pass(1);
+  void a_closing_node_begins_no_work_after_its_running_work_and_says_why() {
+    ClosingStage.PUBLISHES.add(nodes.on("a").environment(), CompletableFuture::new);
     nodes.on("a").shutdown();
     nodes.pass(1);
 
@@ -189,5 +189,100 @@ class LockedWorkTest {
     nodes.pass(2);
 
     assertThat(received).hasSize(1);
+  }
+
+  @Test
+  void work_is_asked_to_stop_and_keeps_its_lock_until_it_ends() {
+    CompletableFuture<DistributedLock.Held> asked = new CompletableFuture<>();
+    CompletableFuture<String> work = new CompletableFuture<>();
+    CompletableFuture<String> first =
+        lock("a")
+            .withLock(
+                HOUR,
+                held -> held.lost().thenRun(() -> asked.complete(held)).thenCompose(told -> work));
+    nodes.pass(1);
+    CompletableFuture<String> standby = run("b", false, CompletableFuture.completedFuture("b"));
+
+    nodes.on("a").shutdown();
+    nodes.pass(1);
+
+    assertThat(asked).isCompletedWithValueMatching(held -> !held.isHeld());
+    nodes.pass(20);
+    assertThat(standby).isNotDone();
+    work.complete("a");
+    nodes.pass(1);
+    assertThat(first).isCompletedWithValue("a");
+    assertThat(standby).isCompletedWithValue("b");
+  }
+
+  @Test
+  void work_that_a_hook_awaits_is_not_asked_to_stop() {
+    CompletableFuture<Void> request = new CompletableFuture<>();
+    CompletableFuture<Boolean> work =
+        lock("a").withLock(HOUR, held -> request.thenApply(done -> held.isHeld()));
+    nodes.on("a").environment().onClose(() -> work);
+    nodes.pass(1);
+
+    nodes.on("a").shutdown();
+    nodes.pass(2);
+    request.complete(null);
+
+    assertThat(nodes.await(work)).isTrue();
+  }
+
+  @Test
+  void work_may_take_permits_and_use_topics_while_its_node_closes() {
+    MessageBus bus = nodes.on("a").topics();
+    nodes.await(bus.create("taxes", TopicOptions.of(TopicKind.MEMORY)));
+    nodes.await(bus.create("bills", TopicOptions.of(TopicKind.DURABLE)));
+    nodes.await(
+        nodes
+            .on("b")
+            .topics()
+            .subscribe(
+                "taxes", SubscribeOptions.defaults(), asked -> asked.reply(Message.of("19"))));
+    CompletableFuture<Void> computed = new CompletableFuture<>();
+    CompletableFuture<?> work =
+        lock("a")
+            .withLock(
+                HOUR,
+                held ->
+                    computed
+                        .thenCompose(
+                            done -> run("a", true, CompletableFuture.completedFuture("net")))
+                        .thenCompose(net -> bus.request("taxes", Message.of(net), HOUR))
+                        .thenCompose(tax -> bus.publish("bills", Message.of(tax.text()))));
+    nodes.pass(1);
+
+    nodes.on("a").shutdown();
+    nodes.pass(2);
+    computed.complete(null);
+    nodes.pass(2);
+
+    assertThat(work).isCompleted();
+    assertThat(nodes.node("a").isRunning()).isFalse();
+  }
+
+  @Test
+  void loops_that_take_their_locks_again_and_again_end() {
+    repeat(lock("a"), Duration.ofMillis(1_300));
+    repeat(nodes.on("a").coordination().lock("reports"), Duration.ofMillis(700));
+    nodes.pass(1);
+
+    nodes.on("a").shutdown();
+    nodes.pass(4);
+
+    assertThat(nodes.node("a").isRunning()).isFalse();
+  }
+
+  private void repeat(DistributedLock lock, Duration each) {
+    lock.withLock(
+            HOUR,
+            held -> {
+              CompletableFuture<Void> work = new CompletableFuture<>();
+              nodes.simulation.at(each, () -> work.complete(null));
+              return work;
+            })
+        .thenRun(() -> repeat(lock, each));
   }
 }

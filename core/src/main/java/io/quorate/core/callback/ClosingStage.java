@@ -20,6 +20,8 @@ public enum ClosingStage {
   DELIVERIES,
   /** Work under locks and permits finishes. The earlier stages may still begin such work. */
   LOCKED_WORK,
+  /** Message buses send the messages that they have accepted, and close. */
+  PUBLISHES,
   /** The components that were handed over to the cluster. */
   STORES,
   /** All other parts. The oldest of them release the locks and hand over leadership. */

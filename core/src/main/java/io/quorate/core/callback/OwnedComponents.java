@@ -165,7 +165,7 @@ public final class OwnedComponents {
   }
 
   private Ending begin(Hook hook) {
-    boolean work = stageOf(hook).compareTo(ClosingStage.LOCKED_WORK) <= 0;
+    boolean work = stageOf(hook).compareTo(ClosingStage.PUBLISHES) <= 0;
     return new Ending(hook.component(), hook.run(), work);
   }
 
@@ -198,7 +198,7 @@ public final class OwnedComponents {
     if (next(ClosingStage.HOOKS).isPresent()) {
       return workLeftNanos - workLeftNanos / 6;
     }
-    boolean isLast = next(ClosingStage.LOCKED_WORK).isEmpty();
+    boolean isLast = next(ClosingStage.PUBLISHES).isEmpty();
     return workLeftNanos - (isLast ? 0 : Math.min(RESERVE_NANOS, workLeftNanos / 2));
   }
 

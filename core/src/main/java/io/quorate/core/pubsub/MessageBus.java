@@ -147,7 +147,8 @@ public interface MessageBus extends Lifecycle {
    * being the only one: each group of the topic gets the request.
    *
    * @return the answer; fails with {@link NoListenerException} if the topic has no subscriber, and
-   *     as indeterminate if no answer comes in time
+   *     as indeterminate if no answer comes within {@code deadline} of this call. A request that
+   *     could not be sent by then may fail as refused
    * @throws IllegalArgumentException if the name is malformed or {@code deadline} not positive
    */
   CompletableFuture<Message> request(String topic, Message message, Duration deadline);
@@ -166,10 +167,10 @@ public interface MessageBus extends Lifecycle {
   }
 
   /**
-   * Ends all subscriptions in good order, as {@link Subscription#unsubscribe} does, then fails what
-   * waits, and leaves the broker. Waits for subscribers that are at work, for {@link
-   * BusOptions#timeout}, unless it is called by one of them or on an event loop. May be called
-   * twice.
+   * Ends all subscriptions in good order, as {@link Subscription#unsubscribe} does, and sends the
+   * messages that {@link #publish} has accepted. Then fails the remaining calls, and leaves the
+   * broker. Waits for up to {@link BusOptions#timeout}, unless it is called by a subscriber or on
+   * an event loop. May be called twice.
    */
   @Override
   void close();

@@ -411,7 +411,7 @@ public final class RealEnvironment implements Environment {
   }
 
   private void endComponents() {
-    components.endUpTo(ClosingStage.LOCKED_WORK, OwnedComponents.WORK_NANOS, this);
+    components.endUpTo(ClosingStage.PUBLISHES, OwnedComponents.WORK_NANOS, this);
     long endNanos = clock.monotonicNanos() + closingTime.totalNanos();
     while (!components.isDone()) {
       components.endUpTo(ClosingStage.COMPONENTS, endNanos - clock.monotonicNanos(), this);

@@ -4,6 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.ClosingStage;
+import io.quorate.core.callback.OwnedComponents;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.ResourceClaim;
 import io.quorate.core.callback.Scope;
@@ -122,7 +123,13 @@ public final class KafkaBus implements MessageBus {
             this,
             environment.eventLoop(thread("requests")),
             String.format(Locale.ROOT, "%016x", environment.random(thread("requests")).nextLong()));
-    this.registration = ClosingStage.DELIVERIES.add(environment, this::beginClose);
+    Registration deliveries = ClosingStage.DELIVERIES.add(environment, this::endDeliveries);
+    Registration publishes = ClosingStage.PUBLISHES.add(environment, this::beginClose);
+    this.registration =
+        () -> {
+          deliveries.close();
+          publishes.close();
+        };
   }
 
   /** Creates a bus that uses {@code clients}; closing the bus does not close them. */
@@ -378,6 +385,19 @@ public final class KafkaBus implements MessageBus {
     return requests.ask(topic, message, deadline);
   }
 
+  /** Ends the subscriptions of a closing cluster node, whose remaining work may use the bus. */
+  private CompletableFuture<Void> endDeliveries() {
+    return OwnedComponents.haveStages(environment)
+        ? end(readers.stream().filter(reader -> !requests.readsAnswers(reader)).toList())
+        : CompletableFuture.allOf();
+  }
+
+  private CompletableFuture<Void> end(List<KafkaSubscription> some) {
+    some.forEach(reader -> reader.end("bus was closed", options.timeout()));
+    return CompletableFuture.allOf(
+        some.stream().map(reader -> reader.over).toArray(CompletableFuture<?>[]::new));
+  }
+
   private synchronized CompletableFuture<Void> beginClose() {
     if (phase != Phase.OPEN) {
       return ending;
@@ -385,10 +405,7 @@ public final class KafkaBus implements MessageBus {
     closeByNanos = nowNanos() + options.timeout().toNanos();
     phase = Phase.ENDING_SUBSCRIPTIONS;
     requests.close();
-    List<KafkaSubscription> all = List.copyOf(readers);
-    all.forEach(reader -> reader.end("bus was closed", options.timeout()));
-    CompletableFuture.allOf(
-            all.stream().map(reader -> reader.over).toArray(CompletableFuture[]::new))
+    end(List.copyOf(readers))
         .thenCompose(
             over -> {
               phase = Phase.CLOSED;

@@ -58,11 +58,13 @@ final class KafkaRequestClient {
     answers()
         .thenCompose(
             reads ->
-                bus.outbox()
-                    .publish(
-                        topic,
-                        message,
-                        Map.of(KafkaRecordMapper.ASKER, asker, KafkaRecordMapper.ID, id)))
+                !waiting.containsKey(id)
+                    ? CompletableFuture.completedFuture(null)
+                    : bus.outbox()
+                        .publish(
+                            topic,
+                            message,
+                            Map.of(KafkaRecordMapper.ASKER, asker, KafkaRecordMapper.ID, id)))
         .whenComplete(
             (stored, failure) -> {
               if (failure != null) {
@@ -88,6 +90,11 @@ final class KafkaRequestClient {
                   created -> bus.open(ANSWERS, SubscribeOptions.defaults(), this::answered));
     }
     return answers;
+  }
+
+  /** Returns whether {@code reader} is the subscription to the answers. */
+  boolean readsAnswers(KafkaSubscription reader) {
+    return reader.pattern().toString().equals(ANSWERS);
   }
 
   private Void createTopic() {

@@ -7,6 +7,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.pubsub.DeadLetterReason;
 import io.quorate.core.pubsub.Delivery;
 import io.quorate.core.pubsub.FencedException;
@@ -787,5 +788,23 @@ class KafkaOperationsTest {
     } finally {
       server.process.resume();
     }
+  }
+
+  @Test
+  void work_under_a_lock_can_publish_while_a_cluster_node_closes() throws Exception {
+    ClosingStage.NOTICE.add(node, CompletableFuture::allOf);
+    KafkaBus bus = bus();
+    get(bus.create("bills", KafkaBus.topicOptions()));
+    Subscription reader = get(bus.subscribe("bills", SubscribeOptions.defaults(), got::add));
+    CompletableFuture<Boolean> wasReading = new CompletableFuture<>();
+    ClosingStage.LOCKED_WORK.add(
+        node,
+        () ->
+            bus.publish("bills", Message.of("last"))
+                .thenRun(() -> wasReading.complete(reader.isOpen())));
+
+    node.close();
+
+    assertThat(wasReading).isCompletedWithValue(false);
   }
 }

@@ -4,6 +4,8 @@ import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.coordination.NodeList;
 import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.consensus.topic.ReplicatedTopics;
+import io.quorate.consensus.topic.TopicsOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.codec.Codec;
@@ -48,6 +50,7 @@ final class MemberSettingsReconciler implements AutoCloseable {
   private final NodeId self;
   private final SortedSet<NodeId> members;
   private final boolean ownsCoordination;
+  private final Runnable finishWork;
 
   /** A node that is not listed yet can reach the list only from outside. */
   private final Coordination remote;
@@ -55,8 +58,13 @@ final class MemberSettingsReconciler implements AutoCloseable {
   private final ConsistentStore<String, String> settings;
   private volatile boolean closed;
 
+  /** Null unless the topics are a bean. */
+  private volatile ReplicatedTopics topics;
+
   /** Begins to apply the settings. */
-  MemberSettingsReconciler(Cluster cluster, SortedSet<NodeId> members, boolean ownsCoordination) {
+  MemberSettingsReconciler(
+      Cluster cluster, SortedSet<NodeId> members, boolean ownsCoordination, Runnable finishWork) {
+    this.finishWork = finishWork;
     this.cluster = cluster;
     this.self = cluster.environment().self();
     this.members = members;
@@ -68,6 +76,12 @@ final class MemberSettingsReconciler implements AutoCloseable {
 
   Cluster cluster() {
     return cluster;
+  }
+
+  /** Opens the topics of the cluster, which then close with this bean. */
+  ReplicatedTopics topics(TopicsOptions options) {
+    topics = cluster.topics(options);
+    return topics;
   }
 
   private CompletableFuture<?> apply() {
@@ -175,6 +189,10 @@ final class MemberSettingsReconciler implements AutoCloseable {
   @Override
   public void close() {
     closed = true;
+    finishWork.run();
+    if (topics != null) {
+      topics.close();
+    }
     remote.close();
     cluster.close();
     if (ownsCoordination) {

@@ -159,7 +159,7 @@ public class QuorateAutoConfiguration {
     Cluster cluster = Cluster.open(raft, coordination, settings.options(raft, members));
     admin.started(raft.environment());
     shutdown.noteCluster(cluster);
-    return new MemberSettingsReconciler(cluster, members, given.isEmpty());
+    return new MemberSettingsReconciler(cluster, members, given.isEmpty(), shutdown::finishWork);
   }
 
   /** The application's own bean, if that has opened the group on this node. */
@@ -200,16 +200,16 @@ public class QuorateAutoConfiguration {
   /**
    * Topics replicated on all members, with the application's {@link TopicsOptions} if it has any.
    */
-  @Bean
+  @Bean(destroyMethod = "")
   @Lazy
   @ConditionalOnMissingBean(MessageBus.class)
   ReplicatedTopics quorateTopics(
       MemberSettingsReconciler members, ObjectProvider<TopicsOptions> options) {
-    return members.cluster().topics(options.getIfAvailable(TopicsOptions::defaults));
+    return members.topics(options.getIfAvailable(TopicsOptions::defaults));
   }
 
   /** Locks, semaphores, counters, limits, daily jobs and elections that all members share. */
-  @Bean
+  @Bean(destroyMethod = "")
   @Lazy
   @ConditionalOnMissingBean
   Coordination quorateCoordination(MemberSettingsReconciler members) {

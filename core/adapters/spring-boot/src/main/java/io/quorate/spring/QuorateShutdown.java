@@ -1,6 +1,8 @@
 package io.quorate.spring;
 
 import io.quorate.consensus.cluster.Cluster;
+import io.quorate.core.callback.ClosingStage;
+import io.quorate.core.callback.OwnedComponents;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.SmartLifecycle;
 import org.springframework.context.event.ContextClosedEvent;
@@ -50,6 +52,14 @@ final class QuorateShutdown implements SmartLifecycle {
     running = false;
     if (closing && ownsNode && cluster != null) {
       cluster.drain();
+    }
+  }
+
+  /** Lets deliveries and work under locks finish, while the topics, locks and stores are open. */
+  void finishWork() {
+    if (ownsNode) {
+      OwnedComponents.of(cluster.environment())
+          .endUpTo(ClosingStage.LOCKED_WORK, OwnedComponents.WORK_NANOS, cluster.environment());
     }
   }
 

@@ -656,6 +656,32 @@ class QuorateAutoConfigurationTest {
   }
 
   @Test
+  void work_under_a_lock_can_publish_while_spring_closes() {
+    CompletableFuture<Void> published = new CompletableFuture<>();
+    application.run(
+        context -> {
+          Coordination shared = context.getBean(Coordination.class);
+          MessageBus bus = context.getBean(MessageBus.class);
+          context.getBean(Cluster.class).ready().get(1, TimeUnit.MINUTES);
+          bus.create("bills", TopicOptions.of(TopicKind.DURABLE)).get(1, TimeUnit.MINUTES);
+          CompletableFuture<Void> begun = new CompletableFuture<>();
+          shared
+              .lock("billing")
+              .withLock(
+                  Duration.ofMinutes(1),
+                  held -> {
+                    begun.complete(null);
+                    return held.lost()
+                        .thenCompose(asked -> bus.publish("bills", Message.of("last")))
+                        .thenRun(() -> published.complete(null));
+                  });
+          begun.get(1, TimeUnit.MINUTES);
+        });
+
+    assertThat(published).isCompleted();
+  }
+
+  @Test
   void the_health_indicator_can_be_disabled_like_those_of_spring_boot() {
     for (String name : List.of("quorate", "defaults")) {
       application

@@ -78,6 +78,7 @@ final class BatchingPublisher {
         pending.decrementAndGet();
         memory.release(BrokerMemoryLimiter.bytesOf(message));
         future.settle(receipt, failure);
+        reportIfDrained();
       }
     }
   }
@@ -177,6 +178,9 @@ final class BatchingPublisher {
 
   private long nextSequence;
 
+  /** Runs once all accepted messages have ended; null until the bus closes. Any thread reads it. */
+  private volatile Runnable whenDrained;
+
   BatchingPublisher(
       BrokerBus bus,
       EventLoop loop,
@@ -208,6 +212,9 @@ final class BatchingPublisher {
   CompletableFuture<Receipt> publish(String topic, Message message) {
     Waiting waiting = new Waiting(topic, message);
     int count = pending.incrementAndGet();
+    if (whenDrained != null) {
+      return refuse(waiting, "bus is closed");
+    }
     long memoryBytes = BrokerMemoryLimiter.bytesOf(message);
     if (count > options.maxPending()
         || !messages.admit(waiting, message.sizeBytes(), options.maxPendingBytes())) {
@@ -479,6 +486,20 @@ final class BatchingPublisher {
 
   private static String late(Lane lane, String reason) {
     return "not published to " + lane.topic + " in time: " + reason;
+  }
+
+  /** On the loop: accepts no further message, and runs {@code then} when all others have ended. */
+  void drain(Runnable then) {
+    whenDrained = then;
+    if (messages.isEmpty()) {
+      then.run();
+    }
+  }
+
+  private void reportIfDrained() {
+    if (whenDrained != null && !messages.isClosed() && messages.isEmpty()) {
+      bus.onLoop(whenDrained);
+    }
   }
 
   /** On the loop, or after the loop has ended: fails the waiting messages. */

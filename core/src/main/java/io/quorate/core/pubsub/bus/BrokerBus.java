@@ -119,19 +119,40 @@ public final class BrokerBus implements MessageBus {
     this.catalog = new TopicCatalog(this, broker, options, publisher.kinds());
     this.closing = new BusShutdownLatch(environment, scope);
     scope.execute(session::open);
-    Registration registration =
-        ClosingStage.DELIVERIES.add(
-            environment,
-            () -> {
-              boolean patient = OwnedComponents.haveStages(environment) && !isCalledBySubscriber();
-              onLoop(
-                  () -> {
-                    lastWordsNanos = HASTY_WORDS_NANOS;
-                    beginToClose(patient ? timeoutNanos() : Math.min(timeoutNanos(), HASTE_NANOS));
-                  });
-              return closing.over;
-            });
-    closing.over.thenRun(registration::close);
+    Registration deliveries = ClosingStage.DELIVERIES.add(environment, this::endDeliveries);
+    Registration publishes = ClosingStage.PUBLISHES.add(environment, this::endWithEnvironment);
+    closing.over.thenRun(deliveries::close).thenRun(publishes::close);
+  }
+
+  /** Ends the subscriptions of a closing cluster node, whose remaining work may use the bus. */
+  private CompletableFuture<Void> endDeliveries() {
+    if (!OwnedComponents.haveStages(environment)) {
+      return CompletableFuture.allOf();
+    }
+    long patienceNanos = patienceAtEnvironmentEnd();
+    CompletableFuture<Void> ended = closing.over.copy();
+    onLoop(
+        () -> {
+          if (!begunToClose) {
+            subscriptions.leaveAll("bus was closed", patienceNanos, () -> ended.complete(null));
+          }
+        });
+    return ended;
+  }
+
+  private CompletableFuture<Void> endWithEnvironment() {
+    long patienceNanos = patienceAtEnvironmentEnd();
+    onLoop(
+        () -> {
+          lastWordsNanos = HASTY_WORDS_NANOS;
+          beginToClose(patienceNanos);
+        });
+    return closing.over;
+  }
+
+  private long patienceAtEnvironmentEnd() {
+    boolean patient = OwnedComponents.haveStages(environment) && !isCalledBySubscriber();
+    return patient ? timeoutNanos() : Math.min(timeoutNanos(), HASTE_NANOS);
   }
 
   Scope scope() {
@@ -384,11 +405,7 @@ public final class BrokerBus implements MessageBus {
       throw new IllegalArgumentException("deadline must be positive, was " + deadline);
     }
     ReplyFuture<Message> future = newReply();
-    onLoop(
-        () ->
-            session.whenOpen(
-                () -> requests.ask(session.name(), nextNumber++, topic, message, deadline, future),
-                failure -> future.settle(null, failure)));
+    onLoop(() -> requests.ask(nextNumber++, topic, message, deadline, future));
     return future;
   }
 
@@ -427,7 +444,7 @@ public final class BrokerBus implements MessageBus {
     return closing.over.copy();
   }
 
-  /** Lets every subscriber finish its deliveries, for up to {@code patienceNanos}. */
+  /** Finishes the deliveries, then the accepted publishes, for up to {@code patienceNanos}. */
   private void beginToClose(long patienceNanos) {
     if (closed) {
       closing.overAfter(lastWordsNanos);
@@ -435,7 +452,7 @@ public final class BrokerBus implements MessageBus {
     }
     if (!begunToClose) {
       begunToClose = true;
-      subscriptions.endAll("bus was closed", patienceNanos, this::closeNow);
+      subscriptions.endAll("bus was closed", patienceNanos, () -> publisher.drain(this::closeNow));
     }
     if (!closed) {
       // At once if the environment is closed: no subscriber can finish any more.

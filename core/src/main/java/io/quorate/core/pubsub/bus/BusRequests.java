@@ -13,6 +13,8 @@ import io.quorate.core.pubsub.ReplyTo;
 import java.time.Duration;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 
 /** The requests of a bus that wait for their answers. Owned by the bus's loop. */
 final class BusRequests {
@@ -29,28 +31,54 @@ final class BusRequests {
     this.maxWaiting = maxWaiting;
   }
 
-  /** Asks in the session called {@code session}. */
+  /** Sends a request once a session is open. The deadline includes the wait for the session. */
   void ask(
-      String session,
       long correlation,
       String topic,
       Message message,
       Duration deadline,
       ReplyFuture<Message> future) {
+    long beganNanos = bus.nowNanos();
+    AtomicBoolean unsent = new AtomicBoolean(true);
+    Consumer<Throwable> refuse =
+        failure -> {
+          if (unsent.getAndSet(false)) {
+            future.settle(null, failure);
+          }
+        };
+    bus.inSession(
+        session -> {
+          if (unsent.getAndSet(false)) {
+            ReplyTo replyTo = new ReplyTo(session, correlation);
+            send(new BrokerCommand.Ask(topic, message, replyTo), beganNanos, deadline, future);
+          }
+        },
+        refuse);
+    // The wait for a session ends by itself after the timeout of the bus.
+    if (unsent.get() && deadline.toNanos() < bus.timeoutNanos()) {
+      String reason = "no session at the broker within " + deadline;
+      bus.scope().schedule(deadline.toNanos(), () -> refuse.accept(new RefusedException(reason)));
+    }
+  }
+
+  private void send(
+      BrokerCommand.Ask ask, long beganNanos, Duration deadline, ReplyFuture<Message> future) {
+    long correlation = ask.replyTo().correlation();
+    String topic = ask.topic();
     if (byCorrelation.size() >= maxWaiting) {
-      future.settle(null, new RefusedException(
-          "more than " + maxWaiting + " requests are waiting"));
+      future.settle(
+          null, new RefusedException("more than " + maxWaiting + " requests are waiting"));
       return;
     }
     EventLoop.Timer timer =
         loop.schedule(
-            deadline.toNanos(),
+            Math.max(0, deadline.toNanos() - (bus.nowNanos() - beganNanos)),
             () ->
                 fail(
                     correlation,
                     new IndeterminateException("no answer from " + topic + " within " + deadline)));
     byCorrelation.put(correlation, new Waiting(future, timer));
-    bus.submit(new BrokerCommand.Ask(topic, message, new ReplyTo(session, correlation)))
+    bus.submit(ask)
         .whenComplete(
             (outcomes, failure) -> {
               if (failure != null) {

@@ -318,6 +318,19 @@ final class BusSubscriptionRegistry {
     departures.whenEmpty(then);
   }
 
+  /** As {@link #endAll}, in a session that stays open for later subscriptions. */
+  void leaveAll(String reason, long patienceNanos, Runnable then) {
+    closing = true;
+    for (BusSubscription each : List.copyOf(all.values())) {
+      departures.begin(each, reason, patienceNanos, () -> leave(each, bus.newReply()));
+    }
+    departures.whenEmpty(
+        () -> {
+          closing = false;
+          then.run();
+        });
+  }
+
   /** As {@link #dropAll}, for a bus that closes. */
   void forgetAll(String reason) {
     closing = true;
