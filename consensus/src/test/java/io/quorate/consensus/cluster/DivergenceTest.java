@@ -1,6 +1,7 @@
 package io.quorate.consensus.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.raft.Applied;
 import io.quorate.consensus.raft.CommandFailedException;
@@ -10,9 +11,13 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.raft.StateMachine;
 import io.quorate.core.NodeId;
+import io.quorate.core.admin.Admin;
 import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.scale.Scale;
+import io.quorate.core.status.ClusterSurvey;
+import io.quorate.core.status.HealthEvaluator;
+import io.quorate.core.status.StatusReportCodec;
 import java.io.IOException;
 import java.io.InputStream;
 import java.time.Duration;
@@ -234,19 +239,66 @@ class DivergenceTest {
   }
 
   @Test
-  void two_replicas_that_disagree_serve_no_reads_until_the_third_decides() {
+  void two_replicas_that_disagree_report_the_tie_until_the_third_decides() {
     start(5, "a");
     lead("a");
     nodes.node("b").crash();
     outcome(groups.get("a").submit("new"));
 
     assertThat(outcome(read("a", Read.LINEARIZABLE))).contains("has not confirmed");
-    assertThat(outcome(read("c", Read.LOCAL))).contains("has not confirmed");
+    assertThat(outcome(read("c", Read.LEASE))).contains("no side has a majority");
+    assertThat(outcome(read("c", Read.LOCAL))).isEmpty();
+    for (String name : List.of("a", "c")) {
+      assertThat(nodes.page(name, "/health").status()).isEqualTo(503);
+      assertThat(nodes.page(name, "/health").body()).contains("[a] and [c]", "start or replace");
+      assertThat(nodes.readyPage(name)).isEqualTo(200);
+    }
+    ClusterSurvey survey =
+        StatusReportCodec.survey(
+            nodes
+                .await(Admin.of(nodes.on("a").environment()).gather(Duration.ofSeconds(2)))
+                .toMap(),
+            "a");
+    assertThat(HealthEvaluator.assess(survey, survey, 0).problems())
+        .anyMatch(finding -> finding.cause().contains("no side has a majority"));
     updated.add("b");
     nodes.start("b");
     nodes.pass(10);
-
     assertAllHave("new;");
+    ALL.forEach(name -> assertThat(nodes.page(name, "/health").status()).isEqualTo(200));
+  }
+
+  @Test
+  void replacing_the_missing_voter_ends_a_tie() {
+    start(9, "a", "d");
+    lead("a");
+    nodes.node("b").crash();
+    outcome(groups.get("a").submit("new"));
+    nodes.pass(5);
+    assertThat(outcome(groups.get("c").submit("x"))).isEqualTo("new;x;");
+
+    nodes.start("d");
+    nodes.await(nodes.on("a").nodes().replace(NodeId.of("b"), NodeId.of("d"), Nodes.LONG));
+    nodes.pass(10);
+
+    assertThat(outcome(read("c", Read.LINEARIZABLE))).isEqualTo("new;x;");
+    assertThat(nodes.page("a", "/health").status()).isEqualTo(200);
+  }
+
+  @Test
+  void a_replica_that_is_cut_off_just_after_an_exception_serves_weak_reads() {
+    start(10);
+    lead("a");
+    nodes.await(groups.get("a").submit("x"));
+    nodes.pass(1);
+    nodes.simulation.network().block(NodeId.of("c"), NodeId.of("a"));
+    nodes.simulation.network().block(NodeId.of("c"), NodeId.of("b"));
+
+    assertThat(outcome(groups.get("a").submit("bad"))).contains("unknown command");
+    nodes.pass(1);
+
+    assertThat(outcome(read("c", Read.LOCAL))).isEqualTo("x;");
+    assertThat(outcome(read("c", Read.atLeast(1)))).isEqualTo("x;");
   }
 
   @Test
@@ -265,11 +317,17 @@ class DivergenceTest {
   @Test
   @Tag("campaign")
   void no_read_during_an_upgrade_returns_a_state_that_the_majority_never_had() {
-    Scale.forEachSeed(3, 100, this::upgrade);
+    Scale.forEachSeed(3, 100, seed -> upgrade(seed, Read.LINEARIZABLE));
+  }
+
+  @Test
+  @Tag("campaign")
+  void the_campaign_finds_the_state_of_a_minority_in_reads_that_skip_the_comparison() {
+    assertThatThrownBy(() -> upgrade(1, Read.LOCAL)).hasMessageContaining("reads of a minority");
   }
 
   /** Updates one node at a time, while clients already submit commands of the new code. */
-  private void upgrade(long seed) {
+  private void upgrade(long seed, Read mode) {
     start(seed);
     RandomGenerator random = nodes.simulation.random("upgrade");
     Map<String, Set<String>> holders = new TreeMap<>();
@@ -295,11 +353,11 @@ class DivergenceTest {
         groups
             .get(via)
             .submit(kind + commands++)
-            .thenCompose(result -> read(via, Read.LINEARIZABLE))
+            .thenCompose(result -> read(via, mode))
             .thenAccept(reads::add);
         nodes.simulation.run(Duration.ofMillis(random.nextInt(4)));
         for (String name : ALL) {
-          read(name, Read.LINEARIZABLE).thenAccept(reads::add);
+          read(name, mode).thenAccept(reads::add);
         }
         if (random.nextInt(20) == 0) {
           groups.get(via).snapshot();

@@ -137,7 +137,15 @@ final class GroupRules {
         || former.isEmpty()) {
       return;
     }
-    if (report.obstacle().isPresent()) {
+    String tie = replica.get().status().condition(HealthAspect.SERVING).message();
+    if (!tie.isEmpty() && former.get().status().isNot(HealthAspect.SERVING)) {
+      add(
+          group.name(),
+          new HealthFinding(
+              "Linearizable reads of " + GROUPS + " fail.",
+              tie,
+              "Bring the missing voters back with the code whose outcome should count."));
+    } else if (report.obstacle().isPresent()) {
       add(
           group.name(),
           new HealthFinding(

@@ -21,6 +21,7 @@ import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.status.ComponentDetail;
 import io.quorate.core.status.ComponentStatus;
 import io.quorate.core.status.HealthAspect;
+import io.quorate.core.status.HealthCondition;
 import io.quorate.core.status.HealthFinding;
 import io.quorate.core.status.StatusReportCodec;
 import java.io.InputStream;
@@ -187,7 +188,10 @@ public final class GroupOperations implements Operable {
             .withFailure(node.failure().map(Throwable::getMessage).map(this::withoutData));
     return inspection.hasDiverged()
         ? described.with(HealthAspect.SERVING, false).with(HealthAspect.CAUGHT_UP, false)
-        : described;
+        : inspection
+            .tie()
+            .map(reason -> described.with(HealthAspect.SERVING, HealthCondition.of(false, reason)))
+            .orElse(described);
   }
 
   @Override

@@ -9,21 +9,26 @@ import java.util.function.LongSupplier;
 
 /**
  * Holds back answers from a user's state machine until other replicas agree on the commands that
- * threw. A confirmed read waits for agreement on all commands. Other reads, and the results of
- * commands, wait only while a command is in doubt: it threw on this replica or on another one.
+ * threw. Each kind of answer has its {@link Need}.
  *
  * <p>Package-private methods belong to the applier's turn; public ones are thread-safe.
  */
 public final class AnswerGate {
+  /** The agreement that an answer needs. A replica that has diverged gives no answer at all. */
+  enum Need {
+    /** No agreement: for weak reads, and for the results of commands that did not throw. */
+    NOTHING,
+    /** Agreement on the commands that are known to have thrown: for exceptions and lease reads. */
+    DOUBTFUL_COMMANDS,
+    /** Agreement on all applied commands: for linearizable reads. */
+    ALL_COMMANDS
+  }
+
   /** An answer from the state at {@code index}. */
   private record Held(
-      long index,
-      boolean confirmed,
-      long deadlineNanos,
-      Runnable release,
-      Consumer<String> refuse) {}
+      long index, Need need, long deadlineNanos, Runnable release, Consumer<String> refuse) {}
 
-  static final String UNCONFIRMED =
+  private static final String UNCONFIRMED =
       "a majority of the state machines has not confirmed the outcome of the last commands";
 
   private final FailureHistory history = new FailureHistory();
@@ -38,6 +43,9 @@ public final class AnswerGate {
   /** The last index that is in doubt until {@link #agreedIndex} reaches it. */
   private volatile long doubtIndex;
 
+  /** The index of a restored snapshot whose state had diverged; otherwise 0. */
+  private volatile long divergedIndex;
+
   /** The last index for which an answer waits. */
   private volatile long wantedIndex;
 
@@ -48,6 +56,9 @@ public final class AnswerGate {
 
   /** The reason why this replica serves nothing; null unless it has diverged. */
   private volatile String divergence;
+
+  /** The cause and remedy of a tie between the replicas; null if there is none. */
+  private volatile String tie;
 
   /** {@code compare} asks for a comparison at once; it must not block. */
   public AnswerGate(LongSupplier clock, long timeoutNanos, Runnable compare) {
@@ -77,6 +88,18 @@ public final class AnswerGate {
     return Optional.ofNullable(divergence);
   }
 
+  /** The cause and remedy, if the replicas that answer disagree and no side has a majority. */
+  public Optional<String> tie() {
+    return Optional.ofNullable(tie);
+  }
+
+  /** Sets or clears the {@link #tie} of the state of {@code ofGeneration}. */
+  public synchronized void tied(int ofGeneration, Optional<String> reason) {
+    if (ofGeneration == generation) {
+      tie = reason.orElse(null);
+    }
+  }
+
   /** Notes that another replica has a different checksum at {@code index}, which is applied. */
   public synchronized void doubt(long index) {
     doubtIndex = Math.max(doubtIndex, index);
@@ -101,12 +124,25 @@ public final class AnswerGate {
   }
 
   /** Returns whether an answer from the present state may pass at once. */
-  boolean isOpen(boolean confirmed) {
-    return divergence == null && agreedIndex >= Math.max(doubtIndex, confirmed ? commandIndex : 0);
+  boolean isOpen(Need need) {
+    return divergence == null && agreedIndex >= neededIndex(need);
+  }
+
+  private long neededIndex(Need need) {
+    return switch (need) {
+      case NOTHING -> divergedIndex;
+      case DOUBTFUL_COMMANDS -> doubtIndex;
+      case ALL_COMMANDS -> Math.max(doubtIndex, commandIndex);
+    };
+  }
+
+  /** The reason why an answer is held. */
+  String delay() {
+    return UNCONFIRMED + tie().map(reason -> " (" + reason + ")").orElse("");
   }
 
   /** Holds an answer from the present state. Calls either {@code release} or {@code refuse}. */
-  void hold(boolean confirmed, Runnable release, Consumer<String> refuse) {
+  void hold(Need need, Runnable release, Consumer<String> refuse) {
     String reason = divergence;
     if (reason != null) {
       refuse.accept(reason);
@@ -114,7 +150,7 @@ public final class AnswerGate {
     }
     long deadlineNanos = clock.getAsLong() + timeoutNanos;
     long index = Math.max(commandIndex, doubtIndex);
-    held.add(new Held(index, confirmed, deadlineNanos, release, refuse));
+    held.add(new Held(index, need, deadlineNanos, release, refuse));
     if (index > wantedIndex) {
       wantedIndex = index;
       compare.run();
@@ -134,10 +170,10 @@ public final class AnswerGate {
     List<Held> before = held;
     held = new ArrayList<>();
     for (Held answer : before) {
-      if (answer.index() <= agreedIndex || (!answer.confirmed() && isOpen(false))) {
+      if (answer.index() <= agreedIndex || isOpen(answer.need())) {
         answer.release().run();
       } else if (clock.getAsLong() - answer.deadlineNanos() > 0) {
-        answer.refuse().accept(UNCONFIRMED);
+        answer.refuse().accept(delay());
       } else {
         held.add(answer);
       }
@@ -154,11 +190,13 @@ public final class AnswerGate {
   void restored(long index, Map<Long, Long> rows) {
     refuseAll("a snapshot has replaced the state");
     synchronized (this) {
-      doubtIndex = history.restore(index, rows) ? index : 0;
+      divergedIndex = history.restore(index, rows) ? index : 0;
+      doubtIndex = divergedIndex;
       commandIndex = index;
       wantedIndex = 0;
       agreedIndex = 0;
       divergence = null;
+      tie = null;
       generation = generation + 1;
     }
     compare.run();

@@ -193,7 +193,7 @@ public final class EntryApplier<C, R> {
     }
     Runnable answer;
     try {
-      answer = commands.answers().isOpen(false) ? reader.evaluate() : null;
+      answer = commands.answers().isOpen(reader.need()) ? reader.evaluate() : null;
     } finally {
       if (gate.endRead()) {
         execute();

@@ -80,16 +80,22 @@ public final class PendingQuery<M, T> extends InFlightTable.Operation
     }
   }
 
+  AnswerGate.Need need() {
+    if (!(mode instanceof Read.Linearizable)) {
+      return AnswerGate.Need.NOTHING;
+    }
+    return usesLease() ? AnswerGate.Need.DOUBTFUL_COMMANDS : AnswerGate.Need.ALL_COMMANDS;
+  }
+
   private void answer(Runnable answer) {
-    boolean confirmed = mode instanceof Read.Linearizable && !usesLease();
-    if (answers.isOpen(confirmed)) {
+    if (answers.isOpen(need())) {
       answer.run();
       end();
       return;
     }
-    delay = AnswerGate.UNCONFIRMED;
+    delay = answers.delay();
     answers.hold(
-        confirmed,
+        need(),
         () -> {
           answer.run();
           end();

@@ -203,13 +203,17 @@ public final class StateMachineInvoker<C, R> {
     if (waiting == null) {
       return;
     }
-    if (own || answers.isOpen(false)) {
+    AnswerGate.Need need =
+        outcome instanceof ClientSessionTable.Failure
+            ? AnswerGate.Need.DOUBTFUL_COMMANDS
+            : AnswerGate.Need.NOTHING;
+    if (own || answers.isOpen(need)) {
       answer(waiting, verdict, index, entry, outcome);
     } else {
       Object held = outcome;
       // A caller that tries again gets the outcome from the session table of the next leader.
       answers.hold(
-          false,
+          need,
           () -> answer(waiting, verdict, index, entry, held),
           reason -> waiting.failed(new IndeterminateException(reason)));
     }

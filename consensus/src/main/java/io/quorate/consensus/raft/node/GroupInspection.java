@@ -120,6 +120,11 @@ public final class GroupInspection {
     return state.applier().answers().divergence().isPresent();
   }
 
+  /** The cause and remedy, if the replicas that answer disagree and no side has a majority. */
+  public Optional<String> tie() {
+    return state.applier().answers().tie();
+  }
+
   /** Returns whether the state machine belongs to the application. */
   public boolean isOfUser() {
     return !state.group().isOwn();

@@ -12,12 +12,14 @@ import io.quorate.core.transport.Request;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -323,7 +325,24 @@ final class OutcomeComparison {
         end();
       } else if (tally.isDecided() || (tally.isUnopposed() && slow.containsAll(missing))) {
         agreed();
+      } else if (tally.sides().size() > 1
+          && slow.containsAll(missing)
+          && own.index() > agreedIndex) {
+        tied();
       }
+    }
+
+    private void tied() {
+      String reason =
+          "the state machines of "
+              + tally.sides().stream().map(List::toString).collect(Collectors.joining(" and "))
+              + " disagree on which commands threw, and no side has a majority: start or replace"
+              + " the other voters";
+      if (gate.tie().isEmpty()) {
+        log.warn(
+            "replicas are tied, linearizable reads wait group={} reason={}", state.name(), reason);
+      }
+      gate.tied(ofGeneration, Optional.of(reason));
     }
 
     private void agreed() {
@@ -333,6 +352,7 @@ final class OutcomeComparison {
       }
       if (own.index() > agreedIndex) {
         agreedIndex = own.index();
+        gate.tied(ofGeneration, Optional.empty());
         applier.review(ofGeneration, agreedIndex);
       }
       end();

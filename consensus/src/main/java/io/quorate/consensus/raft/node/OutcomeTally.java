@@ -48,6 +48,11 @@ final class OutcomeTally {
     return votes.size() == Math.min(1, agreeing) && 2 * (agreeing + abstentions) > voters;
   }
 
+  /** The voters that have voted, grouped by their checksums. */
+  List<List<NodeId>> sides() {
+    return List.copyOf(votes.values());
+  }
+
   /** The largest side. Of equal sides, the one that threw least, so that applied commands stay. */
   List<NodeId> winners() {
     List<NodeId> winners = List.of();
