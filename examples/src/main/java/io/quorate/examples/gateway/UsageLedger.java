@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.TreeMap;
 
 /** Counts the requests of each user. A command is the name of a user. */
 final class UsageLedger implements StateMachine<String, Long> {
@@ -25,7 +26,8 @@ final class UsageLedger implements StateMachine<String, Long> {
 
   @Override
   public Frozen freeze() {
-    Map<String, Long> copy = Map.copyOf(requests);
+    // Sorted, so that equal states give equal bytes in every process.
+    Map<String, Long> copy = new TreeMap<>(requests);
     return out -> {
       DataOutputStream data = new DataOutputStream(out);
       data.writeInt(copy.size());
