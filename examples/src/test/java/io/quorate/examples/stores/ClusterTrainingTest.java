@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.NodeId;
+import io.quorate.core.admin.Admin;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.parameters.Lookup;
 import io.quorate.replication.parameters.ParameterOptions;
@@ -24,9 +25,11 @@ import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.TrainingReport;
 import io.quorate.replication.training.TrainingWorker;
 import io.quorate.replication.training.WorkerBuilder;
+import java.io.OutputStream;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -286,6 +289,87 @@ class ClusterTrainingTest {
         assertThat(fleet.await(fleet.on(name).job.model()).step()).isEqualTo(STEPS);
       }
       assertThat(rowsOn(fleet, "a")).containsExactly(expected);
+    }
+  }
+
+  private static int probe(Fleet<Node> fleet, String name, String path) {
+    return fleet.await(Admin.of(fleet.cluster(name).environment()).page(path)).status();
+  }
+
+  @Test
+  @Tag("slow")
+  void lookups_and_exports_outlive_each_leader_of_a_finished_job() {
+    try (var fleet = new Fleet<>(5, "a b c", cluster -> withTables(cluster, true))) {
+      reportOf(fleet, Node::job);
+      fleet.run(2);
+      float[] expected = rowsOn(fleet, "a");
+      for (int round = 0; round < 3; round++) {
+        String leader = fleet.report("a", "tables").text("leader");
+        fleet.node(leader).crash();
+        for (String name : fleet.running()) {
+          assertThat(rowsOn(fleet, name)).containsExactly(expected);
+        }
+        fleet.node(leader).restart();
+        assertThat(
+                fleet.await(
+                    fleet.on(leader).tables.exportRows(ITEMS, OutputStream.nullOutputStream())))
+            .isEqualTo(KEYS);
+        fleet.run(10);
+      }
+      assertThat(fleet.report("a", "training").number("attempt")).isEqualTo(1);
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void a_suspended_job_serves_lookups_and_then_continues_with_equal_rows() {
+    AtomicBoolean trains = new AtomicBoolean(true);
+    Function<Cluster, Node> open = cluster -> withTables(cluster, trains.get());
+    float[] expected;
+    try (var fleet = new Fleet<>(4, "a b c", open)) {
+      reportOf(fleet, Node::job);
+      expected = served(fleet, "a");
+    }
+    try (var fleet = new Fleet<>(4, "a b c", open)) {
+      String master = masterOf(fleet, Node::job);
+      while (!fleet.report(master, "training").has("checkpoint")) {
+        fleet.sim.run(Duration.ofMillis(1));
+      }
+      trains.set(false);
+      fleet.restartAll();
+      Lookup rows =
+          fleet.await(fleet.on("a").tables.lookup(ITEMS, new long[1], Duration.ofMinutes(1)));
+      assertThat(rows.step()).isBetween(10L, STEPS - 1L);
+
+      trains.set(true);
+      for (String name : List.of("b", "c")) {
+        fleet.node(name).crash();
+        fleet.node(name).restart();
+      }
+      fleet.await(fleet.on("b").job.model());
+      fleet.run(2);
+      assertThat(rowsOn(fleet, "a")).containsExactly(expected);
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void health_fails_while_rows_are_missing_and_readiness_does_not() {
+    try (var fleet = new Fleet<>(5, "a b c d e", cluster -> withTables(cluster, true))) {
+      reportOf(fleet, Node::job);
+      fleet.ready();
+      assertThat(probe(fleet, "a", "/health")).isEqualTo(200);
+      List<String> lost = List.of("c", "d", "e");
+      lost.forEach(name -> fleet.on(name).tables.close());
+      fleet.run(40);
+      assertThat(fleet.await(Admin.of(fleet.cluster("a").environment()).page("/health")).body())
+          .contains("the newest checkpoint is not served");
+      assertThat(probe(fleet, "a", "/ready")).isEqualTo(200);
+
+      lost.forEach(name -> ParameterStore.open(fleet.cluster(name), OPTIONS, TABLES));
+      rowsOn(fleet, "a");
+      fleet.run(2);
+      assertThat(probe(fleet, "a", "/health")).isEqualTo(200);
     }
   }
 }

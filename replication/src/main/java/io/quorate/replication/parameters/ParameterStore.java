@@ -41,6 +41,10 @@ public final class ParameterStore implements Lifecycle {
    * that is removed first hands over its rows, including those of checkpoints. Waits for the local
    * disk, so it must not be called on an event loop.
    *
+   * <p>While the {@code TrainingJob} of the tables has no master, one of the nodes that have opened
+   * the job or looked up rows serves its newest checkpoint. That node needs the job's checkpoint
+   * store open.
+   *
    * <p>Throws as {@link #open(Environment, TrainingOptions, ParameterOptions, Supplier)} does.
    */
   public static ParameterStore open(
@@ -118,8 +122,8 @@ public final class ParameterStore implements Lifecycle {
    *
    * @param out the output, which remains open
    * @return the number of rows; fails with {@link RefusedException} if this node does not lead the
-   *     tables, if there is no checkpoint yet, or if rows cannot be read, and with the exception of
-   *     {@code out}
+   *     tables and their {@code TrainingJob} has not ended, if there is no checkpoint yet, or if
+   *     rows cannot be read, and with the exception of {@code out}
    * @throws IllegalArgumentException if the job has no such table
    */
   public CompletableFuture<Long> exportRows(ParameterTable table, OutputStream out) {

@@ -21,7 +21,7 @@ import java.util.TreeMap;
  * @param base the cut from which the job started in this term
  * @param published the newest cut in a checkpoint
  * @param previous the cut before that, which readers may still use
- * @param kept the cuts in checkpoints
+ * @param kept the cuts in checkpoints; includes {@link CutId#BEGIN} if no cut may be deleted
  * @param cutEvery in lock step, the number of steps between cuts
  * @param problem the reason why the job cannot continue in this term; empty if it can
  * @param placement the encoded placement of the slots; its epoch identifies it within the term

@@ -43,11 +43,7 @@ final class AgreedTableLeader implements Supplier<Optional<NodeId>> {
   /** Follows the value until the result is closed. */
   Registration follow(Scope scope) {
     BackgroundFailureLogger.watch(
-        scope,
-        "read the leader of tables",
-        scope.repeat(
-            () -> value.read().thenAccept(found -> found.ifPresent(its -> take(its.value()))),
-            INSISTING));
+        scope, "read the leader of tables", scope.repeat(this::read, INSISTING));
     return value.watch(this::take);
   }
 
@@ -69,13 +65,35 @@ final class AgreedTableLeader implements Supplier<Optional<NodeId>> {
    * @param trains if true, a later term keeps its leader. A node that only serves has no election,
    *     and takes over from any leader
    */
-  void announce(Scope scope, long term, NodeId self, boolean trains) {
+  CompletableFuture<Void> announce(Scope scope, long term, NodeId self, boolean trains) {
     Term own = new Term(term, self);
-    BackgroundFailureLogger.watch(
-        scope,
-        "announce the leader of tables",
+    CompletableFuture<Void> announced =
         scope.repeat(
-            () -> value.read().thenCompose(found -> replace(found, own, trains)), INSISTING));
+            () -> value.read().thenCompose(found -> replace(found, own, trains)), INSISTING);
+    BackgroundFailureLogger.watch(scope, "announce the leader of tables", announced);
+    return announced;
+  }
+
+  /** Reads the value, which also brings {@link #get} up to date. */
+  CompletableFuture<Optional<AgreedValue.Version<byte[]>>> read() {
+    return value
+        .read()
+        .thenApply(
+            found -> {
+              found.ifPresent(its -> take(its.value()));
+              return found;
+            });
+  }
+
+  static Optional<NodeId> leaderIn(Optional<AgreedValue.Version<byte[]>> found) {
+    return found.map(its -> Term.decode(its.value()).leader);
+  }
+
+  /**
+   * Names {@code self} within the term of {@code found}; is refused after any later announcement.
+   */
+  CompletableFuture<Void> succeed(Optional<AgreedValue.Version<byte[]>> found, NodeId self) {
+    return replace(found, new Term(0, self), false);
   }
 
   private CompletableFuture<Void> replace(

@@ -27,33 +27,32 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
   /** The key in the metadata, hidden from the job. */
   private static final String ROWS = "rows";
 
+  /**
+   * The actions around the restoration of the rows.
+   *
+   * @param takeOver makes the leader known; called on the loop
+   * @param imports adds imported rows before the given step, after the stored ones are restored
+   */
+  record Start(Runnable takeOver, LongFunction<CompletableFuture<Void>> imports) {}
+
   private final CheckpointStore store;
   private final SlotLeaderDriver leader;
   private final EventLoop loop;
   private final String job;
-  private final LongFunction<CompletableFuture<Void>> imports;
+  private final Start start;
 
   /** The step of the last save; accessed by the thread that saves. */
   private long lastStep = -1;
 
   private int again;
 
-  /**
-   * Creates the checkpoints of {@code job}.
-   *
-   * @param imports adds imported rows before the given step, after the stored ones are restored
-   */
   JointCheckpointStore(
-      CheckpointStore store,
-      SlotLeaderDriver leader,
-      EventLoop loop,
-      String job,
-      LongFunction<CompletableFuture<Void>> imports) {
+      CheckpointStore store, SlotLeaderDriver leader, EventLoop loop, String job, Start start) {
     this.store = store;
     this.leader = leader;
     this.loop = loop;
     this.job = job;
-    this.imports = imports;
+    this.start = start;
   }
 
   @Override
@@ -70,14 +69,15 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
 
   private CompletableFuture<Optional<CheckpointInfo>> begin(
       Optional<CheckpointInfo> newest, List<CheckpointInfo> all) {
-    CutId base = newest.map(this::cutOf).orElse(CutId.BEGIN);
+    CutId base = newest.map(info -> cutOf(info, job)).orElse(CutId.BEGIN);
+    start.takeOver.run();
     return leader
-        .begin(base, cutsOf(all))
-        .thenCompose(running -> imports.apply(base.step()))
+        .begin(base, cutsOf(all, job))
+        .thenCompose(running -> start.imports.apply(base.step()))
         .thenApply(running -> newest.map(JointCheckpointStore::plain));
   }
 
-  private CutId cutOf(CheckpointInfo checkpoint) {
+  static CutId cutOf(CheckpointInfo checkpoint, String job) {
     String rows = checkpoint.metadata().get(ROWS);
     if (rows == null) {
       throw new TrainingException(
@@ -101,7 +101,7 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
   }
 
   /** The cuts of the checkpoints that belong to this job. */
-  private List<CutId> cutsOf(List<CheckpointInfo> checkpoints) {
+  static List<CutId> cutsOf(List<CheckpointInfo> checkpoints, String job) {
     return checkpoints.stream()
         .filter(info -> StateShardCodec.jobOf(info).filter(name -> !name.equals(job)).isEmpty())
         .map(info -> info.metadata().get(ROWS))
@@ -189,7 +189,7 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
                     .list()
                     .thenApply(
                         left -> {
-                          leader.kept(cutsOf(left));
+                          leader.kept(cutsOf(left, job));
                           return deleted;
                         }));
   }

@@ -10,11 +10,11 @@ import io.quorate.core.Registration;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.argument.ArgumentBounds;
 import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.catalog.ComponentId;
+import io.quorate.core.catalog.Phase;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.maintenance.StoreClaims;
@@ -38,10 +38,11 @@ import io.quorate.replication.parameters.core.SlotRoutingTable;
 import io.quorate.replication.parameters.rows.RowServer;
 import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.TrainingOptions;
+import io.quorate.replication.training.core.JobState;
+import io.quorate.replication.training.node.JobTableRegistry;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -86,7 +87,11 @@ public final class ParameterNode {
   /** Empty unless the tables were opened on a cluster. */
   private final Optional<AgreedTableLeader> agreed;
 
-  private final List<SlotLeaderDriver> leaders = new ArrayList<>();
+  private final TableLeadership leadership;
+
+  /** Empty without a cluster, and while the tables are only maintained. */
+  private volatile Optional<TableLeaderStandby> standby = Optional.empty();
+
   private final Map<Integer, Callable<InputStream>> imports = new ConcurrentSkipListMap<>();
   private final List<MessageBus> announcements = new CopyOnWriteArrayList<>();
 
@@ -131,6 +136,7 @@ public final class ParameterNode {
         Optional.of(leader)
             .filter(AgreedTableLeader.class::isInstance)
             .map(AgreedTableLeader.class::cast);
+    this.leadership = new TableLeadership(environment.self(), loop, exchange, agreed);
   }
 
   /** Opens this node's part on a cluster; waits for the disk. */
@@ -143,12 +149,24 @@ public final class ParameterNode {
       node.closeWhenLed(cluster);
     } else {
       node.registrations.add(leader.follow(node.loop));
+      node.standBy(cluster, leader);
       new TableShape(options.directory(), node.job.layout())
           .shared()
           .publish(cluster, TableShape.valueName(training.job()), node.loop);
     }
     node.registrations.add(cluster.watchNodes(node.operations::follow));
     return node;
+  }
+
+  private void standBy(ClusterNode cluster, AgreedTableLeader leader) {
+    TableLeaderStandby.Tables tables =
+        new TableLeaderStandby.Tables(
+            job.name, plans, leader, leadership, term -> newLeader(term, false, 1));
+    TableLeaderStandby own = new TableLeaderStandby(cluster, loop, tables, options.silence());
+    standby = Optional.of(own);
+    operations.reportOutages(own::outage);
+    registrations.add(JobTableRegistry.of(environment).addStandby(job.name));
+    loop.execute(own::begin);
   }
 
   /** Ends the maintenance once an application leads the tables again, on any node. */
@@ -223,7 +241,24 @@ public final class ParameterNode {
 
   private CheckpointStore lead(long term, CheckpointStore checkpoints, boolean trains) {
     ArgumentBounds.requireRange("term", term, 0, MAX_TERM);
-    agreed.ifPresent(its -> its.announce(loop, term, environment.self(), trains));
+    plans.markUsed();
+    SlotLeaderDriver leader = newLeader(term, trains, options.servers());
+    Runnable takeOver = () -> leadership.takeOver(leader, term, trains);
+    // In a cluster, the present leader keeps serving until the new master has claimed its job.
+    if (agreed.isEmpty() || !trains) {
+      loop.execute(takeOver);
+    }
+    return new JointCheckpointStore(
+        checkpoints,
+        leader,
+        loop,
+        job.name,
+        new JointCheckpointStore.Start(
+            takeOver,
+            step -> trains ? importAll(leader, step) : CompletableFuture.completedFuture(null)));
+  }
+
+  private SlotLeaderDriver newLeader(long term, boolean trains, int servers) {
     SlotLeaderCore core =
         new SlotLeaderCore(
             term,
@@ -231,31 +266,18 @@ public final class ParameterNode {
             environment.clock().wallMillis() << 20,
             job,
             options.copies(),
-            options.servers(),
+            servers,
             training.limits().checkpointEvery(),
             options.silence().toNanos());
-    SlotLeaderDriver leader =
-        new SlotLeaderDriver(
-            environment,
-            job,
-            loop,
-            exchange,
-            core,
-            trains,
-            training.limits().stepTimeout(),
-            this::announce);
-    loop.execute(
-        () -> {
-          leaders.forEach(SlotLeaderDriver::close);
-          leaders.add(leader);
-          exchange.lead(leader);
-        });
-    return new JointCheckpointStore(
-        checkpoints,
-        leader,
+    return new SlotLeaderDriver(
+        environment,
+        job,
         loop,
-        job.name,
-        step -> trains ? importAll(leader, step) : CompletableFuture.completedFuture(null));
+        exchange,
+        core,
+        trains,
+        training.limits().stepTimeout(),
+        this::announce);
   }
 
   /** Stores the source of a table's initial rows. */
@@ -298,33 +320,44 @@ public final class ParameterNode {
     Objects.requireNonNull(out, "out");
     return call(
         () -> {
-          CompletableFuture<Long> result = new CompletableFuture<>();
-          export(index, out, result);
-          return result;
+          plans.markUsed();
+          return standby.isEmpty() || (leadership.current().isPresent() && plans.routes().isOpen())
+              ? exportAsLeader(index, out)
+              : standby.get().job().thenCompose(state -> export(state, index, out));
         });
   }
 
-  private void export(int table, OutputStream out, CompletableFuture<Long> result) {
-    Optional<SlotLeaderDriver> leader = leader();
+  /** The version of an ended job needs no hold, so any node can export it. */
+  private CompletableFuture<Long> export(Optional<JobState> state, int table, OutputStream out) {
+    Optional<JobState> ended =
+        state.filter(its -> its.phase() != Phase.ACTIVE && its.checkpoint().isPresent());
+    if (ended.isEmpty()) {
+      return exportAsLeader(table, out);
+    }
+    StepRetryRule waiting =
+        StepRetryRule.pausing(PLAN_NANOS, PLAN_NANOS)
+            .within(training.limits().stepTimeout().toNanos());
+    return loop.repeat(() -> plans.served(ended.get().step()), waiting)
+        .thenComposeAsync(
+            cut -> new RowExport(job, table, cut, loop, exchange, plans, files(), out).begin(),
+            loop::finish);
+  }
+
+  private CompletableFuture<Long> exportAsLeader(int table, OutputStream out) {
+    Optional<SlotLeaderDriver> leader = leadership.current();
     if (leader.isEmpty()) {
-      result.completeExceptionally(
+      return CompletableFuture.failedFuture(
           new RefusedException(
               "only the leader of the tables can export rows: call lead or serve first"));
-      return;
     }
     CutId cut = leader.get().newest();
     if (cut.equals(CutId.BEGIN)) {
-      result.completeExceptionally(new RefusedException("there is no checkpoint yet"));
-      return;
+      return CompletableFuture.failedFuture(new RefusedException("there is no checkpoint yet"));
     }
     leader.get().hold(cut);
-    new RowExport(job, table, cut, loop, exchange, plans, files(), out)
+    return new RowExport(job, table, cut, loop, exchange, plans, files(), out)
         .begin()
-        .whenComplete(
-            (rows, failure) -> {
-              loop.execute(() -> leader.get().release(cut));
-              FutureCombinators.settle(result, rows, failure);
-            });
+        .whenComplete((rows, failure) -> loop.execute(() -> leader.get().release(cut)));
   }
 
   /** Restores the rows of the newest checkpoint on the nodes. */
@@ -380,6 +413,7 @@ public final class ParameterNode {
   /** Looks up rows as of the newest checkpoint. Thread-safe. */
   public CompletableFuture<Lookup> lookup(ParameterTable table, long[] keys, Duration timeout) {
     int index = job.indexOf(table);
+    plans.markUsed();
     long[] own = keys.clone();
     long deadlineNanos = environment.clock().monotonicNanos() + timeout.toNanos();
     return call(
@@ -424,14 +458,10 @@ public final class ParameterNode {
 
   /** The newest version; the leading node knows it first. */
   private CutId newest() {
-    return leader().map(SlotLeaderDriver::newest).orElseGet(() -> plans.routes().plan.published());
-  }
-
-  /** The leader on this node, if this node leads now. */
-  private Optional<SlotLeaderDriver> leader() {
-    return leaders.isEmpty()
-        ? Optional.empty()
-        : Optional.of(leaders.get(leaders.size() - 1)).filter(last -> !last.isClosed());
+    return leadership
+        .current()
+        .map(SlotLeaderDriver::newest)
+        .orElseGet(() -> plans.routes().plan.published());
   }
 
   /** The recent memory and disk usage of this node's rows. Also available as metrics. */
@@ -487,7 +517,7 @@ public final class ParameterNode {
           if (loop.isClosed()) {
             return;
           }
-          leaders.forEach(SlotLeaderDriver::close);
+          leadership.close();
           host.ifPresent(RowServerDriver::close);
           releaseNames();
           loop.close();

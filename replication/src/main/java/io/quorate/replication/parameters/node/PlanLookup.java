@@ -2,7 +2,9 @@ package io.quorate.replication.parameters.node;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import io.quorate.replication.callback.LeaderLookup;
+import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.ParameterRequest;
 import io.quorate.replication.parameters.core.ParameterResponse;
@@ -30,6 +32,8 @@ final class PlanLookup {
   private final ParameterMessenger exchange;
   private final LeaderLookup leader;
   private SlotRoutingTable routes;
+  private long plansReceived;
+  private volatile boolean isUsed;
 
   /**
    * The reason why the leader refuses this node, such as different options; empty if it does not.
@@ -45,6 +49,20 @@ final class PlanLookup {
     this.exchange = exchange;
     this.leader = leader;
     this.routes = new SlotRoutingTable(SlotAssignmentPlan.NONE, job);
+  }
+
+  /** Counts the plans that leaders have sent, including repeated ones. */
+  long plansReceived() {
+    return plansReceived;
+  }
+
+  /** Records that the application reads rows on this node. Thread-safe. */
+  void markUsed() {
+    isUsed = true;
+  }
+
+  boolean isUsed() {
+    return isUsed;
   }
 
   SlotRoutingTable routes() {
@@ -81,6 +99,18 @@ final class PlanLookup {
     return asking.get();
   }
 
+  /** Requests the newest version; is refused unless it is served, and has at least {@code step}. */
+  CompletableFuture<CutId> served(long step) {
+    return refresh()
+        .thenApply(
+            now -> {
+              if (!now.isOpen() || now.plan.published().step() < step) {
+                throw new RefusedException(problem(false));
+              }
+              return now.plan.published();
+            });
+  }
+
   /** Reports this node's status to the leader; returns the plan. */
   CompletableFuture<SlotAssignmentPlan> hello(RowServerStatus status) {
     ParameterRequest hello = new ParameterRequest.Hello(job.description(), status);
@@ -103,6 +133,7 @@ final class PlanLookup {
     }
     if (answer instanceof ParameterResponse.Planned planned) {
       refusal = "";
+      plansReceived++;
       SlotAssignmentPlan plan = planned.plan();
       if (plan.term() >= routes.plan.term()) {
         routes = new SlotRoutingTable(plan, job);

@@ -116,6 +116,7 @@ public final class RowVersionReader {
   /** Looks up rows, all of one version. Thread-safe. */
   public CompletableFuture<Lookup> lookup(ParameterTable table, long[] keys, Duration timeout) {
     int index = job.indexOf(table);
+    plans.markUsed();
     CompletableFuture<Lookup> result = new CompletableFuture<>();
     long deadlineNanos = environment.clock().monotonicNanos() + timeout.toNanos();
     long[] own = keys.clone();

@@ -320,9 +320,9 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
     loop.execute(() -> core.kept(cuts));
   }
 
-  void close() {
+  void close(String reason) {
     closed = true;
-    running.completeExceptionally(new RefusedException("parameter store was closed"));
+    running.completeExceptionally(new RefusedException(reason));
   }
 
   private long nowNanos() {

@@ -25,6 +25,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 
 /**
  * Exposes the tables of a job to operators and to the cluster. The methods of the interfaces may be
@@ -47,6 +48,8 @@ final class TableOperations implements Operable {
 
   /** Stays true, so that a later move of rows does not take all nodes out of service. */
   private boolean hasData;
+
+  private volatile Supplier<Optional<String>> outage = Optional::empty;
 
   TableOperations(
       Environment environment,
@@ -80,6 +83,13 @@ final class TableOperations implements Operable {
     };
   }
 
+  /**
+   * Reports the tables as not serving while {@code reason}, which is called on the loop, has one.
+   */
+  void reportOutages(Supplier<Optional<String>> reason) {
+    outage = reason;
+  }
+
   void follow(List<ListedNode> nodes) {
     listed = StoreNodeListCodec.idsOf(nodes);
   }
@@ -90,7 +100,8 @@ final class TableOperations implements Operable {
         () ->
             CompletableFuture.completedFuture(
                 Report.of("members", members())
-                    .with("ready", isReady())
+                    .with("ready", isReady() && outage.get().isEmpty())
+                    .with("problem", outage.get())
                     .with("leader", plans.leader())
                     .with(
                         "rows",

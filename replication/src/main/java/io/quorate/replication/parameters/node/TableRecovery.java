@@ -155,8 +155,8 @@ final class TableRecovery implements Recoverable {
       throw new RefusedException(
           "the tables of job "
               + job
-              + " are in use; restart the nodes with the tables open, but neither trained nor"
-              + " served");
+              + " are in use; restart the nodes with the tables open, but neither trained,"
+              + " served nor looked up");
     }
   }
 

@@ -332,7 +332,9 @@ public final class RowServer {
         slot.tables[t].forgetBefore(next.previous());
       }
     }
-    files.keep(next.base(), next.kept(), next.published(), next.term());
+    if (!next.kept().contains(CutId.BEGIN)) {
+      files.keep(next.base(), next.kept(), next.published(), next.term());
+    }
   }
 
   /** Drops all rows after a failure; the leader will treat this node as a new one. */

@@ -163,11 +163,15 @@ public record JobState(
       return isMajority(waiting.retrying)
           ? start(wanted, waiting.retrying, checkpoint)
           : with(waiting);
-    } else if (master.tables && wanted.equals(plan) && step() >= plan.steps) {
-      // Lookups need a leader of the tables. Its master has no step left to take.
-      return start(plan, plus(nodes.participants, node), checkpoint);
     }
     return this;
+  }
+
+  /** Gives the tables of a finished job a master, which has no step left to take. */
+  public JobState leadTables(NodeId node, Plan wanted) {
+    return phase == Phase.SUCCEEDED && master.tables && wanted.equals(plan) && step() >= plan.steps
+        ? start(plan, plus(nodes.participants, node), checkpoint)
+        : this;
   }
 
   private JobState start(Plan next, List<NodeId> participants, Optional<Saved> from) {

@@ -121,6 +121,7 @@ public final class JobDriver implements Lifecycle {
     driver.registrations.add(cluster.adopt(JobLedger.KIND, job, part));
     driver.rolesStopped = driver.ledger.follow(part);
     driver.watch(part);
+    JobTableRegistry.of(cluster.environment()).addJob(job);
     return driver;
   }
 
@@ -272,7 +273,7 @@ public final class JobDriver implements Lifecycle {
             now ->
                 ending || now.attempt() == 0 || !now.plan().equals(compared.plan())
                     ? now
-                    : now.join(self, plan)),
+                    : joined(now, plan)),
         (state, failure) -> {
           isJoining = false;
           if (failure != null) {
@@ -291,6 +292,15 @@ public final class JobDriver implements Lifecycle {
           }
           observe(ledger.state());
         });
+  }
+
+  /** Tables outside the cluster, or with the application's own store, can only follow a master. */
+  private JobState joined(JobState state, JobState.Plan plan) {
+    boolean hasStandby =
+        JobTableRegistry.of(cluster.environment()).hasStandby(job)
+            && !state.master().store().isEmpty();
+    JobState next = state.join(self, plan);
+    return hasStandby ? next : next.leadTables(self, plan);
   }
 
   private Optional<String> dataOf(JobState state) {

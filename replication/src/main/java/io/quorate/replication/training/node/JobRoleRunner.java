@@ -83,7 +83,7 @@ final class JobRoleRunner {
     this.attempt = attempt;
     this.election =
         mayLead
-            ? Optional.of(factory.election(cluster, "training." + attempt.job))
+            ? Optional.of(factory.election(cluster, JobTableRegistry.electionOf(attempt.job)))
             : Optional.empty();
     this.listening =
         election.map(own -> own.listen(next -> scope.execute(() -> become(next)))).orElse(() -> {});
