@@ -1,7 +1,11 @@
 package io.quorate.onnx;
 
 import ai.onnxruntime.OrtEnvironment;
+import ai.onnxruntime.OrtLoggingLevel;
 import java.io.IOException;
+import java.lang.reflect.Field;
+import java.lang.reflect.InaccessibleObjectException;
+import java.lang.reflect.Method;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,6 +29,7 @@ final class OrtLibraryLoader {
    */
   static OrtEnvironment load() {
     OrtEnvironment runtime = OrtEnvironment.getEnvironment();
+    retainEnvironment();
     if (Files.isReadable(MAPPINGS) && System.getProperty("onnxruntime.native.path") == null) {
       try {
         Matcher found =
@@ -41,5 +46,31 @@ final class OrtLibraryLoader {
       }
     }
     return runtime;
+  }
+
+  /**
+   * Takes a second reference to the native environment, which is never released. The runtime's
+   * shutdown hook releases the first one while other hooks may still drain a server, and a freed
+   * environment crashes the process at its next log line. The binding has no public call for this.
+   */
+  private static void retainEnvironment() {
+    try {
+      Field api =
+          Class.forName("ai.onnxruntime.OnnxRuntime", true, OrtEnvironment.class.getClassLoader())
+              .getDeclaredField("ortApiHandle");
+      Method create =
+          OrtEnvironment.class.getDeclaredMethod(
+              "createHandle", long.class, int.class, String.class);
+      api.setAccessible(true);
+      create.setAccessible(true);
+      create.invoke(
+          null,
+          api.getLong(null),
+          OrtLoggingLevel.ORT_LOGGING_LEVEL_WARNING.getValue(),
+          OrtEnvironment.DEFAULT_NAME);
+    } catch (ReflectiveOperationException | InaccessibleObjectException | SecurityException e) {
+      log.warn(
+          "ONNX Runtime is unsafe in shutdown hooks; finish all predictions before the exit", e);
+    }
   }
 }
