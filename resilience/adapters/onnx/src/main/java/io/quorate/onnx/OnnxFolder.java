@@ -24,7 +24,7 @@ import java.util.stream.Stream;
  * {@code 1}. Thread-safe.
  *
  * <p>A name cannot lead out of the folder. A missing model fails with {@link NoSuchFileException}.
- * Outputs of 16-bit floats keep their type.
+ * Outputs of 16-bit floats keep their type, and only the requested outputs are fetched.
  */
 public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
   /** A number such as 9, or numbers with dots such as 1.10.0. */
@@ -52,9 +52,12 @@ public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
   /** The name of the only model if a file was given; empty for a whole folder. */
   private final Optional<String> only;
 
-  private OnnxFolder(Path folder, Optional<String> only) {
+  private final Map<String, Integer> batchSizes;
+
+  private OnnxFolder(Path folder, Optional<String> only, Map<String, Integer> batchSizes) {
     this.folder = folder;
     this.only = only;
+    this.batchSizes = batchSizes;
   }
 
   /**
@@ -66,7 +69,7 @@ public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
     if (!Files.isDirectory(folder)) {
       throw new IllegalArgumentException("folder must be a directory, was " + folder);
     }
-    return new OnnxFolder(folder, Optional.empty());
+    return new OnnxFolder(folder, Optional.empty(), Map.of());
   }
 
   /**
@@ -79,7 +82,23 @@ public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
     if (!Files.isRegularFile(file) || !name.endsWith(SUFFIX)) {
       throw new IllegalArgumentException("model must be a file NAME.onnx, was " + file);
     }
-    return new OnnxFolder(file.toAbsolutePath().getParent(), Optional.of(withoutSuffix(name)));
+    return new OnnxFolder(
+        file.toAbsolutePath().getParent(), Optional.of(withoutSuffix(name)), Map.of());
+  }
+
+  /**
+   * Creates a loader that gives some models a {@linkplain OnnxModel#withBatchSize batch size} of
+   * their own.
+   *
+   * @param rowsByName at least 1 for each named model
+   * @since 0.2.0
+   */
+  public OnnxFolder withBatchSizes(Map<String, Integer> rowsByName) {
+    if (rowsByName.values().stream().anyMatch(rows -> rows < 1)) {
+      throw new IllegalArgumentException(
+          "rowsByName must have sizes of at least 1, was " + rowsByName);
+    }
+    return new OnnxFolder(folder, only, Map.copyOf(rowsByName));
   }
 
   private static String withoutSuffix(String name) {
@@ -110,7 +129,8 @@ public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
               + "/model.onnx"
               + (version.equals("1") ? " or " + name + SUFFIX : ""));
     }
-    return OnnxModel.open(file).withHalfOutputs();
+    OnnxModel model = OnnxModel.open(file).withHalfOutputs().withRequestedOutputsOnly();
+    return batchSizes.containsKey(name) ? model.withBatchSize(batchSizes.get(name)) : model;
   }
 
   @Override

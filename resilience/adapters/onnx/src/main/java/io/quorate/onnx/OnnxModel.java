@@ -2,9 +2,6 @@ package io.quorate.onnx;
 
 import ai.onnxruntime.NodeInfo;
 import ai.onnxruntime.OnnxJavaType;
-import ai.onnxruntime.OnnxSequence;
-import ai.onnxruntime.OnnxTensor;
-import ai.onnxruntime.OnnxValue;
 import ai.onnxruntime.OrtEnvironment;
 import ai.onnxruntime.OrtException;
 import ai.onnxruntime.OrtSession;
@@ -26,14 +23,17 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
@@ -47,8 +47,9 @@ import java.util.stream.Stream;
  * such as texts of different length, are computed separately. So are those of a model whose outputs
  * do not have one row for each row of the input, such as the objects found in all images.
  *
- * <p>A request of more than 1,024 independent rows is computed in steps, and working memory is
- * freed after each computation. An answer may take an eighth of the heap.
+ * <p>A request of more than 65,536 independent rows is computed in steps, unless the batch size is
+ * 1. Working memory is kept while requests of a similar size keep coming. An answer may take an
+ * eighth of the heap.
  *
  * <p>An output that maps classes to probabilities, scikit-learn's ZipMap, becomes a matrix with one
  * column for each class in ascending order, as {@code predict_proba} returns it. Thread-safe.
@@ -59,7 +60,28 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
       "session.model_external_initializers_file_folder_path";
   private static final int CORES = Math.min(1_024, Runtime.getRuntime().availableProcessors());
 
-  private final OrtSession session;
+  /** No request of up to this many rows is answered in steps. */
+  private static final int WHOLE_ROWS = 65_536;
+
+  /** Further combinations of requested outputs get all outputs. */
+  private static final int MAX_SELECTIONS = 256;
+
+  /** Some outputs, with the tests of their rows. A test says nothing about other outputs. */
+  private record OutputSelection(
+      Set<String> names,
+      VerifiedRequestBatcher together,
+      RowIndependenceCheck fixed,
+      LargeRequestSplitter steps) {
+    OutputSelection(String source, Set<String> names) {
+      this(
+          names,
+          new VerifiedRequestBatcher(source),
+          new RowIndependenceCheck(),
+          new LargeRequestSplitter(RealTime.clock(), OutputSizeLimit.OF_HEAP));
+    }
+  }
+
+  private final ArenaSession session;
   private final Map<String, TensorInfo> inputs;
   private final Map<String, Signature.Port> outputs = new LinkedHashMap<>();
   private final Signature signature;
@@ -71,25 +93,31 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   /** True if inputs and outputs have the same number of rows, as far as the model declares it. */
   private final boolean joins;
 
-  private final AtomicBoolean closed = new AtomicBoolean();
-  private final VerifiedRequestBatcher together = new VerifiedRequestBatcher();
+  /** The model's file or size, for the log. */
+  private final String source;
 
-  /** Tests the rows of a model with a fixed number of them, before any are added or split. */
-  private final RowIndependenceCheck fixed = new RowIndependenceCheck();
+  private final OutputSelection allOutputs;
+  private final Map<Set<String>, OutputSelection> selections = new ConcurrentHashMap<>();
 
-  private final LargeRequestSplitter steps =
-      new LargeRequestSplitter(RealTime.clock(), OutputSizeLimit.OF_HEAP);
-
-  /** Set before the model is shared. */
+  // Set before the model is shared.
   private boolean keepsHalves;
+  private boolean omitsOutputs;
+  private OptionalInt ownBatchRows = OptionalInt.empty();
+
+  /** True if a batcher calls this model directly. A wrapper may read any output. */
+  private volatile boolean hasBatcher;
+
+  /** True once the batch size is known to be 1. */
+  private volatile boolean keepsRequestsWhole;
 
   /** True if the model takes texts apart, and would misread the encoding of Java's binding. */
   private final boolean readsCharacters;
 
-  private OnnxModel(OrtSession session, ModelOutline outline, long bytes, boolean readsCharacters)
+  private OnnxModel(
+      String source, OrtSession session, ModelOutline outline, long bytes, boolean readsCharacters)
       throws OrtException {
     this.readsCharacters = readsCharacters;
-    this.session = session;
+    this.source = source;
     this.bytes = bytes;
     this.inputs = tensors(session.getInputInfo().values());
     for (NodeInfo node : session.getOutputInfo().values()) {
@@ -115,6 +143,8 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
                 .allMatch(port -> port.isRanked() && port.shape().indexOf(rows) == 0);
     this.joins = alike;
     this.fixedRows = alike && rows > 0 ? Math.toIntExact(rows) : 0;
+    this.session = new ArenaSession(RUNTIME, session, inputs);
+    this.allOutputs = new OutputSelection(source, outputs.keySet());
   }
 
   /**
@@ -134,7 +164,8 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
               + " must be an ordinary file; open a model in a jar by its bytes");
     }
     return open(
-        "the model " + path + ", which must be a complete ONNX file",
+        "the model " + path,
+        ", which must be a complete ONNX file",
         new Opening() {
           @Override
           public OrtSession open(OrtSession.SessionOptions options)
@@ -163,6 +194,13 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
               return file.map(FileChannel.MapMode.READ_ONLY, 0, file.size());
             }
           }
+
+          @Override
+          public boolean mayBeIncomplete(Exception failure) {
+            return failure instanceof IOException
+                || (failure instanceof OrtException refusal
+                    && refusal.getCode() == OrtException.OrtErrorCode.ORT_INVALID_PROTOBUF);
+          }
         });
   }
 
@@ -173,9 +211,8 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
    */
   public static OnnxModel open(byte[] model) {
     return open(
-        "a model of "
-            + model.length
-            + " bytes (if its weights are in a second file, open it by its path, or export it in"
+        "a model of " + model.length + " bytes",
+        " (if its weights are in a second file, open it by its path, or export it in"
             + " one file; PyTorch: external_data=False)",
         new Opening() {
           @Override
@@ -208,19 +245,24 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     InputStream stream() throws IOException;
 
     ByteBuffer content() throws IOException;
+
+    /** Returns whether a missing part of the model can explain the failure. */
+    default boolean mayBeIncomplete(Exception failure) {
+      return true;
+    }
   }
 
   /** The runtime's message comes last, since it can be long and a registry shortens the text. */
-  private static OnnxModel open(String model, Opening opening) {
+  private static OnnxModel open(String model, String advice, Opening opening) {
     OrtSession session = null;
     try (OrtSession.SessionOptions options = new OrtSession.SessionOptions();
         InputStream stream = opening.stream();
         NativeMemoryMeter memory = new NativeMemoryMeter()) {
       // Cores are shared by concurrent batches, which scales better than threads within a batch.
       options.setIntraOpNumThreads(1);
-      // The arena would keep the working memory of the largest request until the model is closed,
-      // and the runtime would keep a memory pattern for each shape that it has seen.
-      options.setCPUArenaAllocator(false);
+      // Weights in the arena would keep its blocks from being freed.
+      options.addConfigEntry("session.use_device_allocator_for_initializers", "1");
+      // The runtime would keep a memory pattern for each shape that it has seen.
       options.setMemoryPatternOptimization(false);
       session = opening.open(options);
       boolean readsCharacters = false;
@@ -230,14 +272,15 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
         if (texts.recoded().isPresent()) {
           OrtSession original = session;
           session = RUNTIME.createSession(texts.recoded().orElseThrow(), options);
-          close(original);
+          ArenaSession.close(original);
         }
       }
       long bytes = Math.max(memory.grownBytes(), opening.fileBytes());
-      return new OnnxModel(session, ModelOutline.of(stream), bytes, readsCharacters);
+      return new OnnxModel(model, session, ModelOutline.of(stream), bytes, readsCharacters);
     } catch (OrtException | IOException | RuntimeException e) {
-      close(session);
-      throw new IllegalArgumentException("cannot load " + model + ": " + e.getMessage(), e);
+      ArenaSession.close(session);
+      String subject = opening.mayBeIncomplete(e) ? model + advice : model;
+      throw new IllegalArgumentException("cannot load " + subject + ": " + e.getMessage(), e);
     }
   }
 
@@ -286,6 +329,47 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   public OnnxModel withHalfOutputs() {
     keepsHalves = true;
     return this;
+  }
+
+  /**
+   * Makes a batcher's answers contain only the {@linkplain Tensors#requestedOutputs requested
+   * outputs}. Otherwise, only an answer that would be too large omits the others. Call it before
+   * the first prediction, and only if no check of a registry reads an output by its name.
+   *
+   * @return this model
+   * @since 0.2.0
+   */
+  public OnnxModel withRequestedOutputsOnly() {
+    omitsOutputs = true;
+    return this;
+  }
+
+  /**
+   * Sets the batch size of this model in place of its server's. With 1, requests are neither joined
+   * nor split, unless the model was exported for another number of rows. Call it before the model
+   * is served.
+   *
+   * @param rows at least 1
+   * @return this model
+   * @since 0.2.0
+   */
+  public OnnxModel withBatchSize(int rows) {
+    if (rows < 1) {
+      throw new IllegalArgumentException("rows must be at least 1, was " + rows);
+    }
+    ownBatchRows = OptionalInt.of(rows);
+    keepsRequestsWhole = rows == 1;
+    return this;
+  }
+
+  @Override
+  public int chooseBatchRows(int configured) {
+    int rows = ownBatchRows.orElse(configured);
+    hasBatcher = true;
+    if (rows == 1) {
+      keepsRequestsWhole = true;
+    }
+    return rows;
   }
 
   @Override
@@ -382,7 +466,8 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   }
 
   /**
-   * Computes the answers, each as if its request were alone.
+   * Computes the answers, each as if its request were alone. Requests are joined only while tests
+   * on real batches confirm that. The tests can miss rare effects; see {@link #withBatchSize}.
    *
    * @throws IllegalArgumentException if an input is missing or does not fit, or if the answers
    *     would take more than an eighth of the heap
@@ -399,30 +484,84 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     requests.forEach(this::check);
     try (OnnxBatchRun run = new OnnxBatchRun()) {
       abandoned.thenRun(run::terminate);
-      UnaryOperator<Tensors> whole = input -> computeRows(run, input);
-      // The size of a batch of small requests is the caller's choice.
-      boolean splits =
-          joins
-              && fixedRows == 0
-              && requests.stream()
-                  .anyMatch(request -> request.rows() > LargeRequestSplitter.FIRST_ROWS);
-      UnaryOperator<Tensors> model = splits ? input -> steps.compute(whole, input) : whole;
-      return joins ? together.predict(model, requests) : requests.stream().map(model).toList();
+      boolean selects = omitsOutputs && hasBatcher;
+      try {
+        return compute(run, requests, selects);
+      } catch (OutputSizeLimit.OversizedAnswerException e) {
+        if (selects || requests.size() > 1 || selectionOf(requests.get(0)).equals(allOutputs)) {
+          throw e;
+        }
+        return compute(run, requests, true);
+      }
     }
   }
 
+  /** Joins the requests that need the same outputs, and computes large ones alone. */
+  private List<Tensors> compute(OnnxBatchRun run, List<Tensors> requests, boolean selects) {
+    List<Tensors> answers = new ArrayList<>(requests);
+    Map<OutputSelection, List<Integer>> groups = new LinkedHashMap<>();
+    for (int i = 0; i < requests.size(); i++) {
+      Tensors request = requests.get(i);
+      OutputSelection selection = selects ? selectionOf(request) : allOutputs;
+      if (needsSteps(request.rows(), selection)) {
+        answers.set(i, selection.steps.compute(step -> computeRows(run, selection, step), request));
+      } else if (joins && !keepsRequestsWhole) {
+        groups.computeIfAbsent(selection, first -> new ArrayList<>()).add(i);
+      } else {
+        answers.set(i, computeRows(run, selection, request));
+      }
+    }
+    groups.forEach(
+        (selection, indexes) -> {
+          List<Tensors> group = indexes.stream().map(requests::get).toList();
+          Iterator<Tensors> computed =
+              selection.together.predict(all -> computeRows(run, selection, all), group).iterator();
+          indexes.forEach(i -> answers.set(i, computed.next()));
+        });
+    return answers;
+  }
+
+  /** Selects all outputs for an unknown name, so that the server's error can list them. */
+  private OutputSelection selectionOf(Tensors request) {
+    List<String> requested = request.requestedOutputs();
+    if (requested.isEmpty()
+        || !outputs.keySet().containsAll(requested)
+        || requested.containsAll(outputs.keySet())) {
+      return allOutputs;
+    }
+    Set<String> names = Set.copyOf(requested);
+    return selections.size() < MAX_SELECTIONS
+        ? selections.computeIfAbsent(names, first -> new OutputSelection(source, names))
+        : selections.getOrDefault(names, allOutputs);
+  }
+
+  private boolean needsSteps(int rows, OutputSelection selection) {
+    if (!joins || fixedRows > 0 || rows <= LargeRequestSplitter.FIRST_ROWS) {
+      return false;
+    }
+    // An answer whose declared shape is too large is refused after one step, at little cost.
+    long rowBytes =
+        selection.names.stream()
+            .map(outputs::get)
+            .mapToLong(OutputSizeLimit::declaredRowBytes)
+            .sum();
+    return (rows > WHOLE_ROWS && !keepsRequestsWhole)
+        || rowBytes > OutputSizeLimit.OF_HEAP.maxBytes() / rows;
+  }
+
   /** Computes in steps, each with the number of rows for which the model was exported. */
-  private Tensors computeRows(OnnxBatchRun run, Tensors input) {
+  private Tensors computeRows(OnnxBatchRun run, OutputSelection selection, Tensors input) {
+    UnaryOperator<Tensors> model = step -> session.compute(run, step, selection.names, keepsHalves);
     int rows = input.rows();
     if (fixedRows == 0 || rows == fixedRows) {
-      return compute(run, input);
+      return model.apply(input);
     }
     TreeMap<String, List<Tensor>> parts = new TreeMap<>();
     // Even a request without rows is computed, since only the answer shows its shape.
     for (int from = 0; from < Math.max(1, rows); from += fixedRows) {
       Tensors step = filled(input, from);
-      Tensors output = compute(run, step);
-      if (!fixed.holdFor(trial -> compute(run, trial), step, output)) {
+      Tensors output = model.apply(step);
+      if (!selection.fixed.holdFor(model, step, output)) {
         String name = input.byName().firstKey();
         throw new IllegalArgumentException(
             "input "
@@ -465,61 +604,9 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     return VerifiedRequestBatcher.joined(rows);
   }
 
-  private Tensors compute(OnnxBatchRun run, Tensors input) {
-    Map<String, OnnxTensor> given = new LinkedHashMap<>();
-    try {
-      for (Map.Entry<String, Tensor> entry : input.byName().entrySet()) {
-        given.put(
-            entry.getKey(),
-            OrtTensorConverter.toOrt(RUNTIME, entry.getValue(), inputs.get(entry.getKey()).type));
-      }
-      try (OrtSession.Result result = session.run(given, run.options())) {
-        OutputSizeLimit.OF_HEAP.check(tensorBytes(result));
-        TreeMap<String, Tensor> answers = new TreeMap<>();
-        for (Map.Entry<String, OnnxValue> output : result) {
-          answers.put(
-              output.getKey(),
-              output.getValue() instanceof OnnxSequence maps
-                  ? ZipMapConverter.matrix(maps)
-                  : OrtTensorConverter.fromOrt((OnnxTensor) output.getValue(), keepsHalves));
-        }
-        return new Tensors(answers);
-      }
-    } catch (OrtException e) {
-      throw run.translate(e);
-    } finally {
-      given.values().forEach(OnnxTensor::close);
-    }
-  }
-
-  /** The heap memory that the tensors among the outputs would take. */
-  private static long tensorBytes(OrtSession.Result result) {
-    long total = 0;
-    for (Map.Entry<String, OnnxValue> output : result) {
-      if (output.getValue() instanceof OnnxTensor tensor) {
-        TensorInfo info = tensor.getInfo();
-        total += OutputSizeLimit.bytes(OrtTensorConverter.typeOf(info), info.getShape());
-      }
-    }
-    return total;
-  }
-
   /** Must not be called during a prediction. May be called twice. */
   @Override
   public void close() {
-    if (closed.compareAndSet(false, true)) {
-      close(session);
-      NativeMemoryMeter.trim();
-    }
-  }
-
-  private static void close(OrtSession session) {
-    if (session != null) {
-      try {
-        session.close();
-      } catch (OrtException e) {
-        throw new IllegalStateException("a session was closed twice", e);
-      }
-    }
+    session.close();
   }
 }

@@ -1,5 +1,6 @@
 package io.quorate.onnx;
 
+import io.quorate.resilience.serving.Signature;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
 
@@ -34,6 +35,13 @@ record OutputSizeLimit(long maxBytes) {
       bytes *= dimension;
     }
     return bytes;
+  }
+
+  /** The memory of one row of an output; 0 if its declared shape does not determine that. */
+  static long declaredRowBytes(Signature.Port output) {
+    return bytes(
+        output.type(),
+        output.shape().stream().skip(1).mapToLong(size -> Math.max(0, size)).toArray());
   }
 
   void check(long bytes) {

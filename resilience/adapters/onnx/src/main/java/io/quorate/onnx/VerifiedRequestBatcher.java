@@ -4,10 +4,12 @@ import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
@@ -18,9 +20,9 @@ import org.slf4j.LoggerFactory;
  * Computes several requests in one batch, provided that each request gets the same answer as it
  * would alone. The shapes that a model declares do not show this: the first dimension of an output
  * may be the number of objects that were found in all images, and a model may compare its rows or
- * quantise them with one scale. So two different requests are first computed alone and together.
- * Until two different requests have arrived, one request is batched with a copy of itself.
- * Thread-safe.
+ * quantise them with one scale. So a real batch is also computed in parts whenever it has more rows
+ * than any batch tested so far. Two of its requests are also tested with outliers, which reveal
+ * small influences. These tests are samples, not a proof. Thread-safe.
  */
 final class VerifiedRequestBatcher {
   private static final Logger log = LoggerFactory.getLogger(VerifiedRequestBatcher.class);
@@ -32,6 +34,17 @@ final class VerifiedRequestBatcher {
 
   /** A factor that is not round, since quantisation may represent round multiples exactly. */
   static final float OUTLIER = (float) (10 * Math.PI);
+
+  /** Bounds the cost of a test, for which the callers of its batch wait. */
+  private static final int MAX_PARTS = 8;
+
+  private final String source;
+
+  /** The most rows of a batch that has passed its test. */
+  private final AtomicInteger testedRows = new AtomicInteger();
+
+  /** The same for batches of different requests. Equal ones, as in a warm-up, hide most effects. */
+  private final AtomicInteger testedVariedRows = new AtomicInteger();
 
   /** False until the first trial. */
   private volatile boolean agree;
@@ -45,6 +58,11 @@ final class VerifiedRequestBatcher {
   /** True once a trial has failed. A concurrent trial that passes must not undo that. */
   private volatile boolean isDisproved;
 
+  /** Names the model as {@code source} in the log. */
+  VerifiedRequestBatcher(String source) {
+    this.source = source;
+  }
+
   List<Tensors> predict(UnaryOperator<Tensors> model, List<Tensors> requests) {
     List<Tensors> answers = new ArrayList<>(requests);
     List<Integer> left = new ArrayList<>();
@@ -57,12 +75,15 @@ final class VerifiedRequestBatcher {
           left.size() > 1 && consistsOfRows(first) && !isDisproved
               ? left.stream().filter(i -> isAlike(first, requests.get(i))).toList()
               : List.of(left.get(0));
-      if (alike.size() > 1 && (Long.bitCount(batches.incrementAndGet()) == 1 || !proven)) {
+      boolean isDue = alike.size() > 1 && Long.bitCount(batches.incrementAndGet()) == 1;
+      if (isDue || (alike.size() > 1 && !proven)) {
         tryTogether(model, alike.stream().map(requests::get).toList());
         alike = isDisproved ? alike.subList(0, 1) : alike;
       }
       left.removeAll(alike);
-      compute(model, requests, alike, answers);
+      Iterator<Tensors> computed =
+          compute(model, alike.stream().map(requests::get).toList(), isDue).iterator();
+      alike.forEach(i -> answers.set(i, computed.next()));
     }
     return answers;
   }
@@ -99,7 +120,7 @@ final class VerifiedRequestBatcher {
     this.agree = agree;
     if (!agree) {
       isDisproved = true;
-      log.info("model computes each request alone: together, they get other answers");
+      log.info("batching is turned off for {}: together, requests get other answers", source);
     }
   }
 
@@ -108,26 +129,61 @@ final class VerifiedRequestBatcher {
         && a.byName().keySet().stream().allMatch(name -> a.get(name).hasRowsLike(b.get(name)));
   }
 
-  private void compute(
-      UnaryOperator<Tensors> model,
-      List<Tensors> requests,
-      List<Integer> indexes,
-      List<Tensors> answers) {
-    Tensors input = joined(indexes.stream().map(requests::get).toList());
+  private List<Tensors> compute(UnaryOperator<Tensors> model, List<Tensors> batch, boolean isDue) {
+    Tensors input = joined(batch);
     Tensors output = model.apply(input);
-    if (indexes.size() == 1) {
-      answers.set(indexes.get(0), output);
-    } else if (haveRows(output, input.rows())) {
-      int from = 0;
-      for (int i : indexes) {
-        int rows = requests.get(i).rows();
-        answers.set(i, rows(output, from, rows));
-        from += rows;
-      }
-    } else {
-      setAgree(false);
-      indexes.forEach(i -> answers.set(i, model.apply(requests.get(i))));
+    if (batch.size() == 1) {
+      return List.of(output);
     }
+    if (!haveRows(output, input.rows()) || !passes(model, batch, output, isDue)) {
+      setAgree(false);
+      return batch.stream().map(model).toList();
+    }
+    List<Tensors> answers = new ArrayList<>();
+    int from = 0;
+    for (Tensors request : batch) {
+      answers.add(rows(output, from, request.rows()));
+      from += request.rows();
+    }
+    return answers;
+  }
+
+  /** Tests a batch if a repetition is due, or if the batch is the largest so far. */
+  private boolean passes(
+      UnaryOperator<Tensors> model, List<Tensors> batch, Tensors output, boolean isDue) {
+    int rows = output.rows();
+    if (!isDue && rows <= testedVariedRows.get()) {
+      return true;
+    }
+    boolean isVaried = batch.stream().anyMatch(each -> !haveEqualValues(each, batch.get(0)));
+    if ((isVaried || rows > testedRows.get()) && !agreesWithParts(model, batch, output)) {
+      return false;
+    }
+    (isVaried ? testedVariedRows : testedRows).accumulateAndGet(rows, Math::max);
+    return true;
+  }
+
+  /** Computes the first request alone, and the others in parts of about equal length. */
+  private static boolean agreesWithParts(
+      UnaryOperator<Tensors> model, List<Tensors> batch, Tensors output) {
+    int parts = Math.min(MAX_PARTS, batch.size());
+    int from = 0;
+    int row = 0;
+    for (int part = 0; part < parts; part++) {
+      int to = 1 + part * (batch.size() - 1) / (parts - 1);
+      Tensors input = joined(batch.subList(from, to));
+      try {
+        if (!isLike(rows(output, row, input.rows()), model.apply(input))) {
+          return false;
+        }
+      } catch (IllegalArgumentException | ModelFailure e) {
+        log.debug("request is answered only together with others", e);
+        return false;
+      }
+      from = to;
+      row += input.rows();
+    }
+    return true;
   }
 
   static Tensors joined(List<Tensors> requests) {

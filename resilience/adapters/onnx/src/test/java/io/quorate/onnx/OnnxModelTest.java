@@ -18,6 +18,7 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -437,14 +438,14 @@ class OnnxModelTest {
   @Test
   void independent_rows_are_still_computed_together() {
     List<Integer> rows = new ArrayList<>();
-    VerifiedRequestBatcher together = new VerifiedRequestBatcher();
+    VerifiedRequestBatcher together = new VerifiedRequestBatcher("echo");
     UnaryOperator<Tensors> model =
         input -> {
           rows.add(input.rows());
           return input;
         };
     together.predict(model, List.of(row(1, 2), row(3, 4)));
-    together.predict(model, List.of(row(5, 6), row(7, 8)));
+    together.predict(model, List.of(row(5, 6), row(7, 8), row(9, 1)));
     rows.clear();
 
     together.predict(model, List.of(row(1, 2), row(3, 4), row(5), row(6, 7)));
@@ -642,6 +643,91 @@ class OnnxModelTest {
       Tensors binary = Tensors.of("x", Tensor.of(new byte[][] {{(byte) 0xFF}}, 1, 1));
 
       assertThatThrownBy(() -> model.check(binary)).hasMessageContaining("must be texts in UTF-8");
+    }
+  }
+
+  @Test
+  void only_a_damaged_file_is_called_incomplete() throws Exception {
+    byte[] unknown = model(graph(node("Unheard", List.of("x"), "y")));
+    Path whole = Files.write(directory.resolve("whole.onnx"), unknown);
+    Path half = Files.write(directory.resolve("half.onnx"), Arrays.copyOf(unknown, 30));
+
+    assertThatThrownBy(() -> OnnxModel.open(whole))
+        .hasMessageContaining("Unheard")
+        .hasMessageNotContaining("complete");
+    assertThatThrownBy(() -> OnnxModel.open(half)).hasMessageContaining("complete ONNX file");
+  }
+
+  /** Subtracts the largest integer of the request. No test on zeros can see that. */
+  private static OnnxModel relativeToLargest() {
+    return OnnxModel.open(
+        model(
+            column(node("ReduceMax", List.of("x"), "most"), INT64, ANY)
+                .message(1, node("Sub", List.of("x", "most"), "y"))));
+  }
+
+  /** Returns whether the first row of an answer depends on the last rows of its request. */
+  private static boolean isComputedWhole(OnnxModel model, int rows) {
+    long[] series = new long[rows];
+    Arrays.fill(series, 1_024, rows, 1);
+    Tensors answer = model.predict(List.of(Tensors.of("x", Tensor.of(series, rows, 1)))).get(0);
+    return ((long[]) answer.get("y").values())[0] == -1;
+  }
+
+  @Test
+  void only_a_request_of_more_than_65536_rows_is_split() {
+    try (OnnxModel model = relativeToLargest()) {
+      assertThat(isComputedWhole(model, 1_440)).isTrue();
+      assertThat(isComputedWhole(model, 65_536)).isTrue();
+      assertThat(isComputedWhole(model, 65_538)).isFalse();
+    }
+  }
+
+  @Test
+  void with_a_batch_size_of_one_no_request_is_split() {
+    try (OnnxModel own = relativeToLargest().withBatchSize(1);
+        OnnxModel first = relativeToLargest();
+        OnnxModel second = relativeToLargest();
+        Batcher<Tensors, Tensors> batcher =
+            Batcher.of("series", first, BatchOptions.defaults().withMaxRows(1))) {
+      batcher.replace(second).join();
+
+      assertThat(List.of(own, first, second)).allMatch(model -> isComputedWhole(model, 70_000));
+      assertThat(own.chooseBatchRows(64)).isOne();
+      assertThatThrownBy(() -> own.withBatchSize(0)).hasMessage("rows must be at least 1, was 0");
+    }
+  }
+
+  private static Tensors asking(Tensors input, String... outputs) {
+    return input.withRequestedOutputs(List.of(outputs));
+  }
+
+  @Test
+  void each_request_of_a_batch_gets_the_outputs_that_it_names() {
+    byte[] file =
+        model(
+            graph(node("Neg", List.of("x"), "y"), node("Abs", List.of("x"), "z"))
+                .message(12, value("z", FLOAT, ANY, 2)));
+    List<Tensors> batch =
+        List.of(
+            asking(row(1, 2), "y"),
+            asking(row(3, 4), "z"),
+            row(5, 6),
+            asking(row(7, 8), "y"),
+            asking(row(9, 9), "unknown"));
+    try (OnnxModel plain = OnnxModel.open(file);
+        OnnxModel wrapped = OnnxModel.open(file).withRequestedOutputsOnly();
+        OnnxModel served = OnnxModel.open(file).withRequestedOutputsOnly()) {
+      plain.chooseBatchRows(64);
+      served.chooseBatchRows(64);
+      List<Tensors> answers = served.predict(batch);
+
+      assertThat(answers)
+          .extracting(answer -> String.join("", answer.byName().keySet()))
+          .containsExactly("y", "z", "yz", "y", "yz");
+      assertThat(answers.get(3).get("y").floats()).containsExactly(-7, -8);
+      assertThat(plain.predict(batch)).allMatch(answer -> answer.byName().size() == 2);
+      assertThat(wrapped.predict(batch)).allMatch(answer -> answer.byName().size() == 2);
     }
   }
 }

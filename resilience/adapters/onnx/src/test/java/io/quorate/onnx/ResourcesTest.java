@@ -151,4 +151,32 @@ class ResourcesTest {
     }
     assertThat(intact).isBetween(1_000, 4_900);
   }
+
+  /** Needs 256 KiB of working memory for each row. */
+  private static OnnxModel wide() {
+    Layer hidden = new Layer(1, 65_536, Layer.Activation.RELU);
+    Layer last = new Layer(65_536, 1, Layer.Activation.RELU);
+    return OnnxModel.open(
+        OnnxExport.dense(
+            new float[hidden.parameters() + last.parameters()], List.of(hidden, last)));
+  }
+
+  @Test
+  @EnabledOnOs(OS.LINUX)
+  void a_large_first_request_returns_its_memory_and_a_repeated_one_keeps_it() {
+    List<Tensors> request = List.of(Tensors.of("x", Tensor.of(new float[512], 512, 1)));
+    try (OnnxModel model = wide();
+        NativeMemoryMeter memory = new NativeMemoryMeter()) {
+      model.predict(request);
+      assertThat(memory.grownBytes()).isLessThan(64L << 20);
+
+      // A pause of this process may let the memory expire, so the request is repeated.
+      long keptBytes = 0;
+      for (int i = 0; i < 10 && keptBytes < 100L << 20; i++) {
+        model.predict(request);
+        keptBytes = memory.grownBytes();
+      }
+      assertThat(keptBytes).isGreaterThanOrEqualTo(100L << 20);
+    }
+  }
 }

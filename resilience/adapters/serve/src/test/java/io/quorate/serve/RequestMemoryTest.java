@@ -14,6 +14,7 @@ import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
@@ -32,12 +33,15 @@ class RequestMemoryTest {
   /** Computed at once, this many rows need 469 MiB for the hidden layer. */
   private static final int MAX_ROWS = 30_000;
 
+  /** A request of this many rows is computed in steps. */
+  private static final int SPLIT_ROWS = 70_000;
+
   private static final String LISTENING = "listening on ";
 
   @TempDir private Path folder;
 
   @Test
-  void requests_of_random_sizes_keep_the_process_within_its_limit() throws IOException {
+  void requests_of_random_sizes_return_their_memory_and_steps_bound_the_peak() throws IOException {
     Layer hidden = new Layer(1, WIDTH, Layer.Activation.RELU);
     Layer last = new Layer(WIDTH, 1, Layer.Activation.RELU);
     float[] parameters = new float[hidden.parameters() + last.parameters()];
@@ -55,16 +59,22 @@ class RequestMemoryTest {
       long idlePeak = mebibytes(server, "VmHWM");
       int requests = Scale.of(30, 1_000);
 
+      call(model, SPLIT_ROWS, random);
+      assertThat(mebibytes(server, "VmHWM")).as("peak").isLessThanOrEqualTo(idlePeak + LIMIT_MIB);
+
       call(model, MAX_ROWS, random);
       for (int i = 1; i < requests; i++) {
         call(model, (int) Math.pow(MAX_ROWS, random.nextDouble()), random);
       }
 
+      Deadline patience = Deadline.after(Duration.ofMinutes(1));
+      while (mebibytes(server, "VmRSS") > idle + LIMIT_MIB && !patience.isPassed()) {
+        call(model, 1, random);
+      }
       long resident = mebibytes(server, "VmRSS");
       System.out.println(idle + " MiB idle, " + resident + " MiB after " + requests + " requests");
       assertThat(idle).as("the measurement includes the heap").isGreaterThan(128);
       assertThat(resident).isLessThanOrEqualTo(idle + LIMIT_MIB);
-      assertThat(mebibytes(server, "VmHWM")).as("peak").isLessThanOrEqualTo(idlePeak + LIMIT_MIB);
     } finally {
       server.destroyForcibly().onExit().join();
     }
