@@ -1,11 +1,14 @@
-"""Starts the processes of ProcessesTest on the loopback address. Arguments: java, a class path, an empty folder."""
+"""Starts the processes of ProcessesTest on the loopback address. Arguments: java, a class path, an empty folder,
+and the number of rounds for a script that repeats its check."""
 import contextlib
+import json
 import os
 import re
 import socket
 import subprocess
 import sys
 import time
+from http.client import HTTPConnection
 from pathlib import Path
 
 os.environ.update(GRPC_ENABLE_FORK_SUPPORT="0", no_grpc_proxy="127.0.0.1")
@@ -112,6 +115,22 @@ def write_model(version, width):
     graph = helper.make_graph([helper.make_node("MatMul", ["x", "w"], ["y"])], "ranker", *ports, [weights])
     onnx.save(helper.make_model(graph, ir_version=8, opset_imports=[helper.make_opsetid("", 13)]), FOLDER / "ranker.onnx")
     return FOLDER / "ranker.onnx"
+
+
+def write_graph(name, text):
+    """Writes NAME.onnx from a graph in the text format of ONNX."""
+    onnx.save(onnx.parser.parse_model(f'<ir_version: 8, opset_import: ["": 13]> {name} {text}'), FOLDER / f"{name}.onnx")
+
+
+def post(address, model, integers, outputs=()):
+    """Sends the input x, and returns the status with the first output's data or the error."""
+    body = {"inputs": [{"name": "x", "datatype": "INT64", "shape": [len(integers)], "data": integers}],
+            "outputs": [{"name": name} for name in outputs]}
+    with contextlib.closing(HTTPConnection(address, timeout=TIMEOUT_SECONDS)) as connection:
+        connection.request("POST", f"/v2/models/{model}/infer", json.dumps(body))
+        response = connection.getresponse()
+        answer = json.load(response)
+    return response.status, answer["outputs"][0]["data"] if response.status == 200 else answer["error"]
 
 
 def infer(protocol, client, width, user=1):

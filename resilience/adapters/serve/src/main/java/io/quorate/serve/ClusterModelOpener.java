@@ -16,6 +16,7 @@ import io.quorate.resilience.serving.ServingOptions;
 import io.quorate.resilience.serving.Tensors;
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
@@ -24,17 +25,27 @@ import java.util.function.Predicate;
 final class ClusterModelOpener {
   private ClusterModelOpener() {}
 
-  static ServedModels open(NodeArguments node, InferenceOptions http, long memoryBytes)
+  static ServedModels open(
+      NodeArguments node,
+      InferenceOptions http,
+      ServingOptions serving,
+      Map<String, Integer> batchSizes)
       throws IOException {
     node.check();
-    RegistryOptions all =
-        RegistryOptions.defaults().withServing(ServingOptions.memory(memoryBytes));
+    RegistryOptions all = RegistryOptions.defaults().withServing(serving);
     RegistryOptions options = node.servesNothing ? all.withServed(model -> false) : all;
-    return node.isReplica() ? replica(node, http, options) : member(node, http, options);
+    ModelRegistry.Loader<Tensors, Tensors> loader = files -> load(files, batchSizes);
+    return node.isReplica()
+        ? replica(node, http, options, loader)
+        : member(node, http, options, loader);
   }
 
   private static ServedModels replica(
-      NodeArguments node, InferenceOptions http, RegistryOptions options) throws IOException {
+      NodeArguments node,
+      InferenceOptions http,
+      RegistryOptions options,
+      ModelRegistry.Loader<Tensors, Tensors> loader)
+      throws IOException {
     Address listen = node.listen(http.address().getAddress());
     ReplicaOptions replica =
         node.replica()
@@ -44,7 +55,7 @@ final class ClusterModelOpener {
                     node.environment(its.withListen(listen))
                         .withMetrics(http.metrics().orElseThrow()));
     ModelRegistry<Tensors, Tensors> registry =
-        ModelRegistry.remote(replica, ClusterModelOpener::load, options, check(node.allowsNan));
+        ModelRegistry.remote(replica, loader, options, check(node.allowsNan));
     return new ServedModels(
         RegistrySource.of(registry),
         registry.ended(),
@@ -54,7 +65,10 @@ final class ClusterModelOpener {
   }
 
   private static ServedModels member(
-      NodeArguments node, InferenceOptions http, RegistryOptions options) {
+      NodeArguments node,
+      InferenceOptions http,
+      RegistryOptions options,
+      ModelRegistry.Loader<Tensors, Tensors> loader) {
     ClusterOptions member =
         node.member().withEnvironment(its -> its.withMetrics(http.metrics().orElseThrow()));
     TransportOptions transport = member.environment().transport();
@@ -62,7 +76,7 @@ final class ClusterModelOpener {
     Cluster cluster = Cluster.open(member);
     try {
       ModelRegistry<Tensors, Tensors> registry =
-          ModelRegistry.open(cluster, ClusterModelOpener::load, options, check(node.allowsNan));
+          ModelRegistry.open(cluster, loader, options, check(node.allowsNan));
       // A node that was removed, or whose files cannot be used, never becomes ready.
       CompletableFuture<Void> ended =
           cluster
@@ -92,7 +106,7 @@ final class ClusterModelOpener {
   }
 
   /** Further files, such as weights, lie beside the one that the runtime opens. */
-  private static Model<Tensors, Tensors> load(ModelFiles files) {
+  private static Model<Tensors, Tensors> load(ModelFiles files, Map<String, Integer> batchSizes) {
     List<String> all = files.names();
     List<String> models =
         all.stream().filter(name -> all.size() == 1 || name.endsWith(".onnx")).toList();
@@ -101,7 +115,10 @@ final class ClusterModelOpener {
           "a version must have model.onnx or a single file NAME.onnx, had " + all);
     }
     String file = models.size() == 1 ? models.get(0) : "model.onnx";
-    return OnnxModel.open(files.folder().resolve(file)).withHalfOutputs();
+    OnnxModel model =
+        OnnxModel.open(files.folder().resolve(file)).withHalfOutputs().withRequestedOutputsOnly();
+    Integer rows = batchSizes.get(files.name());
+    return rows == null ? model : model.withBatchSize(rows);
   }
 
   static Predicate<Tensors> check(boolean allowsNan) {

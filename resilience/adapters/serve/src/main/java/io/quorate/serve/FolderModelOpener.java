@@ -12,6 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletionException;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -28,7 +29,9 @@ final class FolderModelOpener {
    *
    * @throws IllegalArgumentException if there is no model that can be served
    */
-  static ServedModels open(Path path, long memoryBytes, PrintWriter out) throws IOException {
+  static ServedModels open(
+      Path path, ServingOptions options, Map<String, Integer> batchSizes, PrintWriter out)
+      throws IOException {
     if (!Files.exists(path)) {
       throw new IllegalArgumentException(path + " does not exist");
     }
@@ -39,7 +42,7 @@ final class FolderModelOpener {
           path + " has no model; expected NAME.onnx or NAME/VERSION/model.onnx in it");
     }
     ModelServer<Tensors, Tensors> server =
-        ModelServer.open(loader, ServingOptions.memory(memoryBytes));
+        ModelServer.open(loader.withBatchSizes(batchSizes), options);
     List<String> problems = new ArrayList<>();
     for (String name : names) {
       long usedBytes = server.loaded().stream().mapToLong(ModelServer.Loaded::bytes).sum();
@@ -47,7 +50,8 @@ final class FolderModelOpener {
       if (!NAME.matcher(name).matches()) {
         problems.add("the name of a model must match " + NAME + ", was " + name);
       } else if (usedBytes > 0
-          && usedBytes + loader.bytes(name, versions.get(versions.size() - 1)) > memoryBytes) {
+          && usedBytes + loader.bytes(name, versions.get(versions.size() - 1))
+              > options.maxBytes()) {
         out.println(name + ": is loaded at its first request");
       } else {
         try {
@@ -62,6 +66,11 @@ final class FolderModelOpener {
       throw new IllegalArgumentException(String.join(System.lineSeparator(), problems));
     }
     problems.forEach(problem -> out.println("not served: " + problem));
+    batchSizes.keySet().stream()
+        .filter(name -> !names.contains(name))
+        .forEach(
+            name ->
+                out.println("warning: --batch-size names " + name + ", which is not in " + path));
     return new ServedModels(
         ModelSource.of(server), server.ended(), http -> {}, () -> {}, server::close);
   }

@@ -5,6 +5,7 @@ import io.quorate.core.MetricsRegistry;
 import io.quorate.grpc.GrpcServer;
 import io.quorate.inference.InferenceOptions;
 import io.quorate.inference.InferenceServer;
+import io.quorate.resilience.serving.ServingOptions;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.UncheckedIOException;
@@ -51,6 +52,8 @@ public final class Main implements Callable<Integer> {
 
   @Mixin private HttpArguments http;
 
+  @Mixin private BatchArguments batches;
+
   @Option(
       names = "--memory",
       paramLabel = "SIZE",
@@ -80,6 +83,7 @@ public final class Main implements Callable<Integer> {
     setLog("defaultLogLevel", "warn");
     setLog("log.io.quorate.resilience.serving", "info");
     setLog("log.io.quorate.models", "info");
+    setLog("log.io.quorate.onnx", "info");
     setLog("showDateTime", "true");
     setLog("dateTimeFormat", "yyyy-MM-dd'T'HH:mm:ss.SSSXXX");
     setLog("showShortLogName", "true");
@@ -148,11 +152,13 @@ public final class Main implements Callable<Integer> {
     MetricsRegistry metrics = new MetricsRegistry();
     InferenceOptions options = http.options().withMetrics(metrics);
     PrintWriter out = spec.commandLine().getOut();
-    long bytes = memoryBytes.orElseGet(Main::halfOfMemory);
+    ServingOptions serving =
+        ServingOptions.memory(memoryBytes.orElseGet(Main::halfOfMemory))
+            .withBatches(batches.options());
     ServedModels models =
         node == null
-            ? FolderModelOpener.open(path.orElseThrow(), bytes, out)
-            : ClusterModelOpener.open(node, options, bytes);
+            ? FolderModelOpener.open(path.orElseThrow(), serving, batches.rowsByModel(), out)
+            : ClusterModelOpener.open(node, options, serving, batches.rowsByModel());
     try (InferenceServer server = InferenceServer.open(models.source(), options)) {
       Optional<GrpcServer> grpc =
           http.grpcPort.map(port -> GrpcServer.open(server.service(), port));

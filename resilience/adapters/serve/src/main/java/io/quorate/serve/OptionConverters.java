@@ -27,6 +27,17 @@ final class OptionConverters {
     }
   }
 
+  /** A positive number. */
+  static final class Count implements ITypeConverter<Integer> {
+    @Override
+    public Integer convert(String text) {
+      if (!text.matches("[1-9][0-9]{0,8}")) {
+        throw new TypeConversionException("must be a number from 1 to 999999999, was " + text);
+      }
+      return Integer.valueOf(text);
+    }
+  }
+
   /** A duration with its unit. */
   static final class Time implements ITypeConverter<Duration> {
     private static final Pattern FORM = Pattern.compile("([0-9]{1,6})(ms|s|m)");

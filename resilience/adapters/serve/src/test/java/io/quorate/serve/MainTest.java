@@ -12,6 +12,7 @@ import io.quorate.models.ReleaseOptions;
 import io.quorate.onnx.Layer;
 import io.quorate.onnx.OnnxExport;
 import io.quorate.onnx.OnnxModel;
+import io.quorate.resilience.serving.BatchOptions;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
 import java.io.IOException;
@@ -31,6 +32,7 @@ import java.security.cert.CertificateFactory;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import javax.net.ssl.SSLContext;
@@ -39,6 +41,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import picocli.CommandLine;
 
 /** Runs the program in this process, on the loopback address. */
 class MainTest {
@@ -343,5 +346,22 @@ class MainTest {
     return call(
         HttpRequest.newBuilder(server.resolve("/v2/models/scale/infer"))
             .POST(HttpRequest.BodyPublishers.ofString(body)));
+  }
+
+  @Test
+  void the_options_for_batches_keep_their_defaults_and_name_a_wrong_value() throws IOException {
+    BatchArguments given =
+        CommandLine.populateCommand(
+            new BatchArguments(), words("--batch-size a=1 --batch-size 8 --max-waiting 5"));
+    assertThat(given.options()).isEqualTo(BatchOptions.defaults().withMaxRows(8).withMaxWaiting(5));
+    assertThat(given.rowsByModel()).isEqualTo(Map.of("a", 1));
+    assertThat(new BatchArguments().options()).isEqualTo(BatchOptions.defaults());
+
+    assertThat(refusal("~ --max-waiting 0")).startsWith("2").contains("--max-waiting", "was 0");
+    assertThat(refusal("~ --batch-size a=x")).startsWith("2").contains("--batch-size", "was x");
+    assertThat(refusal("~ --batch-size =1")).startsWith("2").contains("MODEL=ROWS, was =1");
+    model("ranker.onnx", 1);
+    start("~ --batch-size rnaker=1");
+    assertThat(out.toString()).contains("warning: --batch-size names rnaker");
   }
 }

@@ -2,6 +2,7 @@ package io.quorate.serve;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.scale.Scale;
 import io.quorate.python.Python;
 import java.nio.file.Path;
 import java.util.List;
@@ -19,7 +20,8 @@ class ProcessesTest {
   private List<String> run(String script) throws Exception {
     Python.require("onnx", "tritonclient.http", "tritonclient.grpc");
     Path java = Path.of(System.getProperty("java.home"), "bin", "java");
-    List<String> lines = Python.run(script, java, System.getProperty("java.class.path"), folder);
+    List<String> lines =
+        Python.run(script, java, System.getProperty("java.class.path"), folder, Scale.of(1, 20));
     lines.forEach(System.out::println);
     return lines;
   }
@@ -41,5 +43,17 @@ class ProcessesTest {
   @Tag("campaign")
   void resident_memory_does_not_grow_with_releases() throws Exception {
     assertThat(run("memory.py")).contains("memory is stable");
+  }
+
+  @Test
+  @Tag("slow")
+  void a_server_drains_under_load_with_bad_requests() throws Exception {
+    assertThat(run("stops.py")).contains("every stop was orderly");
+  }
+
+  @Test
+  @Tag("slow")
+  void a_server_fetches_only_requested_outputs_and_obeys_and_logs_its_batching() throws Exception {
+    assertThat(run("answers.py")).contains("each request got its own answer");
   }
 }
