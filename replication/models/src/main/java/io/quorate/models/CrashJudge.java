@@ -1,5 +1,6 @@
 package io.quorate.models;
 
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -7,7 +8,8 @@ import java.util.stream.Collectors;
 
 /**
  * Decides whether a version has more crash events than its fleet would have anyway, by a Poisson
- * test. Pure, and not thread-safe.
+ * test. Two outages of most replicas suffice if a stable version can take over. Pure, and not
+ * thread-safe.
  */
 final class CrashJudge {
   /** The events per nanosecond of a healthy fleet, as on spot instances: four in an hour. */
@@ -19,8 +21,14 @@ final class CrashJudge {
   /** The probability below which a number of events is no coincidence, early in a trial. */
   private static final double COINCIDENCE = 1e-3;
 
-  /** A first version is fatal only if processes end before they have answered this many calls. */
-  private static final int FATAL_ANSWERS = 20;
+  /** In a smaller fleet, most of the replicas may be a single machine. */
+  private static final int SMALLEST_FLEET = 3;
+
+  /** The time for which an event that has ended most replicas counts. */
+  private static final long OUTAGE_MEMORY_NANOS = 86_400_000_000_000L;
+
+  /** The events with several ends, and the number of the model's replicas just before each. */
+  private final Map<CrashLog.Event, Long> fleetSizes = new LinkedHashMap<>();
 
   private final CrashLog.Suspect suspect;
   private final long beganNanos;
@@ -56,8 +64,11 @@ final class CrashJudge {
    */
   Optional<String> objection(ReplicaLeaseTable roster, CrashLog log, boolean isInWaves) {
     measure(roster, log);
-    List<CrashLog.Event> events =
-        log.eventsOf(Optional.of(suspect)).stream().filter(this::counts).toList();
+    List<CrashLog.Event> events = log.eventsOf(Optional.of(suspect));
+    List<CrashLog.Event> outages = outages(events, roster);
+    if (!suspect.trial().stable().isEmpty() && causes(outages, roster) >= 2) {
+      return Optional.of(describe(outages));
+    }
     long causes = isInWaves ? events.size() : causes(events, roster);
     // A trial may last for weeks. The limit shrinks, so that the errors of all windows stay
     // bounded.
@@ -67,22 +78,42 @@ final class CrashJudge {
         || probabilityOfAtLeast(causes, expectedEvents) >= COINCIDENCE / windows / windows) {
       return Optional.empty();
     }
-    return Optional.of(
-        events.stream().mapToInt(event -> event.ends.size()).sum()
-            + " processes ended while they ran it, such as on "
-            + events.get(0).ends.get(0).node());
+    return Optional.of(describe(events));
   }
 
-  private boolean counts(CrashLog.Event event) {
-    return !suspect.trial().stable().isEmpty()
-        || event.ends.stream().anyMatch(end -> answersOf(end) < FATAL_ANSWERS);
+  private static String describe(List<CrashLog.Event> events) {
+    return events.stream().mapToInt(event -> event.ends.size()).sum()
+        + " processes ended while they ran it, such as on "
+        + events.get(0).ends.get(0).node();
   }
 
-  private long answersOf(CrashLog.End end) {
-    return end.state()
-        .flatMap(state -> state.trial(suspect.name(), suspect.trial()))
-        .map(trial -> trial.tally().answers())
-        .orElse(0L);
+  /** The events that have each ended most of the model's replicas. */
+  private List<CrashLog.Event> outages(List<CrashLog.Event> recent, ReplicaLeaseTable roster) {
+    recent.stream()
+        .filter(event -> event.ends.size() > 1)
+        .forEach(event -> fleetSizes.computeIfAbsent(event, first -> fleetSize(event, roster)));
+    fleetSizes
+        .keySet()
+        .removeIf(
+            event -> !event.isChargedTo(suspect) || event.ageNanos(roster) > OUTAGE_MEMORY_NANOS);
+    return fleetSizes.entrySet().stream()
+        .filter(fleet -> fleet.getValue() >= SMALLEST_FLEET)
+        .filter(fleet -> 2 * endedReplicas(fleet.getKey()) > fleet.getValue())
+        .map(Map.Entry::getKey)
+        .toList();
+  }
+
+  private long fleetSize(CrashLog.Event event, ReplicaLeaseTable roster) {
+    return roster.all().stream()
+        .filter(lease -> event.fallsWithin(lease) && lease.state.mayServe(suspect.name()))
+        .count();
+  }
+
+  private long endedReplicas(CrashLog.Event event) {
+    return event.ends.stream()
+        .flatMap(end -> end.state().stream())
+        .filter(state -> state.mayServe(suspect.name()))
+        .count();
   }
 
   /**

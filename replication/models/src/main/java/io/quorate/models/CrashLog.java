@@ -50,6 +50,21 @@ final class CrashLog {
       this.noticedNanos = noticedNanos;
     }
 
+    boolean isChargedTo(Suspect trial) {
+      return suspect.equals(Optional.of(trial));
+    }
+
+    long ageNanos(ReplicaLeaseTable roster) {
+      return roster.nowNanos() - noticedNanos;
+    }
+
+    /** Returns whether the process was running at this event; false if the time is unknown. */
+    boolean fallsWithin(ReplicaLeaseTable.Lease lease) {
+      return nanos.isPresent()
+          && lease.beganNanos - nanos.getAsLong() <= 0
+          && nanos.getAsLong() - lease.heardNanos <= TOGETHER_NANOS;
+    }
+
     /** A process that began after an event has not ended by the same cause. */
     private boolean covers(ReplicaLeaseTable.Lease lease) {
       return nanos.isPresent()
@@ -93,9 +108,7 @@ final class CrashLog {
     // A process whose connection was only interrupted has returned.
     events.forEach(event -> event.ends.removeIf(end -> isRunning(roster, end.process)));
     events.removeIf(
-        event ->
-            event.ends.isEmpty()
-                || roster.nowNanos() - event.noticedNanos > ReplicaLeaseTable.MEMORY_NANOS);
+        event -> event.ends.isEmpty() || event.ageNanos(roster) > ReplicaLeaseTable.MEMORY_NANOS);
   }
 
   /** A release that is under way is younger than any split or probation. */
@@ -182,7 +195,7 @@ final class CrashLog {
         suspects.keySet().stream()
             .filter(
                 each ->
-                    event.suspect.equals(Optional.of(each))
+                    event.isChargedTo(each)
                         || lease.state.trial(each.name, each.trial).filter(wasRunning).isPresent())
             .max(Comparator.comparingLong(each -> suspects.get(each).beganMillis));
   }

@@ -5,10 +5,12 @@ import io.quorate.core.Text;
 import io.quorate.replication.checkpoint.CheckpointId;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /**
@@ -40,7 +42,17 @@ record ModelEntry(
     ROLLED_BACK
   }
 
-  record Event(long wallMillis, Kind kind, String version, String detail) {}
+  record Event(long wallMillis, Kind kind, String version, String detail) {
+    /**
+     * Begins the detail of a release that timed out before any replica tried the version. This text
+     * is part of the stored format, since format 1 has no room for another kind of event.
+     */
+    static final String NO_REPLICAS = "loaded on 0 of 0 replicas after ";
+
+    boolean isUntried() {
+      return kind == Kind.ROLLED_BACK && detail.startsWith(NO_REPLICAS);
+    }
+  }
 
   ModelEntry {
     versions = Collections.unmodifiableMap(new LinkedHashMap<>(versions));
@@ -134,9 +146,28 @@ record ModelEntry(
         : added.noting(new Event(wallMillis, Kind.PUBLISHED, version, ""));
   }
 
-  /** Returns whether the history has the outcome of a release of {@code version}. */
+  /** The rollback that has left the model without a main version, while that version is kept. */
+  Optional<Event> withdrawal() {
+    Optional<Event> found = Optional.empty();
+    Set<String> released = new HashSet<>();
+    for (Event event : history) {
+      if (event.kind() == Kind.RELEASED) {
+        released.add(event.version());
+      } else if (event.kind() == Kind.ROLLED_BACK && released.remove(event.version())) {
+        found = Optional.of(event);
+      }
+    }
+    return found.filter(event -> main.isEmpty() && versions.containsKey(event.version()));
+  }
+
+  /**
+   * Returns whether the history has the outcome of a release of {@code version}. A timeout without
+   * replicas is none, unless another version has taken its place.
+   */
   boolean hasOutcome(String version) {
+    boolean isReplaced = main.isPresent() || !candidate().orElse(version).equals(version);
     return history.stream()
+        .filter(event -> isReplaced || !event.isUntried())
         .anyMatch(
             event ->
                 event.version().equals(version)
@@ -341,7 +372,11 @@ record ModelEntry(
   }
 
   private ModelEntry noting(Event event) {
-    List<Event> next = Stream.concat(history.stream(), Stream.of(event)).toList();
+    List<Event> next = new ArrayList<>(history);
+    // Repeated attempts without replicas must not push a real rollback out of the history.
+    next.removeIf(
+        old -> event.isUntried() && old.isUntried() && old.version().equals(event.version()));
+    next.add(event);
     return new ModelEntry(name, versions, main, previous, release, releases, next, probation);
   }
 }

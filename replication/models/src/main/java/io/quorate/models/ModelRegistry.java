@@ -341,7 +341,8 @@ public final class ModelRegistry<I, O> implements Lifecycle {
   /**
    * As {@link #release(String, String, ReleaseOptions)}, for code that runs at each start of a
    * node. If one of the model's last 20 events has released the version or rolled it back, this
-   * call only reports that outcome. So a restart undoes neither a rollback nor a later release.
+   * call only reports that outcome. So a restart undoes neither a rollback nor a later release. A
+   * first release that has timed out without any replica is tried again.
    *
    * @since 0.2.0
    */

@@ -5,13 +5,15 @@ import java.util.Set;
 
 /**
  * The trial of a version that has all users. A first version has no stable one, and only crashes
- * withdraw it.
+ * withdraw it. Its probation ends once one process has given {@link #FIRST_ANSWERS} answers.
  *
  * @param tried true once the version has answered calls, and has not failed most of them
  * @param proven the last main version that was not on probation when it was replaced; empty if
  *     there is none
  */
 record Probation(TrialId trial, ReleaseOptions options, boolean tried, String proven) {
+  static final int FIRST_ANSWERS = 20;
+
   boolean appliesTo(Optional<String> main, Set<String> versions) {
     return main.equals(Optional.of(trial.version()))
         && !trial.version().equals(trial.stable())

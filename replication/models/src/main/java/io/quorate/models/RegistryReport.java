@@ -76,7 +76,20 @@ final class RegistryReport {
               "No member selects the model, and no remote replica that does holds a lease.",
               "Start a replica, or delete the model."));
     }
+    fleet
+        .flatMap(own -> model.entry().withdrawal())
+        .ifPresent(event -> findings.add(withdrawn(name, event)));
     return findings;
+  }
+
+  private static HealthFinding withdrawn(String name, ModelEntry.Event rollback) {
+    String command = "quorate release " + name + " " + rollback.version() + " --execute";
+    return new HealthFinding(
+        "Model " + name + " was withdrawn, so all calls to it fail.",
+        "Version " + rollback.version() + " was rolled back: " + rollback.detail() + ".",
+        "If the version was not at fault, run: "
+            + command
+            + ". Otherwise release another version, or delete the model.");
   }
 
   private static Report ofClients(ModelEntry entry, FleetRequestHandler fleet) {

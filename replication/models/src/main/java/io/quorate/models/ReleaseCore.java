@@ -65,6 +65,9 @@ final class ReleaseCore {
       calledNanos = nowNanos;
     }
     collect(roster);
+    if (release.isEmpty() && id.stable().isEmpty() && mostAnswers() >= Probation.FIRST_ANSWERS) {
+      return new TrialDecision.Pass();
+    }
     Optional<String> objection =
         crashes
             .objection(roster, log, release.filter(VersionRollout::loading).isPresent())
@@ -86,6 +89,11 @@ final class ReleaseCore {
     return now.loading()
         ? inWave(new RolloutWavePlanner(entry, roster), now.options(), nowNanos)
         : inStep(now, roster, isOverdue);
+  }
+
+  /** The answers of the process that has given the most. */
+  private long mostAnswers() {
+    return counted.values().stream().mapToLong(TrialTally::answers).max().orElse(0);
   }
 
   private boolean isServed(ReplicaLeaseTable roster) {
@@ -161,9 +169,13 @@ final class ReleaseCore {
         && hasServed(probation.options(), own, roster.nowNanos() - phaseNanos)) {
       return new TrialDecision.Pass();
     }
+    int needed = probation.options().probationCalls();
+    String progress =
+        id.stable().isEmpty() && needed >= Probation.FIRST_ANSWERS
+            ? mostAnswers() + " of " + Probation.FIRST_ANSWERS
+            : own.answers() + " of " + needed;
     return !probation.tried() && total.answers() > 0 && !CanaryJudge.failsMostly(total)
         ? new TrialDecision.Tried()
-        : new TrialDecision.Wait(
-            own.answers() + " of " + probation.options().probationCalls() + " calls answered");
+        : new TrialDecision.Wait(progress + " calls answered");
   }
 }

@@ -228,6 +228,10 @@ final class ReplicaTrial {
           tally.plus(
               verdict == Verdict.ANSWERED ? Count.UNPAIRED_ANSWERS : Count.UNPAIRED_FAILURES, 1);
       remember(own);
+      // The process may end before its next heartbeat is due.
+      if (id.stable().isEmpty() && own.isAnswer() && tally.answers() == Probation.FIRST_ANSWERS) {
+        activity.reportNow();
+      }
     }
   }
 

@@ -98,8 +98,7 @@ final class RolloutWavePlanner {
           progress + "; " + failed.get(0).node + ": " + reasonOf(failed.get(0)));
     }
     if (isOverdue && 2 * loaded <= admitted.size()) {
-      return new TrialDecision.RollBack(
-          progress + " after " + release.options().patience().toSeconds() + " s");
+      return new TrialDecision.RollBack(timeoutReason(progress));
     }
     if (failed.size() == admitted.size()) {
       return nextPilot(waitedNanos, driver).orElse(new TrialDecision.Wait(progress));
@@ -113,6 +112,18 @@ final class RolloutWavePlanner {
     return admitted.size() == replicas.size()
         ? new TrialDecision.Advance()
         : new TrialDecision.Widen(new RolloutWave(pilots(), nextReach()));
+  }
+
+  private String timeoutReason(String progress) {
+    String time = release.options().patience().toSeconds() + " s";
+    if (!replicas.isEmpty()) {
+      return progress + " after " + time;
+    }
+    return pilots().isEmpty()
+        ? ModelEntry.Event.NO_REPLICAS + time + "; start a replica, and release it again"
+        : pilots().get(0).node()
+            + " ended while it tried the version, and no replica ran after "
+            + time;
   }
 
   private List<RolloutWave.Pilot> pilots() {

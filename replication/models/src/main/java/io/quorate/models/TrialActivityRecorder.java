@@ -70,6 +70,11 @@ final class TrialActivityRecorder {
     scope.later(MARK_NANOS, this::settle);
   }
 
+  /** Sends the replica's state to the driver, unless the registry is closed. */
+  void reportNow() {
+    scope.offer(report);
+  }
+
   synchronized void exit() {
     running--;
     lastNanos = scope.nowNanos();

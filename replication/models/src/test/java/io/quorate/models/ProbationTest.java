@@ -8,7 +8,11 @@ import io.quorate.resilience.serving.Signature;
 import io.quorate.resilience.serving.Tensor;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -270,6 +274,89 @@ class ProbationTest {
       all.traffic(20);
       all.run(5);
       assertThat(all.status("a").main()).contains("picky");
+    }
+  }
+
+  @Test
+  void a_first_version_with_20_answers_survives_any_later_crashes() {
+    try (Replicas all = Replicas.of("a")) {
+      all.release("one");
+      for (int call = 0; call < 20; call++) {
+        all.predict("a");
+      }
+      all.run(2);
+      all.onCall = (node, word, input) -> all.die(node);
+      all.traffic(5);
+      all.until(() -> all.crashes == 6);
+      all.onCall = (node, word, input) -> {};
+      all.run(15);
+
+      all.await(all.first().releaseOnce(MODEL, "one"));
+      assertThat(all.predict("a")).isEqualTo("one");
+    }
+  }
+
+  @Test
+  void operators_learn_of_a_withdrawn_model_and_of_the_release_that_restores_it() {
+    try (Replicas all = Replicas.of("a")) {
+      all.release("one");
+      all.onCall = (node, word, input) -> all.die(node);
+      all.traffic(5);
+      all.run(60);
+      assertThat(all.report("a").reports("problems").toString())
+          .contains(
+              "Model ranker was withdrawn",
+              "3 processes ended",
+              "quorate release ranker one --execute");
+      assertThat(all.failureOf(all.first().releaseOnce(MODEL, "one")))
+          .isInstanceOf(RolledBackException.class);
+
+      all.onCall = (node, word, input) -> {};
+      all.release("one");
+      assertThat(all.predict("a")).isEqualTo("one");
+      assertThat(all.report("a").reports("problems")).isEmpty();
+    }
+  }
+
+  @Test
+  void release_once_repeats_a_release_that_no_replica_has_tried() {
+    try (Replicas all = Replicas.fleet(1, 0)) {
+      all.publish("one");
+      ReleaseOptions hasty = AT_ONCE.withPatience(Duration.ofSeconds(20));
+      assertThat(all.failureOf(all.first().releaseOnce(MODEL, "one", hasty)))
+          .hasMessageContaining("start a replica");
+
+      all.join(1);
+      all.await(all.first().releaseOnce(MODEL, "one"));
+      assertThat(all.first().models().get(0).main()).contains("one");
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void a_version_that_tests_each_larger_batch_at_a_high_cost_stays() {
+    try (Replicas all = Replicas.fleet(1, 6).withoutCallsToMembers()) {
+      all.release("one");
+      Map<String, Integer> testedRows = new TreeMap<>();
+      AtomicInteger rows = new AtomicInteger();
+      all.onBatch =
+          (word, earlier) -> {
+            rows.set(0);
+            all.sim.takeTime(Duration.ofMillis(10));
+          };
+      all.onCall =
+          (node, word, input) -> {
+            if (word.equals("two") && rows.incrementAndGet() > testedRows.getOrDefault(node, 1)) {
+              testedRows.put(node, rows.get());
+              all.sim.takeTime(Duration.ofMillis(80));
+            }
+          };
+      IntStream.range(0, 40).forEach(callerOfBurst -> all.traffic(2));
+      all.release("two");
+      all.run(30);
+
+      assertThat(testedRows.values()).hasSize(6).allMatch(largest -> largest > 4);
+      assertThat(all.first().models().get(0).main()).contains("two");
     }
   }
 }

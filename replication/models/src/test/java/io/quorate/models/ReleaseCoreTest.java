@@ -16,6 +16,7 @@ import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class ReleaseCoreTest {
@@ -291,5 +292,55 @@ class ReleaseCoreTest {
     restarts.put(2, 1L);
     assertThat(run(PROBATION, 1))
         .isInstanceOf(othersCrash ? TrialDecision.Wait.class : TrialDecision.RollBack.class);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "3, 3, 180, true",
+    "3, 2, 3600, true",
+    "9, 5, 180, true",
+    "8, 4, 180, false",
+    "2, 2, 180, false",
+    "1, 1, 180, false"
+  })
+  void two_outages_of_most_of_at_least_three_replicas_roll_back(
+      int fleet, int ended, int secondsApart, boolean rollsBack) {
+    all(fleet, i -> TrialTally.NONE);
+    run(PROBATION, 300);
+    IntStream.range(0, ended).forEach(i -> restarts.put(i, 1L));
+    assertThat(run(PROBATION, secondsApart)).isInstanceOf(TrialDecision.Wait.class);
+    IntStream.range(0, ended).forEach(i -> restarts.put(i, 2L));
+    assertThat(run(PROBATION, 700))
+        .isInstanceOf(rollsBack ? TrialDecision.RollBack.class : TrialDecision.Wait.class);
+  }
+
+  /** Ends a first release, while no replica runs, after {@code wave} was admitted. */
+  private ModelEntry timedOut(ModelEntry entry, String version, RolloutWave wave) {
+    ReleaseOptions plan = ReleaseOptions.defaults();
+    ModelEntry begun = entry.releasing(version, plan, false);
+    begun = begun.withRelease(begun.release().orElseThrow().with(plan, wave));
+    roster.tick(0);
+    TrialDecision decision =
+        new RolloutWavePlanner(begun, roster).decide(true, 600 * SECOND, NodeId.of("a"));
+    return begun.rolledBack(version, ((TrialDecision.RollBack) decision).reason(), 0);
+  }
+
+  @Test
+  void timeouts_without_replicas_undo_neither_a_rollback_nor_a_later_release() {
+    ModelEntry entry =
+        ModelEntry.empty("m").published("1", FILES, 5, 0).published("2", FILES, 5, 0);
+    RolloutWave crashed = new RolloutWave(List.of(new RolloutWave.Pilot(NodeId.of("x"), 77)), 0);
+    entry = timedOut(entry, "1", crashed);
+    for (int night = 0; night < 30; night++) {
+      entry = timedOut(entry, "2", RolloutWave.NONE);
+    }
+
+    assertThat(entry.history().get(3).detail()).startsWith("loaded on 0 of 0 replicas after 600 s");
+    assertThat(entry.hasOutcome("1")).isTrue();
+    assertThat(entry.hasOutcome("2")).isFalse();
+    assertThat(entry.withdrawal()).isEmpty();
+    ModelEntry later = entry.releasing("1", ReleaseOptions.defaults(), false);
+    assertThat(later.hasOutcome("2")).isTrue();
+    assertThat(later.advanced(0).hasOutcome("2")).isTrue();
   }
 }
