@@ -19,13 +19,15 @@ public interface Kept extends Registration {
     return version();
   }
 
-  /** Returns whether the value certainly still exists. */
+  /** Returns whether the value certainly still exists, and its user has not been asked to stop. */
   boolean isKept();
 
   /**
    * Completes when the value is no longer kept: because it was closed, overwritten, or not renewed
    * in time. In the last case it completes a tenth of the time to live before the value can expire,
    * if no clock runs more than a tenth faster than another. A suspended process is notified later.
+   * Under {@link SharedSemaphore#withPermits}, it also completes when closing begins to wait for
+   * the work.
    */
   CompletableFuture<Void> lost();
 

@@ -106,7 +106,7 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
   /** The members whose last answer said that they keep no files. */
   private final Set<NodeId> inMemory = new ConcurrentSkipListSet<>();
 
-  /** Tells whether these are the topics of a cluster. No release below level 2 opens those. */
+  /** True for the topics of a cluster. Every release that opens them supports level 2. */
   private final BooleanSupplier isOfCluster;
 
   private final BooleanSupplier hasHadReaders;
@@ -152,10 +152,7 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
     return levelOf(command) > 0;
   }
 
-  /**
-   * Returns whether all members support {@code command}, by the level of the broker's state or by
-   * their cluster.
-   */
+  /** Returns whether all members support {@code command} without being asked. */
   boolean isImplied(BrokerCommand command, int stateLevel) {
     return (stateLevel > 1 || isOfCluster.getAsBoolean()) && levelOf(command) <= MESSAGES_FOR_LATER;
   }

@@ -3,6 +3,7 @@ package io.quorate.consensus.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.election.DistributedLock;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.SharedSemaphore;
@@ -284,5 +285,46 @@ class LockedWorkTest {
               return work;
             })
         .thenRun(() -> repeat(lock, each));
+  }
+
+  @Test
+  void a_closing_node_refuses_waiting_requests_and_loops_while_other_work_runs() {
+    run("a", true, new CompletableFuture<>());
+    DistributedLock.Held busy = take("b");
+    CompletableFuture<String> queued = run("a", false, CompletableFuture.completedFuture("began"));
+    Coordination shared = nodes.on("a").coordination();
+    CompletableFuture<Void> loop =
+        shared
+            .lock("index")
+            .withLock(HOUR, DistributedLock.Held::lost)
+            .thenCompose(done -> shared.lock("index").withLock(HOUR, DistributedLock.Held::lost));
+    nodes.pass(1);
+
+    nodes.on("a").shutdown();
+    nodes.pass(1);
+    busy.close();
+    nodes.pass(1);
+
+    for (CompletableFuture<?> refused : List.of(queued, loop)) {
+      assertThatThrownBy(() -> refused.getNow(null)).hasMessageContaining("the store is closing");
+    }
+  }
+
+  @Test
+  void nested_work_that_begins_while_closing_is_asked_to_stop() {
+    DistributedLock inner = nodes.on("a").coordination().lock("index");
+    CompletableFuture<Void> work =
+        lock("a")
+            .withLock(
+                HOUR,
+                held ->
+                    held.lost()
+                        .thenCompose(asked -> inner.withLock(HOUR, DistributedLock.Held::lost)));
+    nodes.pass(1);
+
+    nodes.on("a").shutdown();
+    nodes.pass(2);
+
+    assertThat(work).isCompleted();
   }
 }

@@ -96,6 +96,10 @@ class TopicAvailabilityTest {
     nodes.pass(2);
 
     assertThat(received).hasSize(40).containsOnly("b");
+    assertThat(
+            nodes.succeeds(
+                bus("a").subscribe("clicks", SubscribeOptions.group("counters"), delivery -> {})))
+        .isFalse();
   }
 
   @Test

@@ -41,7 +41,7 @@ public final class KeptValues {
   public KeptValues(Environment environment, int maxCommandBytes) {
     this.maxCommandBytes = maxCommandBytes;
     this.environment = environment;
-    this.nodeWork = environment.shared(RunningWork.class, RunningWork::new);
+    this.nodeWork = RunningWork.of(environment);
     this.environmentEnd = ClosingStage.COMPONENTS.add(environment, this::end);
     this.workEnd = ClosingStage.LOCKED_WORK.add(environment, this::drainWithEnvironment);
   }
@@ -51,8 +51,8 @@ public final class KeptValues {
   }
 
   /** See {@link RunningWork#add}. Complete {@code ended} even if the work may not begin. */
-  boolean addWork(CompletableFuture<Void> ended, Runnable requestStop) {
-    return work.add(ended, requestStop) && nodeWork.add(ended, requestStop);
+  boolean addWork(CompletableFuture<Void> ended, RunningWork.Piece piece) {
+    return work.add(ended, piece) && nodeWork.add(ended, piece);
   }
 
   /** See {@link RunningWork#call}. */

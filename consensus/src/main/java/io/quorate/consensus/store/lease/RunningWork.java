@@ -1,29 +1,56 @@
 package io.quorate.consensus.store.lease;
 
+import io.quorate.core.Environment;
 import io.quorate.core.callback.FutureCombinators;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
 /** The work that runs under the locks and permits of one store, or of one node. Thread-safe. */
 final class RunningWork {
-  /** The end of each piece of work, and the action that asks it to stop. Guarded by this. */
-  private final Map<CompletableFuture<Void>, Runnable> running = new LinkedHashMap<>();
+  /**
+   * One piece of work.
+   *
+   * @param resource identifies its lock or its permits
+   * @param mayBeNested true if running work may have requested it; see {@link #mayBeCalledByWork}
+   */
+  record Piece(Object resource, boolean mayBeNested, Runnable requestStop) {}
+
+  /** The running work, by its end. Guarded by this, as are the other mutable fields. */
+  private final Map<CompletableFuture<Void>, Piece> running = new LinkedHashMap<>();
+
+  /** The resources of the work that ran when draining began. A loop would take these again. */
+  private final Set<Object> drained = new HashSet<>();
 
   /** The end of the work that the calling thread executes. */
   private final ThreadLocal<CompletableFuture<Void>> current = new ThreadLocal<>();
 
   private boolean draining;
+
+  /** True once the work that ran when draining began has ended. */
   private boolean closed;
 
-  /** Counts work until {@code ended} completes. Returns false if no further work may begin. */
-  synchronized boolean add(CompletableFuture<Void> ended, Runnable requestStop) {
-    if (closed) {
-      return false;
+  /** The work of all stores of a node. */
+  static RunningWork of(Environment environment) {
+    return environment.shared(RunningWork.class, RunningWork::new);
+  }
+
+  /**
+   * Counts work until {@code ended} completes. Returns false if it may not begin. While draining,
+   * only work that the running work may need begins, and it is asked to stop at once.
+   */
+  synchronized boolean add(CompletableFuture<Void> ended, Piece piece) {
+    if (draining) {
+      if (closed || !piece.mayBeNested() || drained.contains(piece.resource())) {
+        return false;
+      }
+      piece.requestStop().run();
     }
-    running.put(ended, requestStop);
+    running.put(ended, piece);
     ended.whenComplete((done, never) -> remove(ended));
     return true;
   }
@@ -42,35 +69,42 @@ final class RunningWork {
     }
   }
 
+  /**
+   * Returns whether the caller may be running work. While draining, the application's other work
+   * has ended.
+   */
+  boolean mayBeCalledByWork() {
+    return current.get() != null || isDraining();
+  }
+
   synchronized boolean isDraining() {
     return draining;
   }
 
   /**
    * Asks the running work to stop, and completes when all work has ended, apart from that of the
-   * caller. The running work may need further locks, so new work may begin until it has ended. That
-   * new work is then asked to stop, too. Only the first call waits, so that all steps of closing
-   * share one deadline.
+   * caller. Only the first call waits, so that all steps of closing share one deadline.
    */
-  CompletableFuture<Void> drain() {
-    synchronized (this) {
-      if (draining) {
-        return CompletableFuture.allOf();
-      }
-      draining = true;
+  synchronized CompletableFuture<Void> drain() {
+    if (draining) {
+      return CompletableFuture.allOf();
+    }
+    draining = true;
+    for (Piece piece : List.copyOf(running.values())) {
+      drained.add(piece.resource());
+      piece.requestStop().run();
     }
     CompletableFuture<Void> own = current.get();
-    return stopOthers(own, false).thenCompose(ended -> stopOthers(own, true));
+    return endOfOthers(own).thenCompose(ended -> close(own));
   }
 
-  private CompletableFuture<Void> stopOthers(CompletableFuture<Void> own, boolean close) {
-    Map<CompletableFuture<Void>, Runnable> others;
-    synchronized (this) {
-      closed = close;
-      others = new LinkedHashMap<>(running);
-    }
-    others.remove(own);
-    others.values().forEach(Runnable::run);
-    return FutureCombinators.all(List.copyOf(others.keySet()));
+  private synchronized CompletableFuture<Void> close(CompletableFuture<Void> own) {
+    closed = true;
+    return endOfOthers(own);
+  }
+
+  private CompletableFuture<Void> endOfOthers(CompletableFuture<Void> own) {
+    return FutureCombinators.all(
+        running.keySet().stream().filter(ended -> !ended.equals(own)).toList());
   }
 }

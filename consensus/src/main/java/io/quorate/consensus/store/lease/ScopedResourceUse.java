@@ -31,6 +31,7 @@ public record ScopedResourceUse<R>(Environment environment, String name, Functio
       Function<? super R, ? extends CompletionStage<T>> work) {
     ResourceClaim<T> result = ResourceClaim.withOwnReceiver(environment);
     result.waitsFor(acquiring);
+    boolean mayBeNested = RunningWork.of(environment).mayBeCalledByWork();
     acquiring.whenCompleteAsync(
         (found, failure) -> {
           if (failure != null) {
@@ -38,7 +39,11 @@ public record ScopedResourceUse<R>(Environment environment, String name, Functio
           } else if (found.isEmpty()) {
             result.settle(null, new RefusedException(name + " did not become free in time"));
           } else {
-            begin((LeaseRenewal) lease.apply(found.get()), () -> work.apply(found.get()), result);
+            begin(
+                (LeaseRenewal) lease.apply(found.get()),
+                mayBeNested,
+                () -> work.apply(found.get()),
+                result);
           }
         },
         CallbackRoutes.of(environment).ofCaller());
@@ -46,11 +51,16 @@ public record ScopedResourceUse<R>(Environment environment, String name, Functio
   }
 
   private <T> void begin(
-      LeaseRenewal held, Supplier<CompletionStage<T>> work, ResourceClaim<T> result) {
+      LeaseRenewal held,
+      boolean mayBeNested,
+      Supplier<CompletionStage<T>> work,
+      ResourceClaim<T> result) {
     CompletableFuture<Void> ended = new CompletableFuture<>();
     held.leaveAtClose();
+    RunningWork.Piece piece =
+        new RunningWork.Piece(held.resource(), mayBeNested, held::requestStop);
     boolean released = result.isGivenUp() || !held.isKept();
-    if (released || !held.owner().addWork(ended, held::requestStop)) {
+    if (released || !held.owner().addWork(ended, piece)) {
       held.close();
       ended.complete(null);
       String reason = name + " was released before the work began";

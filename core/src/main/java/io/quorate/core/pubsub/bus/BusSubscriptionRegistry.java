@@ -50,6 +50,9 @@ final class BusSubscriptionRegistry {
   /** True if no more subscriptions may be added. */
   private boolean closing;
 
+  /** True if consumer groups may not be joined, since the node closes. */
+  private boolean hasLeftGroups;
+
   BusSubscriptionRegistry(BrokerBus bus, Environment environment, EventLoop loop, String busName) {
     this.bus = bus;
     this.environment = environment;
@@ -81,7 +84,7 @@ final class BusSubscriptionRegistry {
       SubscribeOptions wish,
       Subscriber subscriber,
       ResourceClaim<Subscription> future) {
-    if (closing) {
+    if (closing || hasLeftGroups && wish.group().isPresent()) {
       future.settle(null, new RefusedException("bus is closed"));
       return;
     }
@@ -318,8 +321,9 @@ final class BusSubscriptionRegistry {
     departures.whenEmpty(then);
   }
 
-  /** As {@link #endAll}, in a session that stays open for later subscriptions. */
+  /** As {@link #endAll}, in a session that stays open for subscriptions without a group. */
   void leaveAll(String reason, long patienceNanos, Runnable then) {
+    hasLeftGroups = true;
     closing = true;
     for (BusSubscription each : List.copyOf(all.values())) {
       departures.begin(each, reason, patienceNanos, () -> leave(each, bus.newReply()));
