@@ -192,6 +192,11 @@ final class RaftBroker implements Broker, WindowedBroker, ClientSessionAuthorize
   }
 
   @Override
+  public boolean opensSessionsInOrder() {
+    return true;
+  }
+
+  @Override
   public boolean supportsReaders() {
     return releases.supportReaders();
   }

@@ -107,6 +107,11 @@ class TopicAvailabilityTest {
     consumeOn("b");
     nodes.pass(30);
     nodes.simulation.network().isolate(NodeId.of("a"));
+    CompletableFuture<Message> first =
+        bus("a").request("clicks", Message.of("first"), Duration.ofMillis(900));
+    nodes.pass(1);
+    assertThat(first).isCompletedExceptionally();
+    nodes.pass(60);
 
     CompletableFuture<Message> answer =
         bus("a").request("clicks", Message.of("late"), Duration.ofMillis(900));
@@ -117,6 +122,25 @@ class TopicAvailabilityTest {
     nodes.simulation.network().heal();
     nodes.pass(15);
     assertThat(received).isEmpty();
+  }
+
+  @Test
+  void a_request_after_a_pause_needs_no_further_round_trip() {
+    nodes.zone("east", "a");
+    nodes.zone("west", "b", "c");
+    nodes.simulation.network().roundTrip("east", "west", Duration.ofMillis(100));
+    nodes.await(
+        bus("b")
+            .subscribe(
+                "clicks", SubscribeOptions.defaults(), asked -> asked.reply(Message.of("ok"))));
+    nodes.await(bus("a").request("clicks", Message.of("first"), Nodes.LONG));
+    long beganNanos = nodes.simulation.nowNanos();
+    nodes.await(bus("a").request("clicks", Message.of("usual"), Nodes.LONG));
+    Duration usual = Duration.ofNanos(nodes.simulation.nowNanos() - beganNanos);
+    nodes.pass(60);
+
+    assertThat(nodes.succeeds(bus("a").request("clicks", Message.of("rare"), usual.plusMillis(50))))
+        .isTrue();
   }
 
   @Test

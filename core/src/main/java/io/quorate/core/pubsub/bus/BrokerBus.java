@@ -386,6 +386,15 @@ public final class BrokerBus implements MessageBus {
     session.whenOpen(() -> task.accept(session.name()), otherwise::accept);
   }
 
+  /** As {@link #inSession}, but saves the round trip for a new session if the broker allows it. */
+  void inSessionEarly(Consumer<String> task, Consumer<Throwable> otherwise) {
+    if (session.resume()) {
+      task.accept(session.name());
+    } else {
+      inSession(task, otherwise);
+    }
+  }
+
   /** Any thread. Waits for the subscriber to finish its deliveries, up to the given time. */
   CompletableFuture<Void> unsubscribe(BusSubscription subscription, long patienceNanos) {
     ReplyFuture<Void> future = newReply();

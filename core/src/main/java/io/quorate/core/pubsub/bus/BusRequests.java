@@ -31,7 +31,7 @@ final class BusRequests {
     this.maxWaiting = maxWaiting;
   }
 
-  /** Sends a request once a session is open. The deadline includes the wait for the session. */
+  /** Sends a request. Its deadline includes any wait for a session. */
   void ask(
       long correlation,
       String topic,
@@ -46,7 +46,7 @@ final class BusRequests {
             future.settle(null, failure);
           }
         };
-    bus.inSession(
+    bus.inSessionEarly(
         session -> {
           if (unsent.getAndSet(false)) {
             ReplyTo replyTo = new ReplyTo(session, correlation);

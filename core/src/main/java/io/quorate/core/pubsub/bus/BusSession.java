@@ -10,6 +10,7 @@ import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.BusOptions;
 import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.Refusal;
+import io.quorate.core.pubsub.host.WindowedBroker;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -47,6 +48,9 @@ final class BusSession implements Broker.Listener {
   private final CompletableFuture<Void> firstOpened = new CompletableFuture<>();
   private String name = "";
   private boolean open;
+
+  /** True during the first attempt to replace a session that was closed for lack of use. */
+  private boolean resuming;
 
   /** The reason why the session is not open yet. */
   private String problem = "it has not answered";
@@ -124,6 +128,7 @@ final class BusSession implements Broker.Listener {
               if (!isAwaited(wanted)) {
                 return;
               }
+              resuming = false;
               if (failure == null && outcomes.get(0) == Outcome.DONE) {
                 opened();
               } else {
@@ -165,13 +170,23 @@ final class BusSession implements Broker.Listener {
     }
   }
 
-  /** Does {@code go} once there is a session, or {@code fail} if there is none in time. */
-  void whenOpen(Runnable go, Consumer<OperationException> fail) {
+  /** Opens a session if there is none. Returns whether a request may use it before it is open. */
+  boolean resume() {
     usedNanos = bus.nowNanos();
     if (name.isEmpty()) {
       bus.catalog().forgetAll();
+      resuming = true;
       open();
     }
+    return resuming
+        && !bus.isClosed()
+        && broker instanceof WindowedBroker windowed
+        && windowed.opensSessionsInOrder();
+  }
+
+  /** Does {@code go} once there is a session, or {@code fail} if there is none in time. */
+  void whenOpen(Runnable go, Consumer<OperationException> fail) {
+    resume();
     if (bus.isClosed()) {
       fail.accept(new RefusedException("bus is closed"));
     } else if (open) {

@@ -7,4 +7,11 @@ public interface WindowedBroker {
    * may exceed them. Any thread.
    */
   long windowBytes();
+
+  /**
+   * Returns whether a command may follow the opening of its session without awaiting the answer.
+   */
+  default boolean opensSessionsInOrder() {
+    return false;
+  }
 }
