@@ -41,9 +41,9 @@ behaviour_of() { # behaviour_of MODULE
   "${java_small[@]}" -cp "$work/behaviour:$newest/jars/*:$previous/lib/*" io.quorate.compatibility.ReleasedTestSelection \
     "$newest/jars" "$folder/target/test-classes" >"$folder/target/selected" 2>"$folder/target/selection.log" ||
     { cat "$folder/target/selection.log"; fail "the tests of $1 cannot be selected"; }
-  # These examine or edit the sources and class files of their own release. ExchangeTest of 3244aec measures garbage,
-  # and fails on a busy machine even with that release's jars.
-  mapfile -t classes < <(grep -Ev 'ArchitectureTest|Mutant|InjectedBugs|\.mutation\.|\.training\.ExchangeTest$' \
+  # These examine or edit the sources and class files of their own release. InterruptionTest of 5df0e1e can spin
+  # forever on a busy machine, even with that release's jars.
+  mapfile -t classes < <(grep -Ev 'ArchitectureTest|Mutant|InjectedBugs|\.mutation\.|\.resilience\.InterruptionTest$' \
     "$folder/target/selected")
   released_tests "$1" "$work" "$tags" "${classes[@]}" >"$log" 2>&1 && grep -q '^RAN [1-9]' "$log" ||
     { tail -40 "$log"; fail "the tests of $1 did not run to their end"; }
@@ -55,7 +55,8 @@ released_tests() ( # released_tests MODULE VERSION TAGS CLASS...
   # The time limits of campaigns assume the optimizing compiler.
   [ "$SCALE" = small ] || java_small+=(-XX:TieredStopAtLevel=4)
   "${java_small[@]}" -ea -Xmx1g -Dorg.slf4j.simpleLogger.defaultLogLevel=info -Dkeystore.pkcs12.keyPbeIterationCount=1 \
-    -cp "target/test-classes:$work/behaviour:$2/jars/*:$previous/lib/*" io.quorate.compatibility.ReleasedTestRun "${@:3}"
+    -cp "$PWD/target/test-classes:$work/behaviour:$2/jars/*:$previous/lib/*" \
+    io.quorate.compatibility.ReleasedTestRun "${@:3}"
 )
 
 control_behaviour() { # a changed default keeps all signatures and all data

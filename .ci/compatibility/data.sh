@@ -16,7 +16,7 @@ check_data() {
     names+=("${commit:0:7}")
   done
   each read_archive "${names[@]}"
-  control_data "${names[-1]}"
+  control_data 3244aec
   [ "$SCALE" = small ] || each write_and_read "${releases[@]}"
 }
 
@@ -100,7 +100,7 @@ read_case() { # read_case VERSION DIRECTORY PATIENCE
   esac >"$2-read.log" 2>&1
 }
 
-# A control tests the check, which is the same for all releases.
+# A control tests the check, which is the same for all releases. The archive must contain version 1 of each format.
 control_data() { # control_data NAME
   controlled=$1
   each reads_no_newer_form \

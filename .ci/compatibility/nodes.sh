@@ -35,7 +35,7 @@ check_nodes() {
   control_nodes "$newest"
 }
 
-# Released nodes forward no entries, so the leader of a large group has to keep them out of its chains.
+# The leader of a large group sends its entries along chains of followers, whose versions change meanwhile.
 check_chains() {
   local direct
   javac --release 17 -d "$work/classes" -cp "$(path_of "$newest")" "$here"/chains/io/quorate/compatibility/*.java
