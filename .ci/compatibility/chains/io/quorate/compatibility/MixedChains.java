@@ -1,5 +1,6 @@
 package io.quorate.compatibility;
 
+import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
@@ -67,7 +68,7 @@ public final class MixedChains {
     List<SimNode<ChainNode>> followers = new ArrayList<>();
     for (NodeId id : IDS) {
       versions.put(id, newer);
-      followers.add(simulation.node(id, node -> versions.get(id).open(node, IDS)));
+      followers.add(simulation.node(id, this::open));
     }
     simulation.run(Duration.ofSeconds(5));
     ChainNode leader =
@@ -94,6 +95,11 @@ public final class MixedChains {
     require(leader.leads() && leader.term() == term, "the leader has changed");
     followers.forEach(this::requireAllValues);
     return acknowledged.size();
+  }
+
+  private ChainNode open(Environment environment) {
+    NodeId id = environment.self();
+    return Version.startOn(simulation.node(id), versions.get(id)).open(environment, IDS);
   }
 
   private void restart(SimNode<ChainNode> node, ChainNode.Opening version) {

@@ -79,7 +79,8 @@ public final class Mixed {
     IDS.stream()
         .filter(id -> !id.equals(environment.self()))
         .forEach(id -> environment.transport().setPeer(id, SimNode.addressOf(id)));
-    return versions.get(random.nextInt(versions.size())).open(environment, IDS);
+    Stores.Opening version = versions.get(random.nextInt(versions.size()));
+    return Version.startOn(simulation.node(environment.self()), version).open(environment, IDS);
   }
 
   private void play() {

@@ -60,8 +60,8 @@ public final class MixedTables {
                         id,
                         environment -> {
                           connect(environment);
-                          return versions
-                              .get(random.nextInt(versions.size()))
+                          var version = versions.get(random.nextInt(versions.size()));
+                          return Version.startOn(simulation.node(id), version)
                               .open(environment, term.incrementAndGet());
                         }))
             .toList();

@@ -1,10 +1,15 @@
 package io.quorate.compatibility;
 
+import io.quorate.core.sim.SimNode;
 import java.io.File;
+import java.io.IOException;
+import java.lang.reflect.Field;
 import java.net.MalformedURLException;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.util.Arrays;
+import java.util.IdentityHashMap;
+import java.util.Map;
 
 /**
  * Loads the classes of one version of the library. All versions share the simulator, and therefore
@@ -12,6 +17,11 @@ import java.util.Arrays;
  * which are not public API, and its own copy of any class that core no longer has.
  */
 final class Version {
+  private static final String CARRIER = "io.quorate.core.transport.rpc.EndpointCarrier";
+
+  /** The newest protocol level of each result of {@link #opening}. */
+  private static final Map<Object, Integer> LEVELS = new IdentityHashMap<>();
+
   private Version() {}
 
   /**
@@ -53,9 +63,34 @@ final class Version {
           }
         };
     try {
-      return loader.loadClass(user).getMethod("opening").invoke(null);
-    } catch (ReflectiveOperationException e) {
+      Object opening = loader.loadClass(user).getMethod("opening").invoke(null);
+      LEVELS.put(opening, newestLevel(urls));
+      return opening;
+    } catch (IOException | ReflectiveOperationException e) {
       throw new IllegalStateException("cannot open " + user + " of " + classPath, e);
+    }
+  }
+
+  /** Makes a starting node announce the protocol level of {@code opening}, which is returned. */
+  static <T> T startOn(SimNode<?> node, T opening) {
+    try {
+      // SimNode.speaks refuses a starting node, and the oldest release lacks that method.
+      Field level = SimNode.class.getDeclaredField("highestVersion");
+      level.setAccessible(true);
+      level.setInt(node, LEVELS.get(opening));
+      return opening;
+    } catch (ReflectiveOperationException e) {
+      throw new AssertionError("cannot set the protocol level of " + node.id(), e);
+    }
+  }
+
+  private static int newestLevel(URL[] urls) throws IOException, ReflectiveOperationException {
+    Class.forName(CARRIER); // Fails after a rename, which would put today's nodes at level 1.
+    try (URLClassLoader own = new URLClassLoader(urls, ClassLoader.getPlatformClassLoader())) {
+      if (own.findResource(CARRIER.replace('.', '/') + ".class") == null) {
+        return 1;
+      }
+      return own.loadClass(CARRIER).getField("NEWEST_LEVEL").getInt(null);
     }
   }
 
