@@ -83,8 +83,12 @@
     <test.timeout>20 m</test.timeout>
     <!-- One more than the processors of a small machine: many wait for time to pass, or for processes. -->
     <test.forks>3</test.forks>
-    <!-- Which tests run, as a tag expression of JUnit: see the profiles quick and campaigns. -->
+    <!-- Which tests run, as a tag expression of JUnit: see the profile campaigns. -->
     <test.tags>!campaign &amp; !slow</test.tags>
+    <!-- Tests log the faults that they inject. Their output goes to target/surefire-reports. -->
+    <maven.test.redirectTestOutputToFile>true</maven.test.redirectTestOutputToFile>
+    <!-- With -Dtest=NAME, most modules have no such test. -->
+    <surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
   </properties>
 
   <dependencyManagement>
@@ -476,29 +480,6 @@
       </modules>
     </profile>
 
-    <!-- mvn -Pquick verify: a minute's worth, for while you work: no processes, no real time, no long simulations. -->
-    <profile>
-      <id>quick</id>
-      <build>
-        <pluginManagement>
-          <plugins>
-            <plugin>
-              <artifactId>maven-surefire-plugin</artifactId>
-              <configuration>
-                <excludes>
-                  <exclude>**/*$*</exclude>
-                  <exclude>%regex[.*/(node|platform|training|processes|readme)/[^/]*Test.*]</exclude>
-                  <exclude>%regex[.*(Simulation|Process|Program|Conformance|Architecture|Cluster|Transport|Udp|Tls|Real[^/]*)Test.*]</exclude>
-                  <exclude>%regex[.*(Damage|Failure|Recovery|Repair|Property|Stress|Placement|Partitioner|Moves)Test.*]</exclude>
-                  <exclude>%regex[.*(Campaign|Interleaving|Pitfalls|BadInput|Files|Batches|KeyValue|Change|Programs|Load)Test.*]</exclude>
-                </excludes>
-              </configuration>
-            </plugin>
-          </plugins>
-        </pluginManagement>
-      </build>
-    </profile>
-
     <!-- mvn -Pcampaigns verify: the slow tests, and the campaigns with many seeds, injected bugs and process crashes. -->
     <profile>
       <id>campaigns</id>
@@ -523,7 +504,7 @@
       </properties>
     </profile>
 
-    <!-- mvn -Dtest=NAME test: a test that is called by its name runs, whatever its tags. -->
+    <!-- mvn -Dtest=NAME test: a test that is called by its name runs, whatever its tags, and prints its output. -->
     <profile>
       <id>named</id>
       <activation>
@@ -533,6 +514,7 @@
       </activation>
       <properties>
         <test.tags>any() | none()</test.tags>
+        <maven.test.redirectTestOutputToFile>false</maven.test.redirectTestOutputToFile>
       </properties>
     </profile>
 

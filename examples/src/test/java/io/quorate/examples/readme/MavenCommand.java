@@ -21,7 +21,8 @@ final class MavenCommand {
   private static final Set<String> PROPERTIES =
       Set.of(
           "skipTests", "test", "surefire.failIfNoSpecifiedTests", "exec.mainClass",
-          "exec.classpathScope", "exec.args", "io.netty.leakDetection.level");
+          "exec.classpathScope", "exec.args", "io.netty.leakDetection.level",
+          "maven.compiler.useIncrementalCompilation");
 
   private final List<String> modules = new ArrayList<>();
   private final List<String> problems = new ArrayList<>();
