@@ -1,13 +1,45 @@
 name: ci
+
 on:
   push:
+    branches: [main]
+    tags: ["v*"]
   pull_request:
   schedule:
     - cron: "0 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+env:
+  SCALE: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag') && 'full' || 'small' }}
+
 jobs:
-  test:
+  parts:
+    name: ${{ matrix.parts }} ${{ matrix.modules }}
     runs-on: ubuntu-latest
-    timeout-minutes: 360 # for "all"
+    timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - parts: format verify lint demo
+          # The job "reports" fails if a module with slow tests is missing here.
+          - { parts: build long, modules: "core,partitioning,resilience" }
+          - { parts: build long, modules: consensus }
+          - { parts: build long, modules: consensus/adapters/cli }
+          - { parts: build long, modules: consensus/testkit }
+          - { parts: build long, modules: replication }
+          - { parts: build long, modules: replication/models }
+          - { parts: build long, modules: examples }
+          - parts: build adapters
+          - parts: build alone benchmarks
+          - parts: compatibility
     steps:
       - uses: actions/checkout@v7
         with:
@@ -15,7 +47,63 @@ jobs:
       - uses: actions/setup-java@v6
         with:
           distribution: temurin
+          java-version: 17
+          cache: maven
+      - run: bash .ci/run ${{ env.SCALE == 'full' && 'all' || '' }} ${{ matrix.parts }}
+        env:
+          MODULES: ${{ matrix.modules }}
+      - uses: actions/upload-artifact@v7
+        if: ${{ !cancelled() }}
+        with:
+          name: reports-${{ strategy.job-index }}
+          path: |
+            **/target/surefire-reports/*
+            target/compatibility/*.log
+          overwrite: true
+          retention-days: 14
+
+  release-parts:
+    name: ${{ matrix.parts }}
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag'
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        parts: [netty, build applications, release, jdk25]
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-java@v6
+        with:
+          distribution: temurin
           java-version: |
             25
             17
-      - run: bash .ci/run ${{ (github.event_name == 'schedule' || github.ref_type == 'tag') && 'all' || '' }}
+          cache: maven
+      - run: bash .ci/run all ${{ matrix.parts }}
+      - uses: actions/upload-artifact@v7
+        if: failure()
+        with:
+          name: release-reports-${{ strategy.job-index }}
+          path: "**/target/surefire-reports/*"
+          if-no-files-found: ignore
+          overwrite: true
+          retention-days: 14
+
+  reports:
+    needs: [parts, release-parts]
+    if: ${{ !cancelled() }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
+        with:
+          pattern: reports-*
+          merge-multiple: true
+      - run: bash .ci/reports
+      - name: Fail if a part did not pass
+        if: contains(needs.*.result, 'failure') || contains(needs.*.result, 'cancelled')
+        run: exit 1
