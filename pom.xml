@@ -63,6 +63,8 @@
     <archunit.version>1.5.1</archunit.version>
     <!-- Tests: interleavings of lock-free classes are explored. -->
     <lincheck.version>3.7</lincheck.version>
+    <!-- Tests: measures coverage, in that profile alone. -->
+    <jacoco.version>0.8.16</jacoco.version>
     <!-- Benchmarks, in the profile benchmarks alone. -->
     <jmh.version>1.37</jmh.version>
 
@@ -79,6 +81,8 @@
     <!-- Further flags: the packages that a module's tests need open, and flags that depend on the machine. -->
     <test.jvm.opens/>
     <test.jvm.machine/>
+    <!-- Set by the profile coverage. -->
+    <test.jvm.agent/>
     <test.heap>1g</test.heap>
     <test.timeout>20 m</test.timeout>
     <!-- One more than the processors of a small machine: many wait for time to pass, or for processes. -->
@@ -271,7 +275,7 @@
             <trimStackTrace>false</trimStackTrace>
             <forkCount>${test.forks}</forkCount>
             <!-- Netty encrypts each TLS key in memory, which otherwise takes longer than most tests. -->
-            <argLine>-ea -Xmx${test.heap} -Dkeystore.pkcs12.keyPbeIterationCount=1 ${test.jvm.args} ${test.jvm.opens} ${test.jvm.machine}</argLine>
+            <argLine>-ea -Xmx${test.heap} -Dkeystore.pkcs12.keyPbeIterationCount=1 ${test.jvm.args} ${test.jvm.opens} ${test.jvm.machine} ${test.jvm.agent}</argLine>
             <groups>${test.tags}</groups>
             <!-- Ends a test that hangs, and none that a busy machine slows down. -->
             <properties>
@@ -516,6 +520,39 @@
         <test.tags>any() | none()</test.tags>
         <maven.test.redirectTestOutputToFile>false</maven.test.redirectTestOutputToFile>
       </properties>
+    </profile>
+
+    <!-- mvn -Pcoverage clean verify: records the branches that the tests reach. The module examples writes the report. -->
+    <profile>
+      <id>coverage</id>
+      <properties>
+        <test.jvm.agent>@{jacoco.agent}</test.jvm.agent>
+        <!-- The agent can disturb tests of allocations and interleavings, which must not prevent the report. -->
+        <maven.test.failure.ignore>true</maven.test.failure.ignore>
+      </properties>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.jacoco</groupId>
+            <artifactId>jacoco-maven-plugin</artifactId>
+            <version>${jacoco.version}</version>
+            <executions>
+              <execution>
+                <id>agent</id>
+                <goals>
+                  <goal>prepare-agent</goal>
+                </goals>
+                <configuration>
+                  <propertyName>jacoco.agent</propertyName>
+                  <includes>
+                    <include>io.quorate.*</include>
+                  </includes>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
     </profile>
 
     <!-- examples/benchmarks/run: the tables of the FIGURES pages. -->
