@@ -112,7 +112,9 @@ class EnvironmentTest {
       Thread closer = new Thread(from::close);
       loop.execute(
           () -> {
+            long endNanos = System.nanoTime() + Duration.ofMinutes(1).toNanos();
             while (closer.getState() != Thread.State.TIMED_WAITING) {
+              assertThat(endNanos - System.nanoTime()).as("time left to wait").isPositive();
               Thread.onSpinWait();
             }
             endpoint.send(listener, new byte[] {7});

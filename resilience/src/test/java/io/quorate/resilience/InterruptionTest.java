@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -142,26 +143,29 @@ class InterruptionTest {
   @Test
   void a_timeout_ends_a_blocking_call_that_ignores_interrupts_on_an_executor() {
     ExecutorService pool = Executors.newCachedThreadPool();
-    CountDownLatch socket = new CountDownLatch(1);
-    AtomicBoolean closed = new AtomicBoolean();
-    Guard guard = Guard.named("g").timeout(Duration.ofMillis(20)).runOn(pool).build();
+    CompletableFuture<Void> begun = new CompletableFuture<>();
+    CompletableFuture<Integer> socket = new CompletableFuture<>();
+    CompletableFuture<Void> closed = new CompletableFuture<>();
+    // The waiting caller advances the virtual time, so the timeout follows the start of the work.
+    Executor starting =
+        task -> {
+          pool.execute(task);
+          assertThat(begun).succeedsWithin(Duration.ofMinutes(1));
+        };
+    Guard guard = guard().timeout(Duration.ofMillis(20)).runOn(starting).build();
     try {
       assertThatThrownBy(
               () ->
                   guard.call(
                       attempt -> {
-                        attempt.onCancel(() -> closed.set(true));
-                        while (socket.getCount() > 0) {
-                          Thread.onSpinWait();
-                        }
-                        return 1;
+                        attempt.onCancel(() -> closed.complete(null));
+                        begun.complete(null);
+                        return socket.join();
                       }))
           .isInstanceOf(TimedOutException.class);
-      while (!closed.get()) {
-        Thread.onSpinWait();
-      }
+      assertThat(closed).succeedsWithin(Duration.ofMinutes(1));
     } finally {
-      socket.countDown();
+      socket.complete(1);
       pool.shutdown();
     }
   }

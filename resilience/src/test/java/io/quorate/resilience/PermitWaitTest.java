@@ -269,7 +269,9 @@ class PermitWaitTest {
               }
             });
     waiter.start();
+    long endNanos = System.nanoTime() + Duration.ofMinutes(1).toNanos();
     while (!bulkhead.queue().isOccupied()) {
+      assertThat(endNanos - System.nanoTime()).as("time left to wait").isPositive();
       Thread.onSpinWait();
     }
     waiter.interrupt();

@@ -178,7 +178,9 @@ class PermitsFollowWorkTest {
       over.countDown();
       pool.shutdown();
     }
+    long endNanos = System.nanoTime() + Duration.ofMinutes(1).toNanos();
     while (bulkhead.stats(RealTime.clock()).inUse() > 0) {
+      assertThat(endNanos - System.nanoTime()).as("time left to wait").isPositive();
       Thread.onSpinWait();
     }
   }

@@ -127,7 +127,9 @@ class ClosingTest {
       get(bus.publish("jobs", Message.of("waiting")));
       begun.await();
       CompletableFuture<Void> closed = CompletableFuture.runAsync(bus::close);
+      long endNanos = System.nanoTime() + Duration.ofMinutes(1).toNanos();
       while (subscription.isOpen()) {
+        assertThat(endNanos - System.nanoTime()).as("time left to wait").isPositive();
         Thread.onSpinWait();
       }
       assertThat(closed).isNotDone();

@@ -58,7 +58,9 @@ class TcpTransportTest extends RealTransportConformance {
     await(
         CompletableFuture.runAsync(
             () -> {
+              long endNanos = System.nanoTime() + Duration.ofMinutes(1).toNanos();
               while (!pair.a.isWritable(B)) {
+                assertThat(endNanos - System.nanoTime()).as("time left to wait").isPositive();
                 Thread.onSpinWait();
               }
             }));

@@ -17,6 +17,7 @@ import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -77,7 +78,9 @@ class SmallContainerTest {
   }
 
   private void awaitFirst(int port, String store) throws Exception {
+    long endNanos = System.nanoTime() + Duration.ofMinutes(3).toNanos();
     while (put(port, store, "first") != 204) {
+      assertThat(endNanos - System.nanoTime()).as("time left to wait").isPositive();
       Thread.onSpinWait();
     }
   }

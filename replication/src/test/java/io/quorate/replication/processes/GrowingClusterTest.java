@@ -58,7 +58,9 @@ class GrowingClusterTest {
         open(i, directory);
       }
       for (int i = 0; i < 3; i++) {
+        long endNanos = System.nanoTime() + Duration.ofMinutes(1).toNanos();
         while (!stores.get(i).status().get(60, TimeUnit.SECONDS).caughtUp()) {
+          assertThat(endNanos - System.nanoTime()).as("time left to wait").isPositive();
           Thread.onSpinWait();
         }
       }

@@ -49,7 +49,9 @@ class KilledProcessTest {
       Process third = start("n3", directory, members);
       QuorumStore<String, String> store =
           StoreProcess.open(NodeId.of("n1"), directory.resolve("n1"), members);
+      long endNanos = System.nanoTime() + Duration.ofMinutes(1).toNanos();
       while (!store.status().get(60, TimeUnit.SECONDS).caughtUp()) {
+        assertThat(endNanos - System.nanoTime()).as("time left to wait").isPositive();
         Thread.onSpinWait();
       }
       Map<String, Tag> acknowledged = new TreeMap<>();

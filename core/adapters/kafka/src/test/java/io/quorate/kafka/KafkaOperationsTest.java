@@ -474,7 +474,9 @@ class KafkaOperationsTest {
     }
     got.take();
 
+    long endNanos = System.nanoTime() + Duration.ofMinutes(1).toNanos();
     while (get(bus.topics("payments")).get(0).groups().get("ledger").lag() > 0) {
+      assertThat(endNanos - System.nanoTime()).as("time left to wait").isPositive();
       Thread.onSpinWait();
     }
   }

@@ -177,7 +177,9 @@ class TracingTest {
         }
       }
       await(plain.publish("orders", Message.of("last").withKey("k")));
+      long endNanos = System.nanoTime() + Duration.ofMinutes(1).toNanos();
       while (headers.size() < 3) {
+        assertThat(endNanos - System.nanoTime()).as("time left to wait").isPositive();
         Thread.onSpinWait();
       }
       assertThat(headers).containsExactly(1, 0, 0);

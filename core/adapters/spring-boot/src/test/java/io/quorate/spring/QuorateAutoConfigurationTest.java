@@ -609,7 +609,9 @@ class QuorateAutoConfigurationTest {
           ConsistentStore<String, String> store = prices(context);
           store.ready().get(1, TimeUnit.MINUTES);
           store.close();
+          long endNanos = System.nanoTime() + Duration.ofMinutes(1).toNanos();
           while (store.node().failure().isEmpty()) {
+            assertThat(endNanos - System.nanoTime()).as("time left to wait").isPositive();
             Thread.onSpinWait();
           }
           store.ended().get(1, TimeUnit.MINUTES);

@@ -14,6 +14,7 @@ import io.quorate.replication.quorum.Placement;
 import io.quorate.replication.quorum.QuorumOptions;
 import io.quorate.replication.quorum.QuorumStore;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -51,7 +52,9 @@ public abstract class Features extends Profiles {
   @Override
   public void after() throws IOException {
     var groups = bus.topics("orders").join().get(0).groups();
+    long endNanos = System.nanoTime() + Duration.ofMinutes(1).toNanos();
     while (groups.containsKey("features") && groups.get("features").lag() > 0) {
+      assertThat(endNanos - System.nanoTime()).as("time left to wait").isPositive();
       Thread.onSpinWait();
       groups = bus.topics("orders").join().get(0).groups();
     }

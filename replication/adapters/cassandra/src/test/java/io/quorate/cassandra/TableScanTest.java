@@ -102,7 +102,9 @@ class TableScanTest {
         store.put("key-" + i, "v", second).get(1, TimeUnit.MINUTES);
       }
     }
+    long endNanos = System.nanoTime() + Duration.ofMinutes(1).toNanos();
     while (store.get("key-" + (KEYS - 1)).get(1, TimeUnit.MINUTES).value().isPresent()) {
+      assertThat(endNanos - System.nanoTime()).as("time left to wait").isPositive();
       Thread.onSpinWait();
     }
     stopQueriesAfterExpired(500);

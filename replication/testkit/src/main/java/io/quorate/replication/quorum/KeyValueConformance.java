@@ -144,7 +144,9 @@ public abstract class KeyValueConformance {
     await(store.put(key("mortal"), "value", write().withTimeToLive(Duration.ofSeconds(2))));
     await(store.put(key("immortal"), "value", write()));
 
+    long endNanos = System.nanoTime() + Duration.ofMinutes(1).toNanos();
     while (await(store.get(key("mortal"), read())).value().isPresent()) {
+      assertThat(endNanos - System.nanoTime()).as("time left to wait").isPositive();
       Thread.onSpinWait();
     }
 
