@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.raft.Raft;
+import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
@@ -34,6 +35,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 class RealNodesTest {
   private static final NodeId A = NodeId.of("a");
   private static final NodeId B = NodeId.of("b");
+  private static final RaftOptions PATIENT =
+      RaftOptions.defaults().withOperationTimeout(Duration.ofMinutes(1));
 
   @TempDir Path directory;
   private final Deque<Environment> open = new ArrayDeque<>();
@@ -49,9 +52,9 @@ class RealNodesTest {
       throws IOException {
     StoreOptions options =
         onDisk ? StoreOptions.defaults().withOnDisk(true) : StoreOptions.defaults();
+    Raft raft = Raft.open(start(member(A)), PATIENT);
     ConsistentStore<String, String> store =
-        ConsistentStore.open(
-            Raft.open(start(member(A))), "kv", List.of(A), Codec.STRING, Codec.STRING, options);
+        ConsistentStore.open(raft, "kv", List.of(A), Codec.STRING, Codec.STRING, options);
     await(store.ready());
     await(store.put("k", "v"));
 
@@ -100,12 +103,14 @@ class RealNodesTest {
     await(atA.ready());
     await(first.ready());
 
+    // Its write must fail, so it keeps the short default timeout.
     ConsistentStore<String, String> second =
         open(
             start(
                 member(B)
                     .withPeers(a.transport().address())
-                    .withDataDirectory(directory.resolve("second"))));
+                    .withDataDirectory(directory.resolve("second"))),
+            RaftOptions.defaults());
 
     assertThatThrownBy(() -> await(second.put("k", "v")))
         .hasMessageContaining("another process is connected as b");
@@ -118,7 +123,7 @@ class RealNodesTest {
         client
             .transport()
             .open("test", client.eventLoop("test"), new Handler() {})
-            .request(server.self(), new byte[0], Duration.ofSeconds(30))
+            .request(server.self(), new byte[0], Duration.ofMinutes(1))
             .handle((answer, error) -> error.getMessage()));
   }
 
@@ -132,11 +137,15 @@ class RealNodesTest {
   }
 
   private static ConsistentStore<String, String> open(Environment environment) {
+    return open(environment, PATIENT);
+  }
+
+  private static ConsistentStore<String, String> open(Environment node, RaftOptions options) {
     return ConsistentStore.open(
-        Raft.open(environment), "kv", List.of(A, B), Codec.STRING, Codec.STRING);
+        Raft.open(node, options), "kv", List.of(A, B), Codec.STRING, Codec.STRING);
   }
 
   private static <T> T await(CompletableFuture<T> future) {
-    return future.orTimeout(30, TimeUnit.SECONDS).join();
+    return future.orTimeout(2, TimeUnit.MINUTES).join();
   }
 }

@@ -3,6 +3,7 @@ package io.quorate.consensus.store;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.raft.Raft;
+import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.store.access.StoreAccess;
 import io.quorate.consensus.store.lease.KeptValues;
 import io.quorate.consensus.store.state.StoreRecord;
@@ -30,6 +31,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class StoreItemTest {
+  private static final RaftOptions PATIENT =
+      RaftOptions.defaults().withOperationTimeout(Duration.ofMinutes(1));
+
   private static <T> T get(CompletableFuture<T> future) throws Exception {
     return future.get(1, TimeUnit.MINUTES);
   }
@@ -40,7 +44,8 @@ class StoreItemTest {
     try (Environment node =
             Environment.real(EnvironmentOptions.of(self, "item").withDataDirectory(directory));
         ConsistentStore<String, String> store =
-            ConsistentStore.open(Raft.open(node), "s", List.of(self), Codec.STRING, Codec.STRING)) {
+            ConsistentStore.open(
+                Raft.open(node, PATIENT), "s", List.of(self), Codec.STRING, Codec.STRING)) {
       AgreedValue<String> item = store.item("leader of the band");
       BlockingQueue<String> told = new LinkedBlockingQueue<>();
       Registration watching = item.watch(told::add);

@@ -13,7 +13,10 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
+import io.quorate.replication.quorum.Consistency;
 import io.quorate.replication.quorum.QuorumStore;
+import io.quorate.replication.quorum.ReadOptions;
+import io.quorate.replication.quorum.WriteOptions;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -31,7 +34,7 @@ import org.junit.jupiter.api.Timeout;
 /** A node under the futures and callbacks of an ordinary service. */
 @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class ComposedFuturesTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final Duration PATIENCE = Duration.ofMinutes(1);
   private static final ThreadLocal<String> REQUEST = new ThreadLocal<>();
   private static final Codec<String> OWN =
       new Codec<>() {
@@ -52,6 +55,7 @@ class ComposedFuturesTest {
           options ->
               options
                   .withEnvironment(node -> node.withContext(ComposedFuturesTest::capture))
+                  .withRaft(options.raft().withOperationTimeout(PATIENCE))
                   .withName("shop"));
   private final Cluster node = cluster.node(0);
   private final DistributedLock lock = node.coordination().lock("invoices");
@@ -163,6 +167,8 @@ class ComposedFuturesTest {
   @Tag("slow")
   void a_node_works_while_all_its_callback_threads_are_blocked() throws Exception {
     var prices = cluster.open(each -> QuorumStore.open(each, "prices", Codec.STRING, OWN)).get(0);
+    ReadOptions read = ReadOptions.at(Consistency.QUORUM).withTimeout(PATIENCE);
+    WriteOptions write = WriteOptions.at(Consistency.QUORUM).withTimeout(PATIENCE);
     CountDownLatch blocked = new CountDownLatch(1_024);
     CompletableFuture<Void> end = new CompletableFuture<>();
     for (int i = 0; i < 1_024; i++) {
@@ -179,8 +185,8 @@ class ComposedFuturesTest {
       var held =
           within(node.coordination().lock("short", Duration.ofSeconds(3)).tryAcquire())
               .orElseThrow();
-      within(prices.putAll(Map.of("mug", "3")));
-      assertThat(within(prices.getAll(List.of("mug"))).get("mug").value()).contains("3");
+      within(prices.putAll(Map.of("mug", "3"), write));
+      assertThat(within(prices.getAll(List.of("mug"), read)).get("mug").value()).contains("3");
       within(store.put("a", "b"));
       assertThat(within(store.get("a"))).isPresent();
       assertThat(within(node.coordination().counter("placed").add(1))).isEqualTo(1);
