@@ -1,5 +1,5 @@
-# Upgrades clusters with closed stores, from the last release without a catalog and from the last one that left
-# closed stores alone. Read by run.
+# Upgrades clusters with closed stores, from the last release without a catalog, from the last one that left
+# closed stores alone, and from the newest one. Read by run.
 
 check_catalog() {
   local old unmaintained
@@ -10,6 +10,9 @@ check_catalog() {
   if [ "$SCALE" = full ]; then
     gets_catalog import import "$old" "$work" || { tail -40 "$work/catalog-import.log"; fail "an upgrade to a catalog"; }
     say "nodes: $(grep '^catalog imported' "$work/catalog-import.log")"
+    gets_catalog newest renew "$newest" "$work" ||
+      { tail -40 "$work/catalog-newest.log"; fail "an upgrade from $(short "$newest") with closed stores"; }
+    say "nodes: from $(short "$newest"): $(grep '^all nodes replaced' "$work/catalog-newest.log")"
   fi
   gets_catalog renew renew "$unmaintained" "$work" ||
     { tail -40 "$work/catalog-renew.log"; fail "an upgrade with closed stores, and the replacement of all nodes"; }
