@@ -36,6 +36,7 @@ public record Adam(double rate, double beta1, double beta2, double epsilon, long
 
   @Override
   public void apply(Update update, int from, int to) {
+    SubnormalFlush.apply(update, from, to);
     float[] parameters = update.parameters();
     float[] gradientSum = update.gradientSum();
     float scale = (float) (1 / update.weight());

@@ -30,6 +30,7 @@ public record Nesterov(double rate, double momentum) implements ElementwiseOptim
 
   @Override
   public void apply(Update update, int from, int to) {
+    SubnormalFlush.apply(update, from, to);
     float[] parameters = update.parameters();
     float[] gradientSum = update.gradientSum();
     float scale = (float) (1 / update.weight());
