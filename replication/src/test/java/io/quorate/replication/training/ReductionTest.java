@@ -215,4 +215,25 @@ class ReductionTest {
       assertThat(fleet.steps.get(1).durationNanos()).isLessThan(5_000_000_000L);
     }
   }
+
+  @Test
+  @Tag("slow")
+  void sixteen_workers_compute_at_once_although_the_master_has_room_for_three_results() {
+    List<String> digests = new ArrayList<>();
+    List<Double> speedUps = new ArrayList<>();
+    for (boolean onMaster : List.of(false, true)) {
+      try (Fleet fleet = new Fleet(1, Fleet.job(16), ReductionCampaign.PARAMETERS, 16)) {
+        fleet.sim.network().bandwidth(10 * GIGABIT);
+        fleet.computing = context -> Duration.ofSeconds(2);
+        MasterBuilder master = fleet.master(4).bufferBytes(3 * MODEL_BYTES);
+        digests.add(fleet.digest(onMaster ? master.reduceOnMaster() : master));
+        speedUps.add(16 * 2e9 / fleet.steps.get(2).durationNanos());
+      }
+    }
+    System.out.println("16 workers against one, with and without an all-reduce: " + speedUps);
+
+    assertThat(speedUps.get(0)).isGreaterThan(0.9 * 16);
+    assertThat(speedUps.get(1)).isLessThan(3);
+    assertThat(digests).containsOnly(digests.get(0));
+  }
 }

@@ -21,6 +21,9 @@ import java.util.TreeMap;
  * recalls the held results and adds them itself.
  */
 final class LockStepScheduler extends TrainingStepScheduler {
+  /** The first steps may begin before enough workers have joined for an all-reduce. */
+  private static final int STEPS_BEFORE_WARNING = 3;
+
   /** Results of this size in all may always wait, however few lanes there are. */
   private static final long MIN_WAITING_BYTES = 64 << 20;
 
@@ -58,6 +61,9 @@ final class LockStepScheduler extends TrainingStepScheduler {
 
   private int dropped;
 
+  /** The consecutive steps in which lanes were idle because the master had no room. */
+  private long limitedSteps;
+
   /** True if a worker was lost with held results of this step. */
   private boolean lostHolder;
 
@@ -91,8 +97,13 @@ final class LockStepScheduler extends TrainingStepScheduler {
       return Optional.empty();
     }
     if (phase == Phase.NEW) {
-      boolean holds = choice.begin(workers, lanes) && peers.suffice() && peers.areAll(workers);
+      boolean holds =
+          choice.begin(workers, lanes, isMasterFull()) && peers.suffice() && peers.areAll(workers);
       phase = holds ? Phase.HOLDING : Phase.SENDING;
+      limitedSteps = !holds && isMasterFull() ? limitedSteps + 1 : 0;
+      if (limitedSteps == STEPS_BEFORE_WARNING) {
+        effects.add(new MasterCore.BufferLimited(settings.bufferBytes(), bytesForAllLanes()));
+      }
     }
     boolean exact = isResidualExact();
     if ((phase == Phase.HOLDING || exact) && !peers.contains(worker)) {
@@ -112,10 +123,24 @@ final class LockStepScheduler extends TrainingStepScheduler {
             });
   }
 
+  /** Returns whether some lanes would be idle if the master added the results. */
+  private boolean isMasterFull() {
+    long leastBytes = (long) Float.BYTES * parameters();
+    return limitsResults() && Math.max(leastBytes, settings.bufferBytes()) < bytesForAllLanes();
+  }
+
+  private long bytesForAllLanes() {
+    return (long) Float.BYTES * parameters() * Math.min(lanes, options.shards());
+  }
+
+  /** Shards with residuals cannot move, and backup workers need the shards behind a gap. */
+  private boolean limitsResults() {
+    return !stateful && shardsThatEndAStep() >= options.shards();
+  }
+
   /** The number of results that may be under way or wait for their turn. */
   private long roomForResults() {
-    // Shards with residuals cannot move, and backup workers need the shards behind a gap.
-    if (phase == Phase.HOLDING || stateful || shardsThatEndAStep() < options.shards()) {
+    if (phase == Phase.HOLDING || !limitsResults()) {
       return options.shards();
     }
     long bytes = (long) Float.BYTES * parameters();
@@ -190,7 +215,7 @@ final class LockStepScheduler extends TrainingStepScheduler {
       return false;
     }
     if (counts(work, result, nowNanos)) {
-      if (!choice.pays(workers, lanes) && board.done() < options.shards()) {
+      if (!choice.pays(workers, lanes) && !isMasterFull() && board.done() < options.shards()) {
         recall(nowNanos);
       } else {
         gatherIfReady(nowNanos);

@@ -94,6 +94,9 @@ public sealed interface MasterEffects permits MasterCore {
   /** Gradients pass through the master for {@code steps} steps, since holding has failed. */
   record Centralized(String reason, int steps) implements Effect {}
 
+  /** Workers are idle, because the master's memory for results is below {@code neededBytes}. */
+  record BufferLimited(long bufferBytes, long neededBytes) implements Effect {}
+
   /** The {@link Save} that follows satisfies all {@link MasterInputs.Checkpoint} inputs so far. */
   record Requested(long step) implements Effect {}
 

@@ -6,7 +6,8 @@ import java.util.OptionalLong;
  * Decides whether workers hold their results for an all-reduce. Holding saves transfers through the
  * master, but a held result must be computed again if its worker is lost. Holding is chosen only
  * while those transfers are a large part of a step, so a fault costs little more than holding
- * saves. Each step renews the measurements.
+ * saves, or while the master has no room for the results of all lanes. Each step renews the
+ * measurements.
  */
 final class ReductionChoice {
   /** Holding pays while computing takes at most this many times as long as the saved transfers. */
@@ -59,8 +60,8 @@ final class ReductionChoice {
   }
 
   /** Begins the measurements of a step, and returns whether its results should be held. */
-  boolean begin(int workers, int lanes) {
-    boolean pays = pays(workers, lanes);
+  boolean begin(int workers, int lanes, boolean isMasterFull) {
+    boolean pays = pays(workers, lanes) || isMasterFull;
     times = new StepTimeProfile();
     boolean paused = pauseSteps > 0;
     pauseSteps -= paused ? 1 : 0;

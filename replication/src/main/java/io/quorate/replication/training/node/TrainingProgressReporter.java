@@ -120,6 +120,13 @@ final class TrainingProgressReporter {
           options.job(),
           central.steps(),
           central.reason());
+    } else if (effect instanceof MasterCore.BufferLimited limited) {
+      log.warn(
+          "workers are idle, because the master adds their gradients and has no room for all:"
+              + " raise its heap or bufferBytes job={} bufferBytes={} neededBytes={}",
+          options.job(),
+          limited.bufferBytes(),
+          limited.neededBytes());
     } else if (effect instanceof MasterCore.Joined joined) {
       log.info("worker joined job={} worker={}", options.job(), joined.worker());
       listeners.tell(listener -> listener.onJoined(joined.worker()));
