@@ -107,6 +107,15 @@ for name, values in {"floats": random.random((300, 6)), "pairs": random.random((
     pd.DataFrame(values).to_csv(target(name, "table.csv"), index=False)
     record(name, pd.read_csv(folder / name / "table.csv", float_precision="round_trip").astype(float).values.tolist())
 
+events = np.arange(40_000)
+frame = pd.DataFrame({"f0": random.random(len(events)), "id": events, "day": events // 2_000, "label": random.integers(0, 5, len(events))})
+frame.to_parquet(target("events-appended"), row_group_size=10_000)
+frame.to_parquet(folder / "events-daily", partition_cols=["day"])
+frame.to_parquet(folder / "events-classes", partition_cols=["label"])
+frame.sort_values(["day", "label"]).to_parquet(folder / "events-sorted", partition_cols=["day"], index=False)
+sale = frame.assign(label=np.where((frame["day"] == 3) & (frame["f0"] < 0.5), 4, frame["label"]))
+sale.to_parquet(folder / "events-sale", partition_cols=["day"])
+
 # pandas puts up to a million rows into one row group.
 pd.DataFrame({"pixels": [random.bytes(96) for _ in range(400_000)]}).to_parquet(target("large"))
 

@@ -220,8 +220,8 @@ final class ExampleFileOpener<E> {
     boolean isShuffled =
         columns.bufferedColumns() > 0
             && !filled.isEmpty()
-            && InterleavePlanner.groups(files) <= 1
             && format instanceof IndexedFormat<E> indexed
+            && (InterleavePlanner.groups(files) <= 1 || indexed.hasUnrelatedGroups(folder, filled))
             && indexed.isShuffled(folder, filled);
     return isShuffled ? columns.bufferedColumns() : 0;
   }

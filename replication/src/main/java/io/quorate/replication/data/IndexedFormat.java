@@ -93,12 +93,24 @@ public interface IndexedFormat<E> extends ExampleFormat<E> {
 
   /**
    * Returns true only if the rows show that the table is in random order. Such a table is read at
-   * fewer places. Called for a table whose summaries have ranges, and show no order.
+   * fewer places. Called for a table whose summaries have ranges that overlap, and which has no
+   * groups or {@linkplain #hasUnrelatedGroups unrelated} ones.
    *
    * @param files the files that have examples; at least one
    * @since 0.2.0
    */
   default boolean isShuffled(DataFolder folder, List<String> files) throws IOException {
+    return false;
+  }
+
+  /**
+   * Returns true only if the table's partitions and {@link SortedValues} are not those of a column
+   * that training must mix, such as the label.
+   *
+   * @param files the files that have examples; at least one
+   * @since 0.2.0
+   */
+  default boolean hasUnrelatedGroups(DataFolder folder, List<String> files) throws IOException {
     return false;
   }
 

@@ -35,10 +35,20 @@ final class InterleavePlanner {
    * few places if it has many columns. The job pins the result, so this rule may change.
    */
   static int places(ExampleIndex index, FileBatchOptions options) {
-    return index.bufferedColumns() > 0 && options.adaptiveInterleave()
-        ? Math.max(
-            1, SHUFFLED_PAGES / index.bufferedColumns() / options.shards() * options.shards())
-        : options.interleave();
+    if (index.bufferedColumns() == 0 || !options.adaptiveInterleave()) {
+      return options.interleave();
+    }
+    int places =
+        Math.max(1, SHUFFLED_PAGES / index.bufferedColumns() / options.shards() * options.shards());
+    long groups = groups(index.files());
+    // The extra places that strands() adds for groups must not exceed the wanted ones.
+    return groups > 1 && isSmall(index) && PLACES_OF_A_GROUP * groups > places
+        ? places / PLACES_OF_A_GROUP
+        : places;
+  }
+
+  private static boolean isSmall(ExampleIndex index) {
+    return index.files().stream().mapToLong(ExampleIndex.File::bytes).sum() <= SMALL_TABLE_BYTES;
   }
 
   /** Returns the strands of each shard, at least 1. Warns if they may be too few for the table. */
@@ -47,9 +57,8 @@ final class InterleavePlanner {
       return 1;
     }
     long groups = groups(index.files());
-    boolean small =
-        index.files().stream().mapToLong(ExampleIndex.File::bytes).sum() <= SMALL_TABLE_BYTES;
-    long forGroups = small ? PLACES_OF_A_GROUP * Math.min(groups, options.interleave()) : 0;
+    long forGroups =
+        isSmall(index) ? PLACES_OF_A_GROUP * Math.min(groups, options.interleave()) : 0;
     long places = Math.min(Math.max(options.interleave(), forGroups), affordablePlaces(index));
     long wanted = (places + options.shards() - 1) / options.shards();
     long possible =
@@ -65,6 +74,7 @@ final class InterleavePlanner {
           "large gzip files are read at few places: unpack them if their rows are sorted places="
               + used);
     } else if (PLACES_OF_A_GROUP * groups > used
+        && index.bufferedColumns() == 0
         && index.examples() > (long) options.window() * options.shards()) {
       warn.accept(
           String.format(

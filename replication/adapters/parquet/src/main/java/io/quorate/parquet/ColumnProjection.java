@@ -88,6 +88,21 @@ final class ColumnProjection {
     }
   }
 
+  /** The leaves of those of {@code columns} that the file stores. */
+  List<LeafColumn> leavesOf(List<String> columns) {
+    return columns.stream()
+        .filter(fields::containsKey)
+        .flatMap(column -> fields.get(column).leaves.stream())
+        .toList();
+  }
+
+  /**
+   * Returns whether a chosen column is not stored in the file, and so has one value in all rows.
+   */
+  boolean hasConstants() {
+    return !partitions.isEmpty();
+  }
+
   /**
    * The table's name for a stored field, which may differ in letter case; empty if it was dropped.
    */

@@ -21,7 +21,14 @@ import org.slf4j.LoggerFactory;
 public final class ParquetFormat<E> implements IndexedFormat<E> {
   private static final Logger log = LoggerFactory.getLogger(ParquetFormat.class);
 
+  /** The most footers that are read again to find the columns that form a table's groups. */
+  private static final int MAX_SAMPLED_FOOTERS = 64;
+
   private final List<String> columns;
+
+  /** The columns whose order matters to training: the label, or else all. */
+  private final List<String> mixed;
+
   private final Parser<ParquetRow, E> parser;
 
   /** The units of the folder that was read last; empty again when files are counted. */
@@ -31,8 +38,9 @@ public final class ParquetFormat<E> implements IndexedFormat<E> {
   private final Map<FolderFile, WeakReference<ProjectedFooter>> footers =
       Collections.synchronizedMap(new WeakHashMap<>());
 
-  private ParquetFormat(List<String> columns, Parser<ParquetRow, E> parser) {
+  private ParquetFormat(List<String> columns, List<String> mixed, Parser<ParquetRow, E> parser) {
     this.columns = List.copyOf(columns);
+    this.mixed = List.copyOf(mixed);
     this.parser = Objects.requireNonNull(parser, "parser");
     if (columns.isEmpty() || Set.copyOf(columns).size() < columns.size()) {
       throw new IllegalArgumentException(
@@ -49,7 +57,22 @@ public final class ParquetFormat<E> implements IndexedFormat<E> {
    * @throws IllegalArgumentException if there are no columns, or one is named twice
    */
   public static <E> ParquetFormat<E> of(List<String> columns, Parser<ParquetRow, E> parser) {
-    return new ParquetFormat<>(columns, parser);
+    return new ParquetFormat<>(columns, columns, parser);
+  }
+
+  /**
+   * The same format, for which only the order of {@code label} decides whether a table counts as
+   * sorted. Other columns, such as an ascending id or a date, then cause no additional reads. A job
+   * that has begun keeps its order.
+   *
+   * @throws IllegalArgumentException if {@code label} is not among the columns
+   * @since 0.2.0
+   */
+  public ParquetFormat<E> withLabel(String label) {
+    if (!columns.contains(Objects.requireNonNull(label, "label"))) {
+      throw new IllegalArgumentException("label must be one of " + columns + ", was " + label);
+    }
+    return new ParquetFormat<>(columns, List.of(label), parser);
   }
 
   @Override
@@ -65,15 +88,28 @@ public final class ParquetFormat<E> implements IndexedFormat<E> {
         footer.checksum(),
         kinds,
         SortedColumnEstimator.of(footer),
-        Optional.of(SortedColumnEstimator.overlaps(footer)));
+        Optional.of(SortedColumnEstimator.overlaps(footer, footer.columns().leavesOf(mixed))));
+  }
+
+  @Override
+  public boolean hasUnrelatedGroups(DataFolder folder, List<String> files) throws IOException {
+    int count = Math.min(files.size(), MAX_SAMPLED_FOOTERS);
+    for (long i = 0; i < count; i++) {
+      String file = files.get((int) (i * (files.size() - 1) / Math.max(1, count - 1)));
+      ProjectedFooter footer = ProjectedFooter.read(new FolderFile(folder, file), mixed);
+      if (footer.columns().hasConstants() || SortedColumnEstimator.of(footer).count() > 0) {
+        return false;
+      }
+    }
+    return true;
   }
 
   @Override
   public boolean isShuffled(DataFolder folder, List<String> files) {
     try {
-      return RowSample.isShuffled(folder, files, columns);
+      return RowSample.isShuffled(folder, files, mixed);
     } catch (IOException | RuntimeException | LinkageError e) {
-      // The damage may be in a column that the job never reads.
+      // The work that reads the damaged rows reports them.
       log.warn(
           "table counts as sorted: its sample cannot be read folder={} error={}",
           folder,

@@ -10,25 +10,19 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
-import org.apache.parquet.ParquetReadOptions;
-import org.apache.parquet.column.ColumnDescriptor;
-import org.apache.parquet.conf.PlainParquetConfiguration;
-import org.apache.parquet.hadoop.ParquetFileReader;
 import org.apache.parquet.hadoop.metadata.ColumnChunkMetaData;
 import org.apache.parquet.hadoop.metadata.ColumnPath;
 
-/**
- * Blocks of consecutive rows from the start, the middle and the end of a table. The sample includes
- * columns that the parser does not read, because a table is often sorted by such a column.
- */
+/** Blocks of consecutive rows, spread evenly from the start to the end of a table. */
 final class RowSample {
-  private static final int BLOCKS = 3;
+  private static final int MIN_BLOCKS = 3;
+
+  /** Each block costs a page of each column. Up to this many pages, each partition adds a block. */
+  private static final int MAX_PAGES = 64;
+
   private static final int BLOCK_ROWS = 1_024;
   private static final int MIN_BLOCK_ROWS = 256;
   private static final int MAX_VALUE_BYTES = 128;
-
-  /** Each column costs a page for each block. */
-  private static final int MAX_UNREAD_COLUMNS = 64;
 
   /** A cell in the order of its column. A list is represented by its first element. */
   private record Value(double number, ByteBuffer bytes) {
@@ -70,24 +64,31 @@ final class RowSample {
 
   private final Map<ColumnPath, List<List<Value>>> columns = new HashMap<>();
 
-  private RowSample() {}
+  private final int blockCount;
+
+  private RowSample(int blockCount) {
+    this.blockCount = blockCount;
+  }
 
   /** Returns whether the sample is complete, and no column in it depends on the row's position. */
   static boolean isShuffled(DataFolder folder, List<String> files, List<String> chosen)
       throws IOException {
-    RowSample sample = new RowSample();
-    for (int block = 0; block < BLOCKS; block++) {
-      FolderFile file = new FolderFile(folder, files.get((int) at(block, files.size() - 1)));
+    long partitions =
+        files.stream().map(file -> file.substring(0, file.lastIndexOf('/') + 1)).distinct().count();
+    RowSample sample =
+        new RowSample((int) Math.max(MIN_BLOCKS, Math.min(partitions, MAX_PAGES / chosen.size())));
+    for (int block = 0; block < sample.blockCount; block++) {
+      FolderFile file = new FolderFile(folder, files.get((int) sample.at(block, files.size() - 1)));
       if (!sample.add(ProjectedFooter.read(file, chosen), block)) {
         return false;
       }
     }
-    return sample.columns.values().stream().allMatch(blocks -> blocks.size() == BLOCKS);
+    return sample.columns.values().stream().allMatch(blocks -> blocks.size() == sample.blockCount);
   }
 
   /** Spreads the blocks evenly from 0 to {@code last}. */
-  private static long at(int block, long last) {
-    return last * block / (BLOCKS - 1);
+  private long at(int block, long last) {
+    return last * block / (blockCount - 1);
   }
 
   /** Returns false if the file cannot supply the block, or as soon as a column shows an order. */
@@ -103,34 +104,7 @@ final class RowSample {
     ProjectedFooter.RowGroup group = footer.groups().get(number);
     long count = Math.min(BLOCK_ROWS, group.count());
     Rows rows = new Rows(footer, at(block, group.count() - count), count);
-    return add(rows, footer.columns().leaves(), group) && addUnread(rows, number);
-  }
-
-  private boolean addUnread(Rows rows, int number) throws IOException {
-    List<LeafColumn> leaves = new ArrayList<>();
-    List<ColumnChunkMetaData> chunks = new ArrayList<>();
-    List<ColumnPath> read =
-        rows.footer.groups().get(number).chunks().stream()
-            .map(ColumnChunkMetaData::getPath)
-            .toList();
-    ParquetReadOptions options =
-        ParquetReadOptions.builder(new PlainParquetConfiguration()).build();
-    try (ParquetFileReader reader = ParquetFileReader.open(rows.footer.file(), options)) {
-      for (ColumnChunkMetaData chunk : reader.getRowGroups().get(number).getColumns()) {
-        ColumnDescriptor column =
-            reader.getFileMetaData().getSchema().getColumnDescription(chunk.getPath().toArray());
-        // Lists, images and documents are not sort keys.
-        if (!read.contains(chunk.getPath())
-            && column.getMaxRepetitionLevel() == 0
-            && chunk.getTotalUncompressedSize() <= MAX_VALUE_BYTES * chunk.getValueCount()) {
-          leaves.add(new LeafColumn(leaves.size(), column, 0));
-          chunks.add(chunk);
-        }
-      }
-    }
-    long count = rows.footer.groups().get(number).count();
-    return leaves.size() <= MAX_UNREAD_COLUMNS
-        && add(rows, leaves, new ProjectedFooter.RowGroup(count, chunks));
+    return add(rows, footer.columns().leaves(), group);
   }
 
   private boolean add(Rows rows, List<LeafColumn> leaves, ProjectedFooter.RowGroup group)

@@ -4,6 +4,7 @@ import io.quorate.replication.data.IndexedFormat;
 import io.quorate.replication.data.SortedValues;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.apache.parquet.column.EncodingStats;
 import org.apache.parquet.column.statistics.Statistics;
@@ -43,10 +44,12 @@ final class SortedColumnEstimator {
   }
 
   /** For each column of numbers or times, the values within the ranges of all row groups. */
-  static Map<String, IndexedFormat.Range> overlaps(ProjectedFooter footer) {
+  static Map<String, IndexedFormat.Range> overlaps(
+      ProjectedFooter footer, List<LeafColumn> leaves) {
     Map<String, IndexedFormat.Range> overlaps = new HashMap<>();
     for (ProjectedFooter.RowGroup group : footer.groups()) {
-      for (ColumnChunkMetaData chunk : group.chunks()) {
+      for (LeafColumn leaf : leaves) {
+        ColumnChunkMetaData chunk = group.chunks().get(leaf.index());
         Statistics<?> statistics = chunk.getStatistics();
         if (statistics != null
             && statistics.hasNonNullValue()

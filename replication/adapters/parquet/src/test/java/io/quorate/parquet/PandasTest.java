@@ -300,10 +300,10 @@ class PandasTest {
   @CsvSource({
     "none, key, 32",
     "float, f7, 128",
-    "float, key, 128",
+    "float, key, 32",
     "integer, key, 128",
     "time, at, 128",
-    "time, key, 128",
+    "time, key, 32",
     "text, name, 128",
     "sawtooth, key, 128",
     "drift, f7, 128",
@@ -314,6 +314,44 @@ class PandasTest {
       String order, String column, int interleave) {
     assertThat(description("order-" + order, column, FileBatchOptions.of(250, 4, 1)))
         .endsWith("pinned.interleave=" + interleave);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "appended, f0, false, 32",
+    "appended, id, false, 128",
+    "appended, id, true, 32",
+    "appended, day, true, 32",
+    "daily, f0, false, 32",
+    "daily, day, false, 128",
+    "daily, id, true, 32",
+    "classes, f0, true, 128",
+    "sorted, f0, true, 128",
+    "sale, f0, true, 128"
+  })
+  void ids_and_dates_add_places_only_if_they_may_be_the_label(
+      String table, String column, boolean namesLabel, int places) throws IOException {
+    DataFolder folder = DataFolder.of(tables.resolve("events-" + table));
+    ParquetFormat<Double> plain =
+        ParquetFormat.of(List.of("label", column), row -> row.number(column));
+    FileBatchOptions options = FileBatchOptions.of(250, 4, 1);
+    try (FileBatches<Double> batches =
+            FileBatches.open(node, folder, namesLabel ? plain.withLabel("label") : plain, options)
+                .join();
+        FileBatches<Double> begun =
+            FileBatches.open(node, folder, plain, options.withInterleave(128)).join()) {
+      assertThat(batches.description()).contains("places=" + places + " ");
+
+      FileBatches<Double> resumed = batches.pinnedTo(Map.of("pinned.interleave", "128"));
+      assertThat(resumed.description()).isEqualTo(begun.description());
+      assertThat(resumed.batch(0, 3, 1, 4)).isEqualTo(begun.batch(0, 3, 1, 4));
+    }
+  }
+
+  @Test
+  void a_label_must_be_read() {
+    assertThatThrownBy(() -> ParquetFormat.of(List.of("age"), row -> 1).withLabel("churned"))
+        .hasMessage("label must be one of [age], was churned");
   }
 
   @Test
