@@ -1,4 +1,4 @@
-"""The side of Python in NightlyTest: nightly.py write|append|answer FOLDER [WEIGHTS]."""
+"""The side of Python in NightlyTest: nightly.py write|append|spoil|answer FOLDER [WEIGHTS]."""
 import pathlib
 import sys
 
@@ -24,15 +24,21 @@ if task == "write":
     import torch
     torch.manual_seed(1)
     torch.jit.script(network()).save(str(folder / "network.pt"))
-    write_deltalake(folder / "table", rows(1, 5000))
+    write_deltalake(folder / "training", rows(1, 5000))
+    write_deltalake(folder / "validation", rows(3, 5000))
+    changed = network()
+    changed[2] = torch.nn.Tanh()
+    torch.jit.script(changed).save(str(folder / "changed.pt"))
+elif task == "spoil":
+    write_deltalake(folder / "training", rows(2, 5000).set_column(2, "label", pa.array([0] * 1000)), mode="overwrite")
 elif task == "append":
-    write_deltalake(folder / "table", rows(2, 7000), mode="append")
+    write_deltalake(folder / "training", rows(2, 7000), mode="append")
 else:
     import safetensors.torch
     import torch
     # The scaler is computed again here, from the table version that the weights name.
     with safetensors.safe_open(sys.argv[3], "pt") as file:
-        table = DeltaTable(folder / "table", version=int(file.metadata()["data.version"])).to_pyarrow_table()
+        table = DeltaTable(folder / "training", version=int(file.metadata()["data.version"])).to_pyarrow_table()
     features = np.stack([table["amount"], table["age"]], axis=1)
     inputs = (np.array([[7000, 30], [3000, 60]]) - features.mean(axis=0)) / features.std(axis=0)
     trained = network()

@@ -39,6 +39,11 @@ final class ModelNameDigest {
     return all;
   }
 
+  /** Returns whether a digest ends {@code name}. */
+  static boolean ends(String name) {
+    return name.matches(".*-[0-9a-f]{" + 2 * BYTES + "}");
+  }
+
   private static String digest(byte[] bytes) {
     try {
       byte[] digest = MessageDigest.getInstance("SHA-256").digest(bytes);

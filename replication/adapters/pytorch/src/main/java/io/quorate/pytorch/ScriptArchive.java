@@ -306,6 +306,39 @@ final class ScriptArchive implements AutoCloseable {
     }
   }
 
+  /** The entries that define the network, without the archive's folder and debug information. */
+  List<String> entries() {
+    return zip.stream()
+        .map(entry -> entry.getName().substring(folder.length()))
+        .filter(name -> !name.endsWith(".debug_pkl") && !name.endsWith("serialization_id"))
+        .sorted()
+        .toList();
+  }
+
+  /** Reads one of the {@link #entries}. */
+  byte[] content(String entry) throws IOException {
+    return read(folder + entry);
+  }
+
+  /** The {@link #entries} that hold only tensors of floats that {@code weights} has too. */
+  Set<String> entriesIn(Weights weights) {
+    Map<String, Boolean> covered = new HashMap<>();
+    for (Node node : modules) {
+      for (String list : List.of("__parameters__", "__buffers__")) {
+        for (Map.Entry<String, List<Object>> tensor : node.tensors(list).entrySet()) {
+          List<Object> storage = items(tensor.getValue().get(0));
+          covered.merge(
+              "data/" + ((PickleReader.Key) storage.get(2)).text(),
+              storage.get(1).equals("torch.FloatStorage")
+                  && weights.contains(node.path + tensor.getKey()),
+              Boolean::logicalAnd);
+        }
+      }
+    }
+    covered.values().removeIf(isCovered -> !isCovered);
+    return covered.keySet();
+  }
+
   /** Returns whether a frozen module would follow the training mode. */
   boolean needsMarks() {
     return modules.stream().noneMatch(node -> node.attributes.containsKey(MARK))

@@ -19,6 +19,7 @@ import io.quorate.replication.training.Weights;
 import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.Tensor;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -32,6 +33,8 @@ import java.util.Optional;
 import java.util.concurrent.CancellationException;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A PyTorch network that {@code TrainingWorker} can train. Thread-safe.
@@ -42,6 +45,7 @@ import java.util.stream.IntStream;
  * @param <B> a batch, as the {@link io.quorate.replication.training.BatchSource} creates it
  */
 public final class TorchModel<B> implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(TorchModel.class);
   private static final int TRIAL_LENGTH = 32;
 
   private final Shape input;
@@ -168,6 +172,30 @@ public final class TorchModel<B> implements AutoCloseable {
    */
   public Weights weights(TrainingModel trained, List<B> calibration) {
     return weights(trained.parameters(), calibration).withMetadata(trained.metadata());
+  }
+
+  /**
+   * As {@link #weights(TrainingModel, List)}, with the script in the metadata. {@link
+   * #open(Weights)} then serves that network, even in a later build whose own network has changed.
+   *
+   * @throws IllegalStateException unless this model was {@linkplain #load loaded} from a script
+   * @throws IllegalArgumentException if the script's code and constants exceed 64 MiB
+   * @since 0.2.0
+   */
+  public Weights weightsWithNetwork(TrainingModel trained, List<B> calibration) {
+    return withNetwork(weights(trained, calibration));
+  }
+
+  Weights withNetwork(Weights weights) {
+    if (!(lanes.source() instanceof ScriptSource source)) {
+      throw new IllegalStateException(
+          "a network in Java cannot be stored with its weights: load a script, or call weights");
+    }
+    try {
+      return EmbeddedScript.addTo(weights, source.script(), input);
+    } catch (IOException e) {
+      throw new UncheckedIOException("script " + source.script() + " cannot be read: " + e, e);
+    }
   }
 
   /** The same model, whose parameters are copied as for a GPU. */
@@ -325,24 +353,66 @@ public final class TorchModel<B> implements AutoCloseable {
   public Model<Tensor, Tensor> open(float[] parameters, List<B> calibration) {
     Optional<Weights> complete =
         calibration.isEmpty() ? lanes.weightsWith(tensors, parameters) : Optional.empty();
-    return complete.isPresent() ? open(complete.get()) : serve(trained(parameters, calibration));
+    return complete.isPresent()
+        ? open(complete.get())
+        : serve(trained(parameters, calibration), input);
   }
 
   /**
    * Opens complete weights, as {@link #weights} or PyTorch's {@code state_dict} gives them. They
    * contain the statistics of batch normalisation, so no calibration is needed.
    *
+   * <p>Weights from {@link #weightsWithNetwork} run the code that they contain. Other weights run
+   * in this model's network, with a warning in the log if their job has named another one.
+   *
    * @throws IllegalArgumentException if a tensor is missing or has another shape
    * @since 0.2.0
    */
   public Model<Tensor, Tensor> open(Weights weights) {
-    return serve(lanes.tied().restore(Objects.requireNonNull(weights, "weights")));
+    if (EmbeddedScript.isIn(Objects.requireNonNull(weights, "weights"))) {
+      return openEmbedded(weights);
+    }
+    String trained = weights.metadata().getOrDefault("model", "");
+    if (isOtherNetwork(trained)) {
+      log.warn(
+          "weights were trained with another network or CPU, so their answers may be wrong: publish"
+              + " them with weightsWithNetwork model={}",
+          trained);
+    }
+    return serve(lanes.tied().restore(weights), input);
   }
 
-  private Model<Tensor, Tensor> serve(NetworkInstance lane) {
-    Optional<float[]> first = trial(lane, 1);
+  /** Returns whether {@code name} is the {@link #name} or {@link #exactName} of another network. */
+  boolean isOtherNetwork(String name) {
+    if (!ModelNameDigest.ends(name) || name.endsWith(identity) || name.endsWith(layout)) {
+      return false;
+    }
+    try {
+      return !name.contains(identity) || (!lanes.device().isGpu() && !name.endsWith(exactName("")));
+    } catch (IllegalStateException | EngineException noExactName) {
+      return true;
+    }
+  }
+
+  private Model<Tensor, Tensor> openEmbedded(Weights weights) {
+    try {
+      Path script = Files.createTempFile("script", ".pt");
+      try {
+        Shape shape = EmbeddedScript.extract(weights, script);
+        NetworkInstancePool own = new NetworkInstancePool(new ScriptSource(script));
+        return serve(own.on(lanes.device(), lanes.device().isGpu()).tied().restore(weights), shape);
+      } finally {
+        Files.delete(script);
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException("the script of the weights cannot be unpacked: " + e, e);
+    }
+  }
+
+  private static Model<Tensor, Tensor> serve(NetworkInstance lane, Shape input) {
+    Optional<float[]> first = trial(lane, input, 1);
     if (first.isPresent()
-        && !BatchNormCalibration.isClose(first.get(), trial(lane, 2).orElseThrow())) {
+        && !BatchNormCalibration.isClose(first.get(), trial(lane, input, 2).orElseThrow())) {
       lane.close();
       throw new IllegalArgumentException(
           "the network gives different answers to the same input. If it was traced in training"
@@ -352,7 +422,7 @@ public final class TorchModel<B> implements AutoCloseable {
   }
 
   /** The answer to a fixed input; empty if the network does not take that input. */
-  private Optional<float[]> trial(NetworkInstance lane, long seed) {
+  private static Optional<float[]> trial(NetworkInstance lane, Shape input, long seed) {
     Shape batch = sample(input);
     return lane.compute(
         false,
@@ -379,7 +449,7 @@ public final class TorchModel<B> implements AutoCloseable {
       lane.close();
       throw new IllegalArgumentException("file " + file + " contains another network");
     }
-    return serve(lane);
+    return serve(lane, input);
   }
 
   private Block read(NDManager manager, Path file) {

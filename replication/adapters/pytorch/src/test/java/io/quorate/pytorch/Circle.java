@@ -5,6 +5,7 @@ import ai.djl.nn.Activation;
 import ai.djl.nn.SequentialBlock;
 import ai.djl.nn.core.Linear;
 import io.quorate.core.Environment;
+import io.quorate.replication.training.AdamOptions;
 import io.quorate.replication.training.BatchSource;
 import io.quorate.replication.training.Optimizer;
 import io.quorate.replication.training.TrainingMaster;
@@ -57,7 +58,7 @@ public final class Circle {
     List<Environment> nodes =
         Environment.local(Files.createTempDirectory("circle"), "master", "worker-1", "worker-2");
     TrainingMaster master =
-        TrainingMaster.builder(nodes.get(0), job, Optimizer.adam(0.02))
+        TrainingMaster.builder(nodes.get(0), job, Optimizer.adam(AdamOptions.of(0.02, 0)))
             .initial(circle.initial(42))
             .steps(300)
             .open();

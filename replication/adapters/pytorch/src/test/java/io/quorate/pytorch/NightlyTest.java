@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.within;
 import io.quorate.core.process.Jvm;
 import io.quorate.core.process.StablePorts;
 import io.quorate.python.Python;
+import io.quorate.replication.training.Weights;
+import io.quorate.resilience.serving.Model;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -93,5 +95,22 @@ class NightlyTest {
       start(node);
     }
     assertThat(night(0)).containsExactly(served);
+
+    Python.run("nightly.py", "spoil", folder);
+    assertThat(night(1)).startsWith(-1).endsWith(Arrays.copyOfRange(served, 1, served.length));
+    assertThat(folder.resolve("a.log")).content().contains("accuracy is only");
+
+    assertServedByAnotherBuild(served[1]);
+  }
+
+  /** That build has another activation, and lists the features in another order. */
+  private void assertServedByAnotherBuild(double score) throws IOException {
+    try (TorchClassifier changed =
+            TorchClassifier.load(folder.resolve("changed.pt"), List.of("age", "amount"));
+        Model<double[], float[]> model =
+            changed.open(Weights.read(folder.resolve("a.safetensors")))) {
+      assertThat(model.predict(List.of(new double[] {30, 7000})).get(0)[0])
+          .isEqualTo((float) score);
+    }
   }
 }

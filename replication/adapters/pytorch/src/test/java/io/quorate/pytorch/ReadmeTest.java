@@ -32,4 +32,11 @@ class ReadmeTest {
     assertThat(Files.readString(Path.of("README.md")))
         .contains(main.substring(0, main.lastIndexOf('}')).stripTrailing().stripIndent());
   }
+
+  @Test
+  void the_page_of_the_nightly_job_shows_its_program() throws Exception {
+    String program = Files.readString(Path.of("src/test/java/io/quorate/pytorch/Nightly.java"));
+    assertThat(Files.readString(Path.of("NIGHTLY.md")))
+        .contains(program.substring(program.indexOf("public final class")));
+  }
 }
