@@ -119,7 +119,8 @@ public final class MasterBuilder {
    * Numbers the run of a job that runs repeatedly, for example by its date. A higher number than
    * before begins at step 0 from {@link #initial}, and chooses its data again. A job with tables
    * continues from its last step instead. The same number resumes the run, and a lower one fails.
-   * In a {@link TrainingJob}, a new run begins once a majority of the job's nodes have opened it.
+   * In a {@link TrainingJob}, a new run begins once two nodes have opened it. While an earlier run
+   * is active, it needs a majority of that run's nodes, or all that are running.
    *
    * @throws IllegalArgumentException if {@code number} is less than 1
    * @since 0.2.0
