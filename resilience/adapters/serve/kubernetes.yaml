@@ -136,6 +136,7 @@ spec:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
+          matchLabelKeys: [pod-template-hash]
           labelSelector:
             matchLabels: { app: quorate-replica }
       containers:
@@ -211,5 +212,6 @@ metadata:
   name: replica
 spec:
   maxUnavailable: 10%
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: { app: quorate-replica }
