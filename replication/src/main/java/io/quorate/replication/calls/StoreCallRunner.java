@@ -193,8 +193,8 @@ public final class StoreCallRunner {
     return drained;
   }
 
-  /** Completes after {@code nanos}, or fails when the component closes. */
-  public CompletableFuture<Void> pause(long nanos) {
-    return begin(NO_LIMIT, result -> scope.schedule(nanos, () -> result.complete(null)));
+  /** Any thread: runs {@code task} on the loop, regardless of the limit for operations. */
+  public void execute(Runnable task) {
+    scope.execute(task);
   }
 }

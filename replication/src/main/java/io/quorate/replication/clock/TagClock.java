@@ -2,7 +2,11 @@ package io.quorate.replication.clock;
 
 import io.quorate.core.Clock;
 import io.quorate.core.NodeId;
+import io.quorate.core.Registration;
 import io.quorate.replication.Tag;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.slf4j.Logger;
@@ -81,6 +85,9 @@ public final class TagClock implements Clock {
 
   private long aheadCount;
 
+  /** The bounds of {@link #keepAbove} that apply now. */
+  private final List<Long> lowerBounds = new ArrayList<>();
+
   /** True if a tag was given or accepted since the last {@link #takeUse}. */
   private boolean isUsed;
 
@@ -127,7 +134,19 @@ public final class TagClock implements Clock {
       wall = Math.min(wall, Math.max(ceiling, Tag.timeOf(raisedMillis + passedMillis)));
     }
     last = free(even, Math.max(wall, presentOf(last, wallMillis) + 1) + 1 & ~1L);
-    return new Tag(held.time() < last ? last : ahead(even, held.time() + 2 & ~1L), self, epoch);
+    long bound = bounded(held.time());
+    return new Tag(bound < last ? last : ahead(even, bound + 2 & ~1L), self, epoch);
+  }
+
+  /** Keeps all new tags above {@code time}, whatever the clocks say, until the result is closed. */
+  public Registration keepAbove(long time) {
+    Long bound = time;
+    lowerBounds.add(bound);
+    return () -> lowerBounds.remove(bound);
+  }
+
+  private long bounded(long time) {
+    return lowerBounds.isEmpty() ? time : Math.max(time, Collections.max(lowerBounds));
   }
 
   /**
@@ -229,7 +248,8 @@ public final class TagClock implements Clock {
     long wallMillis = Math.max(0, quorumWallMillis);
     lastAbove =
         free(odd, Math.max(presentOf(lastAbove, wallMillis), Tag.timeOf(wallMillis)) + 1 | 1L);
-    return new Tag(time < lastAbove ? lastAbove : ahead(odd, time + 1 | 1L), self, epoch);
+    long bound = bounded(time);
+    return new Tag(bound < lastAbove ? lastAbove : ahead(odd, bound + 1 | 1L), self, epoch);
   }
 
   /** {@code reading}, unless the wall clock was set back since it was given. */

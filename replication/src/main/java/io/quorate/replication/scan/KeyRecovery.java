@@ -1,6 +1,5 @@
 package io.quorate.replication.scan;
 
-import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Recoverable;
@@ -36,9 +35,6 @@ import java.util.function.Predicate;
 public abstract class KeyRecovery<K, V> implements Recoverable {
   private static final int ITEMS_AT_ONCE = 256;
   private static final int BYTES_AT_ONCE = 1 << 20;
-
-  /** Clocks that are right differ by less. */
-  private static final long SKEW_NANOS = 3_000_000_000L;
 
   private static final int MAX_RECENT_KEYS = 100_000;
 
@@ -186,9 +182,12 @@ public abstract class KeyRecovery<K, V> implements Recoverable {
     }
 
     CompletableFuture<Long> run(InputStream in) {
-      return CompletableFuture.allOf(
-              scan.pause(SKEW_NANOS), scan.forEachPage(executor, this::noteRecent))
-          .thenCompose(noted -> scan.restore(in, this::write))
+      return scan.forEachPage(executor, this::noteRecent)
+          .thenCompose(noted -> scan.withVersionsAbove(sinceTime, () -> writeAndDelete(in)));
+    }
+
+    private CompletableFuture<Long> writeAndDelete(InputStream in) {
+      return scan.restore(in, this::write)
           .thenCompose(
               count ->
                   deleteAll(this::isObsolete, recent::containsKey).thenApply(deleted -> count));
@@ -208,13 +207,7 @@ public abstract class KeyRecovery<K, V> implements Recoverable {
     }
 
     private CompletableFuture<?> write(Key key, byte[] value, Optional<Duration> timeToLive) {
-      return overwrite(key, value, timeToLive, recent.containsKey(key))
-          .thenAccept(
-              tag -> {
-                if (tag.time() < sinceTime) {
-                  throw new IndeterminateException("the clock of a node is behind; synchronize it");
-                }
-              });
+      return overwrite(key, value, timeToLive, recent.containsKey(key));
     }
 
     private boolean isObsolete(KeyScanPage.Found found) {

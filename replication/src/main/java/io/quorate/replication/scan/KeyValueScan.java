@@ -1,10 +1,11 @@
 package io.quorate.replication.scan;
 
-import io.quorate.core.Clock;
 import io.quorate.core.RefusedException;
+import io.quorate.core.Registration;
 import io.quorate.core.callback.AsyncStepLoops;
 import io.quorate.core.callback.FutureCombinators;
 import io.quorate.replication.calls.StoreCallRunner;
+import io.quorate.replication.clock.TagClock;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.merkle.MerkleTree;
 import java.io.InputStream;
@@ -19,6 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
  * Visits all keys of a store. The next page is fetched after the previous one has been processed,
@@ -30,10 +32,10 @@ public final class KeyValueScan {
   private static final int MOST_NAMED = 20;
 
   private final StoreCallRunner calls;
-  private final Clock clock;
+  private final TagClock clock;
   private final KeyPageSource pages;
 
-  public KeyValueScan(StoreCallRunner calls, Clock clock, KeyPageSource pages) {
+  public KeyValueScan(StoreCallRunner calls, TagClock clock, KeyPageSource pages) {
     this.calls = calls;
     this.clock = clock;
     this.pages = pages;
@@ -151,8 +153,15 @@ public final class KeyValueScan {
     return clock.wallMillis();
   }
 
-  CompletableFuture<Void> pause(long nanos) {
-    return calls.pause(nanos);
+  /** Runs {@code writes}, during which this node gives only versions above {@code time}. */
+  <T> CompletableFuture<T> withVersionsAbove(long time, Supplier<CompletableFuture<T>> writes) {
+    return calls
+        .<Registration>begin(
+            StoreCallRunner.NO_LIMIT, result -> result.complete(clock.keepAbove(time)))
+        .thenCompose(
+            bound ->
+                FutureCombinators.begun(writes)
+                    .whenComplete((done, failure) -> calls.execute(bound::close)));
   }
 
   /** Writes a backup to the scanned store. */

@@ -1,6 +1,5 @@
 package io.quorate.replication.quorum.node;
 
-import io.quorate.core.Clock;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Metrics;
@@ -308,7 +307,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, BackgroundSt
   }
 
   /** The clock that decides when keys expire. */
-  Clock clock() {
+  TagClock clock() {
     return clock;
   }
 
