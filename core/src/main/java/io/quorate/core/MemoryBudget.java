@@ -3,7 +3,11 @@ package io.quorate.core;
 import io.quorate.core.argument.ArgumentBounds;
 import java.util.Comparator;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 
@@ -38,6 +42,8 @@ public final class MemoryBudget {
 
   /** Bytes by use, over all accounts. */
   private final Map<String, AtomicLong> uses = new ConcurrentSkipListMap<>();
+
+  private final Queue<String> explanations = new ConcurrentLinkedQueue<>();
 
   private MemoryBudget(long limitBytes) {
     this.limitBytes = limitBytes;
@@ -119,7 +125,24 @@ public final class MemoryBudget {
         + limitBytes / MIB
         + " MiB are in use"
         + (largest.isEmpty() ? "" : " (" + largest + ")")
-        + "; delete data or start the JVM with a larger heap (-Xmx)";
+        + "; delete data or start the JVM with a larger heap (-Xmx)"
+        + explanations.stream().findFirst().map(text -> "; " + text).orElse("");
+  }
+
+  /**
+   * Adds a reason why memory cannot be freed to {@link #shortage}, until the result is closed. Only
+   * the oldest reason is shown.
+   *
+   * @since 0.2.0
+   */
+  public Registration explainShortage(String reason) {
+    explanations.add(Objects.requireNonNull(reason, "reason"));
+    AtomicBoolean closed = new AtomicBoolean();
+    return () -> {
+      if (!closed.getAndSet(true)) {
+        explanations.remove(reason);
+      }
+    };
   }
 
   /** The memory use of one component. Closing the account releases all of it. */

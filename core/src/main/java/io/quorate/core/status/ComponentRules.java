@@ -186,6 +186,7 @@ final class ComponentRules {
     }
     List<String> warnings = new ArrayList<>(openAccess());
     warnings.addAll(missingGrants());
+    warnings.addAll(purgeObstacles());
 
     now.group(ComponentKinds.COORDINATION_GROUP.name())
         .filter(group -> group.members().size() == 2)
@@ -212,6 +213,21 @@ final class ComponentRules {
                     + ". Use three zones with equally many nodes.")
         .forEach(warnings::add);
     return warnings;
+  }
+
+  private List<String> purgeObstacles() {
+    return now.up().stream()
+        .flatMap(node -> node.parts().stream())
+        .filter(part -> part.status().isNot(HealthAspect.PURGING))
+        .map(
+            part ->
+                "In "
+                    + part.title()
+                    + ", "
+                    + part.status().condition(HealthAspect.PURGING).message()
+                    + ".")
+        .distinct()
+        .toList();
   }
 
   private List<String> missingGrants() {

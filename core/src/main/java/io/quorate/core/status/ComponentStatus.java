@@ -73,6 +73,13 @@ public record ComponentStatus(
     return with(HealthAspect.RUNNING, HealthCondition.of(failure.isEmpty(), failure.orElse("")));
   }
 
+  /** States the reason why dead keys are not purged, if there is one. */
+  public ComponentStatus withPurgeObstacle(Optional<String> obstacle) {
+    return obstacle
+        .map(text -> with(HealthAspect.PURGING, HealthCondition.of(false, text)))
+        .orElse(this);
+  }
+
   public ComponentStatus withBackup() {
     return with(new Traits(true, selects(), recoverable(), group(), spare()));
   }

@@ -9,5 +9,7 @@ public enum HealthAspect {
   /** Quorums may rely on the replica. */
   CAUGHT_UP,
   /** The disk accepts writes. */
-  WRITABLE
+  WRITABLE,
+  /** No absent replica prevents the purge of deleted and expired keys. */
+  PURGING
 }

@@ -41,6 +41,7 @@ public final class StatusReportCodec {
             .put("awaitsCluster", ifSet(awaitsCluster))
             .put("caughtUp", known(status, HealthAspect.CAUGHT_UP))
             .put("writable", known(status, HealthAspect.WRITABLE))
+            .put("purgeObstacle", unlessEmpty(status.condition(HealthAspect.PURGING).message()))
             .put("backup", ifSet(status.backup()))
             .put("selects", ifSet(status.selects()))
             .put("recoverable", ifSet(status.recoverable()))
@@ -356,6 +357,8 @@ public final class StatusReportCodec {
     } else if (in.map().containsKey("ready")) {
       all.put(HealthAspect.SERVING, HealthCondition.of(in.isSet("ready"), message));
     }
+    in.text("purgeObstacle")
+        .ifPresent(text -> all.put(HealthAspect.PURGING, HealthCondition.of(false, text)));
     in.flag("caughtUp")
         .ifPresent(value -> all.put(HealthAspect.CAUGHT_UP, HealthCondition.of(value, "")));
     in.flag("writable")

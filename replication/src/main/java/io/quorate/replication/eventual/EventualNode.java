@@ -146,6 +146,8 @@ final class EventualNode implements MemberListExchange.Steps, BackgroundStoreOpe
                 Long.MAX_VALUE,
                 new NoQuorums()),
             identity);
+    // A node that waits to be added serves alone, but the members must receive its deletions.
+    repair.suspendPurgeWhile(() -> isAway && !isListed());
     this.initialSync = new InitialSync(environment, loop, repair);
     this.agreed = new MemberListExchange(environment, loop, identity.clock(), name, kind, first, this);
     this.handOver = new DecommissionProtocol(environment, name.service(kind + "-handover"), loop, this::finish);
@@ -373,6 +375,14 @@ final class EventualNode implements MemberListExchange.Steps, BackgroundStoreOpe
   /** Completes once other members have all writes of this one. */
   CompletableFuture<Void> shareWrites() {
     return calls.begin(StoreCallRunner.NO_LIMIT, result -> FutureCombinators.pipe(repair.share(), result));
+  }
+
+  private boolean isListed() {
+    return agreed.newest().members().contains(environment.self());
+  }
+
+  Optional<String> purgeObstacle() {
+    return repair.purgeObstacle();
   }
 
   /** Throws unless the other members will receive a write. */

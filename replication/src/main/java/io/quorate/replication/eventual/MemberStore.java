@@ -207,6 +207,7 @@ abstract class MemberStore<K, V> implements Lifecycle {
   private ComponentStatus describe() {
     return ComponentStatus.of(
             node.table().topology().nodes(), new ComponentDetail.Eventual(node.table().size()))
+        .withPurgeObstacle(node.purgeObstacle())
         .with(HealthAspect.SERVING, node.hasData())
         .with(HealthAspect.WRITABLE, node.table().store().isWritable());
   }

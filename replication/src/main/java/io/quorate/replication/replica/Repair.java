@@ -16,6 +16,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
@@ -132,7 +133,7 @@ public final class Repair implements AutoCloseable {
     this.options = options;
     this.self = environment.self();
     this.disk = disk;
-    this.purge = new TombstonePurge(table, loop, self, options);
+    this.purge = new TombstonePurge(table, loop, environment, options);
     boolean isOldCopy = disk.diskState() == DiskState.OLD_COPY;
     this.wasCaughtUp = disk.diskState() == DiskState.CAUGHT_UP;
     this.hadData = table.isUsed();
@@ -543,18 +544,31 @@ public final class Repair implements AutoCloseable {
     }
     List<NodeId> peers = peers();
     if (peers.isEmpty()) {
+      purge.runRound();
       return;
     }
     running = true;
+    NodeId peer = peers.get(turn++ % peers.size());
     comparisons
-        .compare(peers.get(turn++ % peers.size()))
+        .compare(peer)
         .whenComplete(
             (result, failure) -> {
               running = false;
-              if (failure == null || !table.store().isWritable()) {
-                purge.runRound();
+              if (failure != null && table.store().isWritable() && table.isSummarized()) {
+                purge.missed(peer);
               }
+              purge.runRound();
             });
+  }
+
+  /** Keeps all tombstones while {@code condition} holds. */
+  public void suspendPurgeWhile(BooleanSupplier condition) {
+    purge.suspendWhile(condition);
+  }
+
+  /** Any thread: the reason why deleted and expired keys stay, if an absent peer is the cause. */
+  public Optional<String> purgeObstacle() {
+    return purge.obstacle();
   }
 
   /**

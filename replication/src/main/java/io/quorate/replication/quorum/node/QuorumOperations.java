@@ -100,6 +100,7 @@ final class QuorumOperations<K, V> extends KeyValueActions<K, V>
             status.hints());
     return ComponentStatus.of(state.nodes(), detail)
         .withSpare(spare)
+        .withPurgeObstacle(node.repair().purgeObstacle())
         .with(
             HealthAspect.SERVING,
             HealthCondition.of(

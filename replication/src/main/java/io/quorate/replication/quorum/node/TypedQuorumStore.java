@@ -455,7 +455,15 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
             ttlMillis,
             StoreCallRunner.nanosOf(timeout),
             inBulk)
-        .thenApply(outcome -> QuorumOutcomeConverter.cellOf(outcome).tag());
+        .thenApply(this::writtenTag);
+  }
+
+  private Tag writtenTag(CoordinatorCore.Outcome outcome) {
+    if (outcome instanceof CoordinatorCore.Outcome.Refused refused) {
+      throw new RefusedException(
+          refused.reason() + node.repair().purgeObstacle().map(text -> "; " + text).orElse(""));
+    }
+    return QuorumOutcomeConverter.cellOf(outcome).tag();
   }
 
   @Override
