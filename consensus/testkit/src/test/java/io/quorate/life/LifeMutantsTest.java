@@ -117,11 +117,17 @@ class LifeMutantsTest {
             "Keys of invoices cannot reach their new replicas"),
         new Bug(
             "core",
-            new Mutant(
-                "a hung disk keeps its traffic",
-                "io.quorate.core.status.ProbeRules",
-                "cluster.reads().failure().isPresent()",
-                "false"),
+            List.of(
+                new Mutant(
+                    "a hung disk keeps its traffic",
+                    "io.quorate.core.status.ProbeRules",
+                    "cluster.reads().failure().isPresent()",
+                    "false"),
+                new Mutant(
+                    "readiness ignores unfinished syncs",
+                    "io.quorate.core.status.HealthEvaluator",
+                    "node.diskOverdueMillis() >= UNREADY_DISK_MILLIS",
+                    "false")),
             "a node with a hung disk keeps its traffic"),
         new Bug(
             "replication",

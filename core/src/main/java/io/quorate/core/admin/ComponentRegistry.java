@@ -5,6 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
+import io.quorate.core.admin.checks.DiskWaitMonitor;
 import io.quorate.core.admin.checks.ReadCheck;
 import io.quorate.core.admin.checks.WriteHandoff;
 import io.quorate.core.callback.CallbackRoutes;
@@ -195,7 +196,12 @@ final class ComponentRegistry {
             .with("commit", LibraryBuild.CURRENT.commit())
             .with("wallMillis", environment.clock().wallMillis())
             .with("certificateExpiryMillis", expiryMillis())
-            .with("disk", disk)
+            .with(
+                "disk",
+                disk.with(
+                    "overdueMillis",
+                    Optional.of(DiskWaitMonitor.of(environment).overdueMillis())
+                        .filter(millis -> millis > 0)))
             .with("unready", List.of())
             .with("components", parts);
     NodeStatus status = StatusReportCodec.node(node.toMap());

@@ -70,7 +70,7 @@ final class ProbeEvaluator {
     return components
         .tryRead(false)
         .thenCompose(tried -> own())
-        .thenApply(
+        .thenCompose(
             node -> {
               Set<HealthEvaluator.Check> checks = components.checks();
               checks.removeAll(excluded);
@@ -80,8 +80,22 @@ final class ProbeEvaluator {
                   && node.membership().isPresent()) {
                 components.admit();
               }
-              return first(node, unready, " is not ready");
+              return unready.isEmpty()
+                  ? hungDisk(node)
+                  : CompletableFuture.completedFuture(first(node, unready, " is not ready"));
             });
+  }
+
+  /** A problem that all nodes share must not take them all out of service. */
+  private CompletableFuture<Optional<String>> hungDisk(NodeStatus node) {
+    Optional<String> objection =
+        HealthEvaluator.unreadyDisk(node)
+            .map(reason -> "node " + self + " is not ready\n" + reason);
+    return objection.isEmpty()
+        ? CompletableFuture.completedFuture(objection)
+        : surveys
+            .apply(self)
+            .thenApply(survey -> objection.filter(any -> !HealthEvaluator.allDisksHang(survey)));
   }
 
   private static Optional<String> first(NodeStatus node, List<ComponentId> ids, String predicate) {

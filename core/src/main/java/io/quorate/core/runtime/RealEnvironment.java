@@ -12,6 +12,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
+import io.quorate.core.admin.checks.DiskWaitMonitor;
 import io.quorate.core.callback.BlockingWaitGuard;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.LoopPool;
@@ -109,7 +110,8 @@ public final class RealEnvironment implements Environment {
     report(budget, options.metrics());
     this.closingTime = ShutdownTimeLimit.of(this);
     this.replies = OpenReplyRegistry.of(this);
-    this.storage = storage;
+    DiskWaitMonitor diskWaits = DiskWaitMonitor.of(this);
+    this.storage = storage.map(files -> new MonitoredStorage(files, diskWaits));
     Identity identity = new Identity(options.self(), clock, identitySettings(options));
     components.shared(Identity.class, () -> identity);
     storage.ifPresent(identity::load);

@@ -1,10 +1,12 @@
 package io.quorate.core.sim;
 
+import io.quorate.core.admin.checks.DiskWaitMonitor;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.storage.StorageException.Problem;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.LongSupplier;
 import java.util.zip.CRC32;
 
@@ -17,6 +19,9 @@ import java.util.zip.CRC32;
  */
 public final class SimDisk {
   private static final int SLOW_FACTOR = 100;
+
+  /** Shorter calls cannot matter to the monitor. */
+  private static final long MONITORED_NANOS = 1_000_000_000L;
 
   /** Takes the virtual time of a call. */
   interface Spender {
@@ -48,6 +53,7 @@ public final class SimDisk {
   private boolean loseNextWrite;
   private boolean readOnly;
   private long stallNanos;
+  private Optional<DiskWaitMonitor> monitor = Optional.empty();
 
   SimDisk(
       DiskOptions options,
@@ -110,6 +116,19 @@ public final class SimDisk {
   /** The storage of one process, which lives as long as {@code requireAlive} does not throw. */
   Storage storage(Runnable requireAlive) {
     return new SimStorage(this, requireAlive);
+  }
+
+  /** Shows the slow writes and syncs to the monitor of the present process. */
+  void reportTo(DiskWaitMonitor process) {
+    monitor = Optional.of(process);
+  }
+
+  private void spend(Call call, long nanos, long bytes) {
+    long beganNanos = nowNanos.getAsLong();
+    spender.spend(nanos, call.text());
+    if (nanos >= MONITORED_NANOS && call.isChange()) {
+      monitor.ifPresent(its -> its.expect(beganNanos, nowNanos.getAsLong(), bytes));
+    }
   }
 
   SimFiles files() {
@@ -301,7 +320,7 @@ public final class SimDisk {
   /** Runs before each call: spends the time that the call takes, and triggers armed faults. */
   void before(Call call, String path, long offset) {
     calls++;
-    spender.spend(latencyNanos(call), call.text());
+    spend(call, latencyNanos(call), 0);
     witness.saw(call.ordinal() + 1, path.hashCode() * 31L + offset);
     if (calls == crashBeforeCall) {
       crashBeforeCall = -1;
@@ -346,7 +365,8 @@ public final class SimDisk {
     }
     if (medium.isLimited()) {
       long startNanos = nowNanos.getAsLong();
-      spender.spend(medium.pass(startNanos, inode.pendingBytes()) - startNanos, Call.SYNC.text());
+      long bytes = inode.pendingBytes();
+      spend(Call.SYNC, medium.pass(startNanos, bytes) - startNanos, bytes);
     }
     inode.sync(metadata);
   }

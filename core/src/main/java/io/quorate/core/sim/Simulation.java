@@ -1,5 +1,7 @@
 package io.quorate.core.sim;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import java.time.Duration;
@@ -174,6 +176,11 @@ public final class Simulation implements AutoCloseable {
   /** Virtual nanoseconds since the beginning; in blocking work, with its storage time so far. */
   public long nowNanos() {
     return timeNanos + elapsedNanos;
+  }
+
+  /** The time of the present event, without the time that its task has taken. */
+  long eventNanos() {
+    return timeNanos;
   }
 
   /** The number of events so far. */

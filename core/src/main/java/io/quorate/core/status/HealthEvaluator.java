@@ -37,7 +37,25 @@ public final class HealthEvaluator {
    */
   public record Assessment(List<HealthFinding> problems, List<String> warnings) {}
 
+  /** A short stall must not move traffic. */
+  private static final long UNREADY_DISK_MILLIS = 30_000;
+
   private HealthEvaluator() {}
+
+  /**
+   * The reason why the disk of {@code node} keeps traffic from it, unless {@link #allDisksHang}.
+   */
+  public static Optional<String> unreadyDisk(NodeStatus node) {
+    return node.diskOverdueMillis() >= UNREADY_DISK_MILLIS
+        ? Optional.of(
+            "the disk hangs: a write or sync is " + node.diskOverdueMillis() / 1_000 + " s overdue")
+        : Optional.empty();
+  }
+
+  /** Returns whether several nodes answer, and none has a disk that could take more traffic. */
+  public static boolean allDisksHang(ClusterSurvey survey) {
+    return survey.up().size() > 1 && survey.up().stream().allMatch(NodeStatus::hasHungDisk);
+  }
 
   /** Returns whether {@code node} answers, and knows its cluster if it runs one. */
   public static boolean hasJoined(NodeStatus node) {

@@ -31,6 +31,7 @@ final class NodeRules {
   List<HealthFinding> findings() {
     now.nodes().stream().filter(this::staysSilent).forEach(this::silent);
     now.up().forEach(this::checkCertificate);
+    now.up().stream().filter(NodeStatus::hasHungDisk).forEach(this::hungDisk);
     checkClocks();
     now.ofKind("list").forEach(parts -> checkList(now.best(parts)));
     now.ofKind("quorum").forEach(this::checkQuorum);
@@ -100,6 +101,14 @@ final class NodeRules {
         .flatMap(group -> group.members().stream())
         .filter(node -> !listed.isEmpty() && !listed.contains(node) && now.isUp(node))
         .findFirst();
+  }
+
+  private void hungDisk(NodeStatus node) {
+    findings.add(
+        new HealthFinding(
+            "The disk of " + node.name() + " hangs.",
+            "A write or sync is " + node.diskOverdueMillis() / 1_000 + " s overdue.",
+            "Check the disk of " + node.name() + ", or replace the node."));
   }
 
   private void checkCertificate(NodeStatus node) {
@@ -260,7 +269,10 @@ final class NodeRules {
           new HealthFinding(
               "The " + where + " has stopped.",
               part.status().failure().orElseThrow(),
-              "Restart " + part.node() + "."));
+              "Restart "
+                  + part.node()
+                  + ". If its files are damaged, keep a copy, and start it with an empty"
+                  + " directory."));
     }
   }
 

@@ -20,6 +20,9 @@ public record NodeStatus(
     Optional<Host> host,
     List<ReportedComponent> parts,
     Map<String, Object> fields) {
+  /** Writes with the default timeout have failed by then. */
+  private static final long HUNG_DISK_MILLIS = 10_000;
+
   /** The outcome of a request for a node's report. */
   public enum State {
     UP,
@@ -33,6 +36,7 @@ public record NodeStatus(
    * The facts about a node's process and machine.
    *
    * @param cluster the agreed id of the node's cluster
+   * @param diskOverdueMillis the delay of the oldest unfinished write or sync
    * @param foreign the cluster of each node that this node has lately refused
    * @param missedHandoffs the removed nodes that may still have the only copy of some writes
    * @param unrestricted true if peers on other machines need no grants
@@ -46,6 +50,7 @@ public record NodeStatus(
       Optional<Long> wallMillis,
       Optional<Long> certificateExpiryMillis,
       Optional<Long> usableBytes,
+      long diskOverdueMillis,
       SortedMap<String, String> foreign,
       List<String> missedHandoffs,
       boolean unrestricted,
@@ -53,6 +58,15 @@ public record NodeStatus(
 
   public boolean isUp() {
     return state == State.UP;
+  }
+
+  long diskOverdueMillis() {
+    return host.map(Host::diskOverdueMillis).orElse(0L);
+  }
+
+  /** Returns whether no quorum can rely on this node, because a write or sync does not end. */
+  boolean hasHungDisk() {
+    return diskOverdueMillis() >= HUNG_DISK_MILLIS;
   }
 
   public Optional<String> address() {

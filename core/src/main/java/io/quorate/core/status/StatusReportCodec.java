@@ -289,6 +289,7 @@ public final class StatusReportCodec {
         in.number("wallMillis"),
         expiryMillis,
         in.child("disk").number("usableBytes"),
+        in.child("disk").number("overdueMillis").orElse(0L),
         foreign,
         in.texts("missedHandOvers"),
         unrestricted,

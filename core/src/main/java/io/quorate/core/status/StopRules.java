@@ -24,6 +24,16 @@ record StopRules(String node) {
         addKeysAtRisk(survey, parts, reasons);
       }
     }
+    if (!reasons.isEmpty()) {
+      survey.up().stream()
+          .filter(other -> other.hasHungDisk() && !other.name().equals(node))
+          .forEach(
+              other ->
+                  reasons.add(
+                      "The disk of "
+                          + other.name()
+                          + " hangs; repair or replace that node first."));
+    }
     addUnknown(survey, reasons);
     return reasons;
   }
@@ -53,11 +63,38 @@ record StopRules(String node) {
         addUnreadyMembers(survey, first, reasons);
       }
     }
+    if (!reasons.isEmpty()) {
+      nextStep(answer).ifPresent(reasons::add);
+    }
     answer.closed().awaited().stream()
         .filter(id -> !answer.maintains(id))
         .findFirst()
         .ifPresent(id -> reasons.add(node + " is still opening its stores; try again."));
     return reasons;
+  }
+
+  /** The advice for a node that cannot pass its writes on, however often it is asked. */
+  private Optional<String> nextStep(NodeStatus answer) {
+    String replacement =
+        " with an empty directory, or use quorate replace. Writes that no other node has are then"
+            + " lost.";
+    if (answer.state() == NodeStatus.State.SILENT) {
+      return Optional.of(
+          "Start "
+              + node
+              + " or repair its links, and ask again. If its disk is lost, start it"
+              + replacement);
+    } else if (answer.hasHungDisk()
+        || answer.parts().stream().anyMatch(part -> part.status().failure().isPresent())) {
+      return Optional.of(
+          (answer.hasHungDisk()
+                  ? "The disk of " + node + " hangs"
+                  : "A component of " + node + " has stopped")
+              + ", but all data keeps its quorum without that node. Restart it with its directory."
+              + " If the disk or the files are damaged, keep a copy, and start it"
+              + replacement);
+    }
+    return Optional.empty();
   }
 
   /** See {@link HealthEvaluator#stopWarnings}. */
@@ -173,7 +210,14 @@ record StopRules(String node) {
     // A voter with a full disk still votes, but writes cannot rely on it.
     List<String> absent = new ArrayList<>(List.of(node));
     for (ReportedComponent part : group.replicas()) {
-      Optional<String> obstacle = part.replica().obstacle().or(() -> replay(survey, group, part));
+      Optional<String> obstacle =
+          part.replica()
+              .obstacle()
+              .or(() -> replay(survey, group, part))
+              .or(
+                  () ->
+                      Optional.of("the disk hangs")
+                          .filter(any -> survey.node(part.node()).hasHungDisk()));
       if (obstacle.isPresent()) {
         absent.add(part.node());
         if (!group.hasQuorumWithout(absent)) {
@@ -214,7 +258,10 @@ record StopRules(String node) {
     List<String> down =
         partners.stream()
             .filter(partner -> !partner.equals(node) && !survey.isOlder(partner))
-            .filter(partner -> parts.stream().noneMatch(part -> serves(part, partner)))
+            .filter(
+                partner ->
+                    survey.node(partner).hasHungDisk()
+                        || parts.stream().noneMatch(part -> serves(part, partner)))
             .toList();
     if (store.members().contains(node) && down.size() >= store.spare().orElseThrow()) {
       reasons.add(
