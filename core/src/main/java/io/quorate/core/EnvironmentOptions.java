@@ -25,6 +25,7 @@ import java.util.function.Supplier;
  * @param zone the group of machines that fail together, such as a region or a data centre
  * @param rights the file that names members, operators and the grants of clients
  * @param context carries the context of a caller to its callbacks; see {@link #withContext}
+ * @param nonBlockingCalls see {@link #withNonBlockingCalls}
  */
 public record EnvironmentOptions(
     NodeId self,
@@ -35,7 +36,8 @@ public record EnvironmentOptions(
     Metrics metrics,
     Optional<String> zone,
     Optional<Path> rights,
-    Optional<Supplier<Executor>> context) {
+    Optional<Supplier<Executor>> context,
+    boolean nonBlockingCalls) {
   public EnvironmentOptions {
     Objects.requireNonNull(self, "self");
     Text.requireName("cluster", cluster);
@@ -48,6 +50,20 @@ public record EnvironmentOptions(
     Objects.requireNonNull(zone, "zone").ifPresent(name -> Text.requireName("zone", name));
     Objects.requireNonNull(rights, "rights");
     Objects.requireNonNull(context, "context");
+  }
+
+  /** Creates the options of a node whose stores make callers wait under load. */
+  public EnvironmentOptions(
+      NodeId self,
+      String cluster,
+      Optional<Path> dataDirectory,
+      TransportOptions transport,
+      int loops,
+      Metrics metrics,
+      Optional<String> zone,
+      Optional<Path> rights,
+      Optional<Supplier<Executor>> context) {
+    this(self, cluster, dataDirectory, transport, loops, metrics, zone, rights, context, false);
   }
 
   /** Creates the options of a node whose callbacks have no context. */
@@ -106,7 +122,8 @@ public record EnvironmentOptions(
         metrics,
         zone,
         rights,
-        context);
+        context,
+        nonBlockingCalls);
   }
 
   /** Peers are accepted at {@code listen}; port 0 asks for any free one. */
@@ -148,17 +165,20 @@ public record EnvironmentOptions(
 
   public EnvironmentOptions withTransport(TransportOptions transport) {
     return new EnvironmentOptions(
-        self, cluster, dataDirectory, transport, loops, metrics, zone, rights, context);
+        self, cluster, dataDirectory, transport, loops, metrics, zone, rights, context,
+        nonBlockingCalls);
   }
 
   public EnvironmentOptions withLoops(int loops) {
     return new EnvironmentOptions(
-        self, cluster, dataDirectory, transport, loops, metrics, zone, rights, context);
+        self, cluster, dataDirectory, transport, loops, metrics, zone, rights, context,
+        nonBlockingCalls);
   }
 
   public EnvironmentOptions withMetrics(Metrics metrics) {
     return new EnvironmentOptions(
-        self, cluster, dataDirectory, transport, loops, metrics, zone, rights, context);
+        self, cluster, dataDirectory, transport, loops, metrics, zone, rights, context,
+        nonBlockingCalls);
   }
 
   /** States the node's zone, as a {@linkplain Text#requireName name}. */
@@ -173,7 +193,8 @@ public record EnvironmentOptions(
         metrics,
         Optional.of(zone),
         rights,
-        context);
+        context,
+        nonBlockingCalls);
   }
 
   /**
@@ -182,7 +203,7 @@ public record EnvironmentOptions(
    */
   public EnvironmentOptions withRights(Path file) {
     return new EnvironmentOptions(
-        self, cluster, dataDirectory, transport, loops, metrics, zone, Optional.of(file), context);
+        self, cluster, dataDirectory, transport, loops, metrics, zone, Optional.of(file), context, nonBlockingCalls);
   }
 
   /**
@@ -204,6 +225,23 @@ public record EnvironmentOptions(
         metrics,
         zone,
         rights,
-        Optional.of(context));
+        Optional.of(context),
+        nonBlockingCalls);
+  }
+
+  /**
+   * If true, calls that return a future never wait for capacity on the calling thread. Set this if
+   * the application calls from its own event loops, as with Netty or WebFlux. A store then refuses
+   * calls beyond its limits, so the application must bound its concurrency.
+   *
+   * <p>By default, a busy store slows its callers down, so that a plain loop may start any number
+   * of operations.
+   *
+   * @since 0.2.0
+   */
+  public EnvironmentOptions withNonBlockingCalls(boolean nonBlockingCalls) {
+    return new EnvironmentOptions(
+        self, cluster, dataDirectory, transport, loops, metrics, zone, rights, context,
+        nonBlockingCalls);
   }
 }

@@ -193,7 +193,8 @@ public record ClusterOptions(
                 old.metrics(),
                 old.zone(),
                 old.rights(),
-                old.context()));
+                old.context(),
+                old.nonBlockingCalls()));
   }
 
   /**

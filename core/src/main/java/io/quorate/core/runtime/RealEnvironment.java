@@ -14,6 +14,7 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.admin.checks.DiskWaitMonitor;
 import io.quorate.core.callback.BlockingWaitGuard;
+import io.quorate.core.callback.CallerBackpressure;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.LoopPool;
 import io.quorate.core.callback.OpenReplyRegistry;
@@ -107,6 +108,9 @@ public final class RealEnvironment implements Environment {
         new Thread(null, this::close, "quorate-" + options.self() + "-close", 0, false);
     components.shared(MemoryShares.class, () -> shares);
     components.shared(MemoryBudget.class, () -> budget);
+    components.shared(
+        CallerBackpressure.class,
+        () -> options.nonBlockingCalls() ? CallerBackpressure.REFUSE : CallerBackpressure.WAIT);
     report(budget, options.metrics());
     this.closingTime = ShutdownTimeLimit.of(this);
     this.replies = OpenReplyRegistry.of(this);

@@ -1,6 +1,7 @@
 package io.quorate.replication.calls;
 
 import io.quorate.core.Environment;
+import io.quorate.core.callback.CallerBackpressure;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -13,9 +14,9 @@ import java.util.concurrent.atomic.AtomicLong;
  * on its way to distant replicas. A large value counts as several operations. A thread that exceeds
  * the limit waits, so that a plain loop of writes succeeds without time-outs, and large values do
  * not fill the heap. The limit follows the measured throughput: low on a busy machine, high on a
- * fast one. Callers on an event loop of the library never wait: up to {@code most} operations may
- * be in flight there, and further ones are refused. Call {@link #leave} on the store's event loop;
- * all other methods are thread-safe.
+ * fast one. Callers on an event loop of the library, or with {@link CallerBackpressure#REFUSE},
+ * never wait: up to {@code most} operations may be in flight there, and further ones are refused.
+ * Call {@link #leave} on the store's event loop; all other methods are thread-safe.
  */
 public final class StoreAdmissionLimiter {
   /**
@@ -30,6 +31,9 @@ public final class StoreAdmissionLimiter {
   /** Callers wait while the values in flight take more than this fraction of the heap. */
   private static final int SHARE_OF_HEAP = 16;
 
+  /** Non-blocking calls are refused at this multiple of that memory, above any bulk operation. */
+  private static final int REFUSED_SHARES = 4;
+
   private static final long MEASURE_NANOS = 100_000_000;
   private static final long STALLED_NANOS = 1_000_000_000;
 
@@ -43,6 +47,7 @@ public final class StoreAdmissionLimiter {
 
   private final Environment environment;
   private final int most;
+  private final boolean mayWait;
 
   /** The operations and bytes of all {@linkplain #lane lanes} together. */
   private final AtomicInteger inFlight;
@@ -97,6 +102,7 @@ public final class StoreAdmissionLimiter {
     this.bytes = bytes;
     this.environment = environment;
     this.most = most;
+    this.mayWait = CallerBackpressure.of(environment) == CallerBackpressure.WAIT;
     this.measuredAtNanos = environment.clock().monotonicNanos();
   }
 
@@ -111,7 +117,10 @@ public final class StoreAdmissionLimiter {
    * @param itsBytes memory that the operation holds
    */
   public Entry enter(long timeoutNanos, long itsBytes) {
-    if (isFull(itsBytes) && !timeStands && !environment.inEventLoop()) {
+    if (itsBytes > 0 && lacksMemory()) {
+      return Entry.REFUSED;
+    }
+    if (mayWait && isFull(itsBytes) && !timeStands && !environment.inEventLoop()) {
       awaitTurn(timeoutNanos, itsBytes);
     }
     Entry entry = isFull(itsBytes) ? Entry.BEYOND_LIMIT : Entry.WITHIN_LIMIT;
@@ -120,6 +129,10 @@ public final class StoreAdmissionLimiter {
     }
     count(-1, itsBytes);
     return Entry.REFUSED;
+  }
+
+  private boolean lacksMemory() {
+    return !mayWait && bytes.get() > REFUSED_SHARES * maxBytes;
   }
 
   private int count(int sign, long itsBytes) {
@@ -218,6 +231,9 @@ public final class StoreAdmissionLimiter {
 
   /** The reason why {@link #enter} has refused. */
   public String refusal() {
-    return most + " operations are in flight, the maximum";
+    return most
+        + " operations"
+        + (mayWait ? "" : " or " + (REFUSED_SHARES * maxBytes >> 20) + " MiB of values")
+        + " are in flight, the maximum";
   }
 }

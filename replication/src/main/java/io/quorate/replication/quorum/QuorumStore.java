@@ -31,8 +31,13 @@ import java.util.function.Consumer;
  * time, at most once.
  *
  * <p>Safe for use by many threads. The future of an operation completes exactly once, and its
- * callbacks run outside the event loops. Cancelling it does not undo the operation. At most {@link
- * QuorumOptions.Limits#maxOperations} are in flight; more are refused at once.
+ * callbacks run outside the event loops. Cancelling it does not undo the operation.
+ *
+ * <p><b>A call may block its thread</b> once 64 or more operations are in flight, for up to its
+ * time-out and at most ten seconds. A plain loop may therefore start any number of operations.
+ * Applications that call from event loops set {@link
+ * io.quorate.core.EnvironmentOptions#withNonBlockingCalls}. In either case, operations beyond
+ * {@link QuorumOptions.Limits#maxOperations} are refused.
  */
 public interface QuorumStore<K, V> extends KeyValue<K, V>, Lifecycle {
   /**

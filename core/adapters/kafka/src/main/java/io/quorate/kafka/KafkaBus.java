@@ -3,6 +3,7 @@ package io.quorate.kafka;
 import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.CallerBackpressure;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.OwnedComponents;
 import io.quorate.core.callback.ReplyFuture;
@@ -172,7 +173,8 @@ public final class KafkaBus implements MessageBus {
 
   /** Returns whether the calling thread may pause for some microseconds. */
   boolean mayPause() {
-    return !environment.inEventLoop();
+    return !environment.inEventLoop()
+        && CallerBackpressure.of(environment) == CallerBackpressure.WAIT;
   }
 
   KafkaClients clients() {

@@ -66,7 +66,8 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
 @EnableConfigurationProperties({
   QuorateProperties.class,
   ClusterProperties.class,
-  ZoneProperties.class
+  ZoneProperties.class,
+  CallProperties.class
 })
 public class QuorateAutoConfiguration {
   private static final Logger log = LoggerFactory.getLogger(QuorateAutoConfiguration.class);
@@ -85,6 +86,7 @@ public class QuorateAutoConfiguration {
   Environment quorateEnvironment(
       QuorateProperties properties,
       ZoneProperties zones,
+      CallProperties calls,
       Metrics metrics,
       NodeAdminHolder admin,
       QuorateShutdown shutdown) {
@@ -93,6 +95,7 @@ public class QuorateAutoConfiguration {
         EnvironmentOptions.of(self, properties.cluster())
             .withDataDirectory(Path.of(properties.directory()))
             .withListen(properties.listen(self))
+            .withNonBlockingCalls(calls.nonBlockingCalls())
             .withMetrics(metrics);
     if (properties.listen() == null
         && options.transport().listen().equals(properties.addresses().get(self))) {

@@ -20,6 +20,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
+import io.quorate.core.callback.CallerBackpressure;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.process.StablePorts;
 import io.quorate.core.pubsub.Message;
@@ -108,6 +109,16 @@ class QuorateAutoConfigurationTest {
               assertThat(raft.environment().zone()).contains("us");
               assertThat(raft.options().leaderZone()).contains("eu");
             });
+  }
+
+  @Test
+  void a_setting_makes_calls_non_blocking() {
+    application
+        .withPropertyValues("quorate.non-blocking-calls=true")
+        .run(
+            context ->
+                assertThat(CallerBackpressure.of(context.getBean(Raft.class).environment()))
+                    .isEqualTo(CallerBackpressure.REFUSE));
   }
 
   @Test
