@@ -18,6 +18,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.IntSupplier;
 import java.util.function.Supplier;
@@ -293,6 +294,29 @@ final class CheckpointCopyMaintainer {
 
   /** Copies every intact checkpoint of this node, with its pin, to enough of {@code nodes}. */
   CompletableFuture<Void> handOver(List<NodeId> nodes, int copies) {
+    return forEachOwn(nodes, (id, holders) -> handOver(id, holders, copies));
+  }
+
+  /** Passes on the checkpoints and pins that no peer lists. Reads no other checkpoint. */
+  CompletableFuture<Void> shareSoleCopies() {
+    return forEachOwn(keepers.get().peers(), this::shareIfSole);
+  }
+
+  private CompletableFuture<Void> shareIfSole(CheckpointId id, CheckpointHolderSurvey holders) {
+    List<NodeId> others = holders.of(id);
+    if (others.isEmpty()) {
+      return files.isKnownDamaged(id) ? DONE : handOver(id, holders, 1);
+    }
+    return holders.pins().containsKey(id)
+        ? DONE
+        : peers
+            .copyPin(others.get(0), id)
+            .exceptionallyComposeAsync(refused -> handOver(id, holders, 1), scope);
+  }
+
+  private CompletableFuture<Void> forEachOwn(
+      List<NodeId> nodes,
+      BiFunction<CheckpointId, CheckpointHolderSurvey, CompletableFuture<Void>> step) {
     return CheckpointHolderSurvey.ask(peers, nodes, nodes.size(), scope)
         .thenCompose(
             holders ->
@@ -302,8 +326,7 @@ final class CheckpointCopyMaintainer {
                         own -> {
                           CompletableFuture<Void> all = DONE;
                           for (CheckpointId id : own) {
-                            all =
-                                all.thenComposeAsync(done -> handOver(id, holders, copies), scope);
+                            all = all.thenComposeAsync(done -> step.apply(id, holders), scope);
                           }
                           return all;
                         }));

@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -54,6 +55,10 @@ final class CheckpointFiles {
   private final Storage storage;
   private final String directory;
   private final CheckpointLockTable locks;
+
+  /** The checkpoints that were damaged when they were last read whole. */
+  private final Set<CheckpointId> damaged = new ConcurrentSkipListSet<>();
+
   private final Busy busy = new Busy();
   private final CheckpointSpaceReclaimer space = new CheckpointSpaceReclaimer(this, busy);
 
@@ -178,6 +183,7 @@ final class CheckpointFiles {
 
   /** Makes the checkpoint exist: after this returns it survives any crash. */
   void commit(CheckpointInfo info) {
+    damaged.remove(info.id());
     String at = path(info.id());
     storage.syncDirectory(at);
     byte[] manifest = ManifestCodec.INSTANCE.encode(info);
@@ -255,6 +261,21 @@ final class CheckpointFiles {
 
   /** Reads every byte of the checkpoint and compares it with the manifest. */
   CheckpointVerdict judge(CheckpointId id) {
+    CheckpointVerdict verdict = readWhole(id);
+    if (verdict.state() == CheckpointVerdict.State.DAMAGED) {
+      damaged.add(id);
+    } else {
+      damaged.remove(id);
+    }
+    return verdict;
+  }
+
+  /** Returns whether {@link #judge} has found the present files damaged. Never blocks. */
+  boolean isKnownDamaged(CheckpointId id) {
+    return damaged.contains(id);
+  }
+
+  private CheckpointVerdict readWhole(CheckpointId id) {
     try {
       CheckpointInfo info = info(id);
       for (ShardInfo shard : info.shards()) {
@@ -390,6 +411,7 @@ final class CheckpointFiles {
 
   /** Deletes a checkpoint, or what there is of it. */
   void delete(CheckpointId id) {
+    damaged.remove(id);
     String at = path(id);
     if (!storage.exists(at)) {
       return;

@@ -216,7 +216,7 @@ final class CheckpointOperations implements Operable.Movable, WriteHandoff {
         () ->
             copies.keepers().peers().isEmpty()
                 ? CompletableFuture.allOf()
-                : upkeep().handOver(copies.keepers().peers(), 1));
+                : upkeep().shareSoleCopies());
   }
 
   @Override

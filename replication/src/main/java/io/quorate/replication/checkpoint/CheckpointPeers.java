@@ -17,10 +17,11 @@ import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
+import io.quorate.replication.calls.KeyValueConverter;
 import io.quorate.replication.calls.StoreCallRunner;
 import io.quorate.replication.calls.StoreName;
-import io.quorate.replication.calls.KeyValueConverter;
 import java.time.Duration;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -58,6 +59,11 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   /** The fetches in progress; a second copy into the same files would break them. */
   private final Map<CheckpointId, CompletableFuture<CheckpointInfo>> fetching = new TreeMap<>();
 
+  /** The pushes in progress; a second one to the same peer would delete the first one's files. */
+  private final Map<Push, CompletableFuture<Void>> pushing = new LinkedHashMap<>();
+
+  private record Push(NodeId peer, CheckpointInfo info) {}
+
   /** The time of the last piece of each checkpoint that a peer has pushed lately. */
   private final Map<CheckpointId, Long> receivedNanos = new TreeMap<>();
 
@@ -92,6 +98,22 @@ final class CheckpointPeers implements Handler, AutoCloseable {
 
   /** Copies {@code info}, which is on this node, to {@code peer}. */
   CompletableFuture<Void> push(NodeId peer, CheckpointInfo info) {
+    Push push = new Push(peer, info);
+    if (pushing.containsKey(push)) {
+      return pushing.get(push);
+    }
+    CompletableFuture<Void> result = new CompletableFuture<>();
+    pushing.put(push, result);
+    scope.then(
+        FutureCombinators.begun(() -> pushNow(peer, info)),
+        (done, failure) -> {
+          pushing.remove(push);
+          FutureCombinators.settle(result, done, failure);
+        });
+    return result;
+  }
+
+  private CompletableFuture<Void> pushNow(NodeId peer, CheckpointInfo info) {
     // Both requests may make the peer read the whole checkpoint.
     long bytes = info.shards().stream().mapToLong(ShardInfo::bytes).sum();
     Duration timeout = options.copyTimeout().plusSeconds(bytes / VERIFIED_BYTES_PER_SECOND);
