@@ -38,6 +38,7 @@ import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.identity.CheckedEnvironment;
 import io.quorate.core.identity.Identity;
+import io.quorate.core.maintenance.StoreClaims;
 import io.quorate.core.status.ComponentKinds;
 import io.quorate.core.transport.Address;
 import java.nio.file.Path;
@@ -358,7 +359,13 @@ public final class Cluster implements ClusterNode, Lifecycle {
   public <K, V> ShardedStore<K, V> sharded(
       String name, Codec<K> keys, Codec<V> values, ShardOptions options) {
     Objects.requireNonNull(options, "options");
-    ShardedStore<K, V> store = ShardedStore.open(raft, name, agreed(name), keys, values, stores);
+    boolean maintained =
+        StoreClaims.of(environment())
+            .openingForMaintenance(new ComponentId("sharded", name))
+            .isPresent();
+    ShardedStore<K, V> store =
+        ShardedStore.open(
+            raft, name, agreed(name), keys, values, maintained ? stores.withOnDisk(true) : stores);
     ShardedStoreComponent shards = new ShardedStoreComponent(store, name, options, context);
     if (!adopt(new ComponentId("sharded", name), shards).isMaintained()) {
       end.await(store.ended());

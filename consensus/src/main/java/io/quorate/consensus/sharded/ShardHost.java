@@ -106,6 +106,7 @@ final class ShardHost implements AgreedLayout.Follower {
     final ConsistentStore<byte[], byte[]> store;
 
     final LockSweeper sweeper;
+    final IdleShardFlusher flusher;
 
     /** The round in which the replica was opened. */
     final int firstRound;
@@ -132,6 +133,7 @@ final class ShardHost implements AgreedLayout.Follower {
         boolean receiving,
         int firstRound) {
       this.sweeper = sweeper;
+      this.flusher = new IdleShardFlusher(store.node());
       this.store = store;
       this.firstRound = firstRound;
       this.receiving = receiving;
@@ -186,6 +188,13 @@ final class ShardHost implements AgreedLayout.Follower {
             loop.then(storedGroups(), this::openWithoutLayout);
           }
         });
+  }
+
+  /** Frees the heap of idle replicas from now on, for a store that the application does not use. */
+  void flushWhenIdle() {
+    loop.every(
+        IdleShardFlusher.PERIOD_NANOS,
+        () -> replicas.values().forEach(replica -> replica.flusher.flushIfIdle(loop)));
   }
 
   private void openWithoutLayout(SortedSet<String> groups, Throwable failure) {

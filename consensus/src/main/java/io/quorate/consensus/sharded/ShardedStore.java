@@ -118,6 +118,7 @@ public final class ShardedStore<K, V> implements Lifecycle {
     this.layout =
         new AgreedLayout(name, scope, agreed, host.map(AgreedLayout.Follower.class::cast));
     host.ifPresent(ShardHost::start);
+    host.filter(any -> claim.orElseThrow().isForMaintenance()).ifPresent(ShardHost::flushWhenIdle);
     ShardBackup backup = new ShardBackup(environment, name, shards, access, this::now);
     this.operations =
         host.isEmpty()

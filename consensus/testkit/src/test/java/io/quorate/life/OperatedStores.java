@@ -30,6 +30,7 @@ import io.quorate.replication.quorum.QuorumStore;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -161,6 +162,14 @@ final class OperatedStores implements AutoCloseable {
   /** Opens the store on this node, unless it is open. */
   Store store(String name, String title) {
     return nodes.get(name).service().store(title);
+  }
+
+  /** Closes the store on all running nodes that have it open, without waiting. */
+  void closeEverywhere(String title) {
+    running().stream()
+        .map(name -> nodes.get(name).service().stores().remove(title))
+        .filter(Objects::nonNull)
+        .forEach(store -> store.component().close());
   }
 
   private List<String> running() {

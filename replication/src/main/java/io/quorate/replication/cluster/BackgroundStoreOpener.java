@@ -29,6 +29,8 @@ import java.util.function.Supplier;
  * and closed, before its node exists. Thread-safe.
  */
 public final class BackgroundStoreOpener {
+  private static final long IDLE_NANOS = 5_000_000_000L;
+
   /** The part of a store that exists once its files are open. */
   public interface Node {
     /** Closes the node; completes once it has released its files. */
@@ -39,6 +41,9 @@ public final class BackgroundStoreOpener {
 
     /** The generation of the catalog entry to which the files belong. */
     long generation();
+
+    /** As {@code LocalStore.releaseIdleMemory}. Called on the loop. */
+    void releaseIdleMemory();
   }
 
   private final Environment environment;
@@ -114,9 +119,21 @@ public final class BackgroundStoreOpener {
     }
   }
 
-  /** Ends {@code claim} when the store has released its files. */
+  /**
+   * Ends {@code claim} when the store has released its files. A maintained store also frees its
+   * heap whenever it is idle.
+   */
   public void own(StoreClaims.Claim claim) {
     claimEnd = claim.end();
+    if (claim.isForMaintenance()) {
+      scope.every(
+          IDLE_NANOS,
+          () -> {
+            if (opened.isDone() && !opened.isCompletedExceptionally()) {
+              opened.join().releaseIdleMemory();
+            }
+          });
+    }
   }
 
   /**

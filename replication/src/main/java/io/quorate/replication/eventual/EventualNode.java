@@ -184,7 +184,8 @@ final class EventualNode implements MemberListExchange.Steps, BackgroundStoreOpe
     required("options", options);
     List<NodeId> given = everywhere(environment, members).members();
     return open(
-        environment, given, () -> CompletableFuture.completedFuture(given), () -> 1, options, kind);
+        environment, given, () -> CompletableFuture.completedFuture(given), () -> 1, options, kind,
+        false);
   }
 
   /**
@@ -193,6 +194,7 @@ final class EventualNode implements MemberListExchange.Steps, BackgroundStoreOpe
    * @param given see {@link MembersFile}
    * @param first gives the members if the disk has none
    * @param generation gives the generation of such a disk, once {@code first} has answered
+   * @param onDisk whether the index of the keys is on disk
    */
   static CompletableFuture<EventualNode> open(
       Environment environment,
@@ -200,7 +202,8 @@ final class EventualNode implements MemberListExchange.Steps, BackgroundStoreOpe
       Supplier<CompletableFuture<List<NodeId>>> first,
       LongSupplier generation,
       EventualOptions options,
-      String kind) {
+      String kind,
+      boolean onDisk) {
     return ClosingStoreTracker.untilClosed(
         environment,
         () -> {
@@ -215,7 +218,7 @@ final class EventualNode implements MemberListExchange.Steps, BackgroundStoreOpe
                                   first
                                       .get()
                                       .thenApply(its -> file.begin(its, generation.getAsLong()))))
-              .thenCompose(listing -> over(environment, loop, options, kind, file, listing));
+              .thenCompose(listing -> over(environment, loop, options, kind, file, listing, onDisk));
         });
   }
 
@@ -225,16 +228,18 @@ final class EventualNode implements MemberListExchange.Steps, BackgroundStoreOpe
       EventualOptions options,
       String kind,
       MembersFile file,
-      VersionedMemberList first) {
+      VersionedMemberList first,
+      boolean onDisk) {
     return ReplicaFileOpener.open(
         environment,
         loop,
-        options.local(),
+        options.local().withOnDisk(onDisk),
         options.maxDrift(),
         Everywhere.among(first.members()),
         (identity, table) ->
-            CompletableFuture.completedFuture(
-                new EventualNode(environment, loop, identity, table, options, kind, file, first)));
+            table.whenSummarized().thenApply(
+                all ->
+                    new EventualNode(environment, loop, identity, table, options, kind, file, first)));
   }
 
   static void requireOne(Consistency consistency) {
@@ -429,6 +434,11 @@ final class EventualNode implements MemberListExchange.Steps, BackgroundStoreOpe
   /** Has what peers hold joined with what is here, instead of letting the newer win. */
   void joinWith(Arrival arrival) {
     this.arrival = arrival;
+  }
+
+  @Override
+  public void releaseIdleMemory() {
+    table.store().releaseIdleMemory();
   }
 
   @Override

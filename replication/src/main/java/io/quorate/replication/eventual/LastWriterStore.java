@@ -114,7 +114,8 @@ final class LastWriterStore<K, V> extends MemberStore<K, V> implements EventualS
 
   CompletableFuture<Tag> put(
       Key key, byte[] value, Duration timeout, Optional<Duration> timeToLive) {
-    return begin(
+    return beginWrite(
+        key,
         timeout,
         value.length,
         result -> {
@@ -140,7 +141,8 @@ final class LastWriterStore<K, V> extends MemberStore<K, V> implements EventualS
 
   private CompletableFuture<Optional<Tag>> delete(K key, Duration timeout) {
     Key its = values.keyOf(key);
-    return begin(
+    return beginWrite(
+        its,
         timeout,
         0,
         result -> {
@@ -152,6 +154,24 @@ final class LastWriterStore<K, V> extends MemberStore<K, V> implements EventualS
           // A value that this node does not know may be on its way: the tombstone is newer.
           Cell cell = Cell.tombstone(node.deletionTag(its));
           write(its, cell, result, isAbsent ? Optional.empty() : Optional.of(cell.tag()));
+        });
+  }
+
+  /** Starts {@code work} once the version of {@code key}, which may be on disk, is in memory. */
+  private <T> CompletableFuture<T> beginWrite(
+      Key key, Duration timeout, long bytes, StoreCallRunner.Work<T> work) {
+    return begin(
+        timeout,
+        bytes,
+        result -> {
+          Runnable write =
+              () -> {
+                // An operation that has timed out was reported as having no effect.
+                if (!result.isDone()) {
+                  FutureCombinators.orFail(result, () -> work.begin(result));
+                }
+              };
+          node.table().store().whenFound(key, write);
         });
   }
 

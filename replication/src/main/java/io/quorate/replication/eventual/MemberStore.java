@@ -138,7 +138,13 @@ abstract class MemberStore<K, V> implements Lifecycle {
         claim.whenFree(
             () ->
                 EventualNode.open(
-                    environment, List.of(), listed, opener::generation, options, kind)),
+                    environment,
+                    List.of(),
+                    listed,
+                    opener::generation,
+                    options,
+                    kind,
+                    claim.isForMaintenance())),
         this::opened);
     if (!claim.isForMaintenance()) {
       SharedOptions.in(options.local().directory())

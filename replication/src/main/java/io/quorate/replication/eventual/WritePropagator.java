@@ -208,7 +208,9 @@ final class WritePropagator implements Handler, AutoCloseable {
       return;
     }
     for (int i = 0; i < keys.size(); i++) {
-      take(from, keys.get(i), cells.get(i));
+      Key key = keys.get(i);
+      Cell cell = cells.get(i);
+      table.store().whenFound(key, () -> take(from, key, cell));
     }
   }
 

@@ -51,11 +51,16 @@ final class DiskIndex implements LogKeyIndex, LogIndexPersistence {
 
   private LogIndexStatistics totals = LogIndexStatistics.NONE;
 
+  /** The last segment of the log at the start. */
+  private int firstTail;
+
   /** True until the log has been read. */
   private boolean isLoading = true;
 
   /** True once a file of the index could not be read. */
   private boolean isUnreadable;
+
+  private boolean hasUnsavedChanges;
 
   /** The entry of the empty key, which its user writes without looking it up. */
   private Optional<Entry> ofEmptyKey = Optional.empty();
@@ -148,7 +153,12 @@ final class DiskIndex implements LogKeyIndex, LogIndexPersistence {
       }
     }
     folder.restore(List.of());
-    return Optional.empty();
+    return IndexSnapshot.load(
+        storage,
+        options.directory(),
+        isReachable,
+        entry -> put(get(entry.key()), entry),
+        this::clear);
   }
 
   private void open(SavedIndex saved) {
@@ -176,6 +186,7 @@ final class DiskIndex implements LogKeyIndex, LogIndexPersistence {
       tail = replay(files);
     }
     isLoading = false;
+    firstTail = tail.segment();
     owner.start();
     return tail;
   }
@@ -300,6 +311,7 @@ final class DiskIndex implements LogKeyIndex, LogIndexPersistence {
 
   private void changed(Key key, Optional<Entry> now) {
     found = new Found(key, now, places.flushes());
+    hasUnsavedChanges = true;
     if (key.equals(EMPTY)) {
       ofEmptyKey = now;
     }
@@ -362,6 +374,11 @@ final class DiskIndex implements LogKeyIndex, LogIndexPersistence {
     return result;
   }
 
+  /** Returns whether a snapshot would move changes from the heap to a file. */
+  boolean hasUnsavedChanges() {
+    return hasUnsavedChanges;
+  }
+
   @Override
   public boolean isDue() {
     return places.recentBytes() > recentBytes;
@@ -372,12 +389,17 @@ final class DiskIndex implements LogKeyIndex, LogIndexPersistence {
     LsmTree<LogRecordLocation>.Flush flush = places.flush();
     long snapshot = folder.beginSnapshot(flush.names());
     LogIndexStatistics now = totals;
+    hasUnsavedChanges = false;
     return CompletableFuture.completedFuture(
         () -> {
           SavedIndex saved = new SavedIndex(position, now, flush.write());
           storage.replace(options.directory() + "/" + SavedIndex.FILE, saved.toBytes());
           folder.durable(snapshot);
-          storage.delete(options.directory() + "/" + IndexSnapshot.FILE);
+          // While that file is recent, a store that returns to the heap need not read its whole
+          // log.
+          if (position.segment() > firstTail + 1) {
+            storage.delete(options.directory() + "/" + IndexSnapshot.FILE);
+          }
         });
   }
 

@@ -20,7 +20,7 @@ record HeapIndexPersistence(
   @Override
   public Optional<Position> load(Predicate<Position> isReachable) {
     deleteDiskIndex();
-    return IndexSnapshot.load(storage, directory, isReachable, index);
+    return IndexSnapshot.load(storage, directory, isReachable, index::put, index::clear);
   }
 
   /** Deletes the files that the store had while its index was on disk. */

@@ -15,6 +15,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.zip.CRC32C;
 
@@ -92,11 +93,16 @@ final class IndexSnapshot {
    * Reads the snapshot into {@code index}.
    *
    * @param reachable whether the log can be read from a position on; if not, the snapshot is useless
+   * @param clear empties the index again
    * @return where the log stood; empty, with nothing read, if there is no snapshot, or it is damaged
    *     or of no use
    */
   static Optional<LogIndexPersistence.Position> load(
-      Storage storage, String directory, Predicate<LogIndexPersistence.Position> reachable, HeapIndex index) {
+      Storage storage,
+      String directory,
+      Predicate<LogIndexPersistence.Position> reachable,
+      Consumer<Entry> index,
+      Runnable clear) {
     String path = directory + "/" + FILE;
     if (!storage.exists(path)) {
       return Optional.empty();
@@ -117,13 +123,13 @@ final class IndexSnapshot {
       return parse(new ByteReader(bytes, 0, body), reachable, index);
     } catch (MalformedException e) {
       // Another version's: the log has it all.
-      index.clear();
+      clear.run();
       return Optional.empty();
     }
   }
 
   private static Optional<LogIndexPersistence.Position> parse(
-      ByteReader in, Predicate<LogIndexPersistence.Position> reachable, HeapIndex index) {
+      ByteReader in, Predicate<LogIndexPersistence.Position> reachable, Consumer<Entry> index) {
     if (in.int32() != MAGIC) {
       throw in.malformed("not an index snapshot");
     }
@@ -146,7 +152,7 @@ final class IndexSnapshot {
       int segment = (int) in.varint();
       int offset = (int) in.varint();
       int length = (int) in.varint();
-      index.put(new Entry(key, tag, tombstone, expiryMillis, segment, offset, length, 0));
+      index.accept(new Entry(key, tag, tombstone, expiryMillis, segment, offset, length, 0));
     }
     in.expectEnd();
     return Optional.of(position);

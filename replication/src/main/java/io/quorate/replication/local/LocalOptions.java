@@ -17,7 +17,7 @@ import io.quorate.core.storage.Storage;
  * @param mergeBytesPerSecond how fast garbage is collected at most
  * @param onDisk whether the index of all keys is on disk too, and only recent changes are in the
  *     heap. Such a store can have many more keys than fit in memory. Reads and writes take longer.
- *     Can be changed at any restart; the first start with another setting reads the whole log
+ *     Can be changed at any restart; the first start with another setting takes longer
  */
 public record LocalOptions(
     String directory,

@@ -161,4 +161,12 @@ public interface LocalStore {
 
   /** Writes what waits and the index, then lets go of the directory. May be called twice. */
   CompletableFuture<Void> shutdown();
+
+  /**
+   * Frees the cached values, and the recent changes of an index on disk, unless the store was
+   * written since the previous call. Call this periodically for a store that is rarely used.
+   *
+   * @since 0.2.0
+   */
+  default void releaseIdleMemory() {}
 }

@@ -56,6 +56,9 @@ final class LogStructuredStore implements LocalStore {
   /** The sequence of the last {@link #forget}; no other write can make a key absent. */
   private long forgottenSequence;
 
+  /** The last sequence at the previous {@link #releaseIdleMemory}; -1 before the first. */
+  private long idleSequence = -1;
+
   /** The first failure to read the index. */
   private Optional<StorageException> indexFailure = Optional.empty();
 
@@ -469,6 +472,18 @@ final class LogStructuredStore implements LocalStore {
           }
           loop.execute(then);
         });
+  }
+
+  @Override
+  public void releaseIdleMemory() {
+    boolean isIdle = idleSequence < 0 || idleSequence == lastSequence();
+    idleSequence = lastSequence();
+    if (isIdle && !isClosing() && !hasFailed()) {
+      cache.dropDurable();
+      if (index instanceof DiskIndex onDisk && onDisk.hasUnsavedChanges()) {
+        snapshots.takeUnlessBusy();
+      }
+    }
   }
 
   @Override

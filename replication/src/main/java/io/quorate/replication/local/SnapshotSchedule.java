@@ -47,7 +47,13 @@ final class SnapshotSchedule {
   void takeIfDue() {
     long bytes = commit.writtenBytes() - snapshotAtBytes;
     boolean isDue = saved.isDue() && bytes >= options.snapshotEveryBytes() / PARTS;
-    if (!snapshotting && (isDue || bytes >= options.snapshotEveryBytes())) {
+    if (isDue || bytes >= options.snapshotEveryBytes()) {
+      takeUnlessBusy();
+    }
+  }
+
+  void takeUnlessBusy() {
+    if (!snapshotting) {
       take();
     }
   }

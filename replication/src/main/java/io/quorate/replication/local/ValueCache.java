@@ -85,6 +85,17 @@ final class ValueCache {
     }
   }
 
+  /** Drops all cells that are on disk. */
+  void dropDurable() {
+    for (Entry entry : queue) {
+      if (entry.resident != null && entry.sequence <= durable.getAsLong()) {
+        letGo(entry);
+      }
+    }
+    queue.removeIf(each -> each.resident == null);
+    replaced = 0;
+  }
+
   private void letGo(Entry entry) {
     bytes -= bytesOf(entry);
     byKey.ifPresent(its -> its.remove(entry.key(), entry));

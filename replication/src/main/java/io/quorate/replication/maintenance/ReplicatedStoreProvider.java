@@ -36,6 +36,9 @@ public final class ReplicatedStoreProvider implements StoreProvider {
   private static final Codec<byte[]> BYTES = KeyActionHandler.UNKNOWN_CODEC;
   private static final int MAX_EMPTY_SEGMENT_BYTES = 2 << 20;
 
+  /** Small, because all caches of a process share one limit. */
+  private static final int CACHE_BYTES = 4 << 20;
+
   /** Called by the service loader. */
   public ReplicatedStoreProvider() {}
 
@@ -123,14 +126,15 @@ public final class ReplicatedStoreProvider implements StoreProvider {
                     .map(any -> () -> openQuorum(entry)));
   }
 
+  private static LocalOptions filesIn(String directory) {
+    return LocalOptions.in(directory).withCacheBytes(CACHE_BYTES);
+  }
+
   private static Lifecycle openQuorum(Entry entry) {
     String directory = entry.directory();
-    Storage storage = entry.cluster.environment().storage();
-    boolean onDisk =
-        storage.exists(directory + "/places")
-            || !storage.exists(directory + "/index") && entry.shared.get("onDisk", 0) == 1;
+
     QuorumOptions defaults =
-        QuorumOptions.in(directory).withLocal(LocalOptions.in(directory).withOnDisk(onDisk));
+        QuorumOptions.in(directory).withLocal(filesIn(directory).withOnDisk(true));
     QuorumOptions options =
         defaults
             .withQuorums(
@@ -150,6 +154,7 @@ public final class ReplicatedStoreProvider implements StoreProvider {
     EventualOptions defaults = EventualOptions.in(entry.directory());
     EventualOptions options =
         defaults
+            .withLocal(filesIn(defaults.local().directory()))
             .withMaxDrift(entry.duration("maxDriftNanos", defaults.maxDrift()))
             .withRepairInterval(entry.duration("repairIntervalNanos", defaults.repairInterval()));
     return EventualStore.open(entry.cluster, entry.name, BYTES, BYTES, options);

@@ -102,6 +102,11 @@ public final class CellTable {
     return summary.isDone() && !summary.isCompletedExceptionally();
   }
 
+  /** Completes on the loop once this replica can be compared with others. */
+  public CompletableFuture<Void> whenSummarized() {
+    return summary;
+  }
+
   public LocalStore store() {
     return store;
   }

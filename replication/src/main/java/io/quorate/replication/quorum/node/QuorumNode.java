@@ -231,6 +231,11 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, BackgroundSt
   }
 
   @Override
+  public void releaseIdleMemory() {
+    table.store().releaseIdleMemory();
+  }
+
+  @Override
   public long generation() {
     return generation;
   }
