@@ -16,8 +16,10 @@ import io.quorate.core.catalog.Catalog.Entry;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Phase;
 import io.quorate.core.catalog.Spec;
+import io.quorate.core.maintenance.StoreHolders;
 import io.quorate.core.status.ComponentKinds;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -39,7 +41,7 @@ import org.slf4j.LoggerFactory;
  * <p>Files are deleted only after a linearizable read has shown a tombstone that names this node as
  * a holder. This node cannot open the next generation until it has removed its name.
  */
-public final class CatalogAgent {
+public final class CatalogAgent implements StoreHolders {
   private static final Logger log = LoggerFactory.getLogger(CatalogAgent.class);
   private static final long IMPORT_NANOS = 10_000_000_000L;
 
@@ -175,7 +177,32 @@ public final class CatalogAgent {
             });
   }
 
-  /** Stores this node as a holder of one generation of {@code id}; false if that was dropped. */
+  @Override
+  public Set<NodeId> knownHolders(ComponentId id) {
+    Entry entry = latest.entries().get(id);
+    return entry == null || entry.phase().isDropped()
+        ? Collections.emptySortedSet()
+        : entry.holders();
+  }
+
+  /** Makes the nodes that {@link HolderSuccession} chooses holders of {@code id}. */
+  CompletableFuture<?> appointSuccessors(ComponentId id, NodeListState list) {
+    return store
+        .entry(id)
+        .thenCompose(
+            found ->
+                found.isEmpty() || found.get().holders().containsAll(list.wanted().nodes())
+                    ? CompletableFuture.allOf()
+                    : imports
+                        .observer()
+                        .survey(list.all(), ComponentKinds.CLUSTER.kind())
+                        .thenCompose(
+                            survey ->
+                                store.change(id, new HolderSuccession(id, list, survey)::apply))
+                        .thenRun(() -> {}));
+  }
+
+  @Override
   public CompletableFuture<Boolean> hold(ComponentId id, long generation) {
     Predicate<Entry> exists =
         entry -> entry.generation() == generation && !entry.phase().isDropped();

@@ -8,6 +8,7 @@ import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.Handoff;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.cluster.Reconfiguration;
+import io.quorate.core.status.ComponentKinds;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -57,13 +58,20 @@ public record ComponentMover(
         .list()
         .thenCompose(
             list ->
-                describe(list, nodes, former)
+                appointSuccessors(list)
+                    .thenCompose(appointed -> describe(list, nodes, former))
                     .thenCompose(component::converge)
                     .thenCompose(
                         handoff ->
                             store(
                                 handoff,
                                 node -> former.contains(node) || list.leaving().contains(node))));
+  }
+
+  private CompletableFuture<?> appointSuccessors(NodeListState list) {
+    return ComponentKinds.hasStandbys(id.kind()) && record.isPresent() && list.isChanging()
+        ? catalog.appointSuccessors(id, list)
+        : CompletableFuture.allOf();
   }
 
   private CompletableFuture<Reconfiguration> describe(

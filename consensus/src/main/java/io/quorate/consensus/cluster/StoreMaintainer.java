@@ -96,6 +96,7 @@ final class StoreMaintainer {
     this.components = components;
     this.cluster = cluster;
     this.claims = StoreClaims.of(context.environment());
+    claims.useCatalog(context.catalog());
     Stream.concat(Stream.of(new ShardedStoreProvider(cluster)), StoreProvider.installed().stream())
         .forEach(provider -> provider.kinds().forEach(kind -> providers.put(kind, provider)));
   }
@@ -159,11 +160,24 @@ final class StoreMaintainer {
     boolean wasTakenOver = known != null && known.store.isPresent() && !components.isOpen(id);
     if (claims.isClaimed(id) || components.isUsed(id) || wasTakenOver) {
       closed.remove(id);
+    } else if (known != null
+        && ComponentKinds.hasStandbys(id.kind())
+        && (entry.phase().isDropped() || known.generation != entry.generation())) {
+      closeStandby(known);
     } else if (entry.holdsData() && (known == null || known.generation != entry.generation())) {
       closed.put(id, new Closed(id, entry.generation()));
     } else if (entry.phase() == Phase.DROPPED
         && !entry.holders().contains(context.environment().self())) {
       closed.remove(id);
+    }
+  }
+
+  /** A drop involves only the holders, so a standby closes the dropped store by itself. */
+  private void closeStandby(Closed entry) {
+    if (entry.attempt.isDone()) {
+      entry.attempt =
+          onDisk(() -> claims.endMaintenance(entry.id))
+              .thenRun(() -> closed.remove(entry.id, entry));
     }
   }
 
@@ -229,12 +243,17 @@ final class StoreMaintainer {
             .thenAccept(empty -> entry.empty = empty);
   }
 
-  /** The catalog names this node as a holder before the store has any file here. */
+  /**
+   * The catalog names this node as a holder before the store has any file here. A store with
+   * standbys sees to that itself.
+   */
   private CompletableFuture<Void> open(
       Closed entry, Catalog.Entry stored, Supplier<Lifecycle> opening) {
-    return context
-        .catalog()
-        .hold(entry.id, entry.generation)
+    CompletableFuture<Boolean> allowed =
+        ComponentKinds.hasStandbys(entry.id.kind())
+            ? CompletableFuture.completedFuture(stored.holdsData())
+            : context.catalog().hold(entry.id, entry.generation);
+    return allowed
         .thenComposeAsync(
             held ->
                 held && entry.isCurrent()

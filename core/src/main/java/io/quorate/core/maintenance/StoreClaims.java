@@ -25,6 +25,8 @@ import java.util.function.Supplier;
 public final class StoreClaims {
   private final Map<ComponentId, Slot> slots = new ConcurrentSkipListMap<>();
 
+  private volatile Optional<StoreHolders> holders = Optional.empty();
+
   /** The users of one store. Guarded by its lock. */
   private static final class Slot {
     final ReentrantLock lock = new ReentrantLock();
@@ -88,6 +90,16 @@ public final class StoreClaims {
 
   public static StoreClaims of(Environment environment) {
     return environment.shared(StoreClaims.class, StoreClaims::new);
+  }
+
+  /** Connects the stores of this node to the catalog of its cluster. */
+  public void useCatalog(StoreHolders catalog) {
+    holders = Optional.of(catalog);
+  }
+
+  /** Empty on a node without a cluster. */
+  public Optional<StoreHolders> holders() {
+    return holders;
   }
 
   private Slot slotOf(ComponentId id) {

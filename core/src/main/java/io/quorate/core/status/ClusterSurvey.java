@@ -259,8 +259,16 @@ public final class ClusterSurvey {
             Comparator.<ReportedComponent, Integer>comparing(
                     part -> group.map(known -> known.rank(part.node())).orElse(0))
                 .thenComparing(part -> !part.status().isReady())
-                .thenComparing(part -> node(part.node()).maintains(part.id())))
+                .thenComparing(part -> node(part.node()).maintains(part.id()))
+                .thenComparing(this::isStandby))
         .orElseThrow();
+  }
+
+  private boolean isStandby(ReportedComponent part) {
+    Catalog.Entry entry = entries().get(part.id());
+    return entry != null
+        && ComponentKinds.hasStandbys(part.kind())
+        && !entry.holders().contains(NodeId.of(part.node()));
   }
 
   /**

@@ -17,6 +17,11 @@ public final class ComponentKinds {
 
   private ComponentKinds() {}
 
+  /** Returns whether a node can maintain stores of this kind without holding any of their data. */
+  public static boolean hasStandbys(String kind) {
+    return kind.equals("checkpoints");
+  }
+
   /** The sharded store to which {@code group} belongs if it is a shard. */
   static ComponentId storeOfShard(ComponentId group) {
     return new ComponentId("sharded", group.name().replaceFirst("\\.\\d+$", ""));

@@ -203,7 +203,8 @@ final class CheckpointCopyMaintainer {
         .byId()
         .forEach(
             (id, nodes) -> {
-              List<NodeId> candidates = spread.inTurn(holders.without(id), nodes);
+              List<NodeId> candidates =
+                  spread.inTurn(peers.roles().holdersAmong(holders.without(id)), nodes);
               int missing =
                   Math.max(
                       keepers.get().copies() - nodes.size(),
@@ -218,6 +219,10 @@ final class CheckpointCopyMaintainer {
               }
             });
     shortRounds = rounds;
+    if (holders.includes(self) && peers.roles().isStandby(self)) {
+      // The node has brought files, which a removal or a drop must not overlook.
+      return peers.roles().becomeHolder(scope);
+    }
     return wanted.isEmpty() ? DONE : fetchCurrent(holders, wanted);
   }
 
@@ -294,7 +299,9 @@ final class CheckpointCopyMaintainer {
 
   /** Copies every intact checkpoint of this node, with its pin, to enough of {@code nodes}. */
   CompletableFuture<Void> handOver(List<NodeId> nodes, int copies) {
-    return forEachOwn(nodes, (id, holders) -> handOver(id, holders, copies));
+    // Standbys step in for holders that take no copy, but do not add to their number.
+    int wanted = Math.min(copies, Math.max(2, peers.roles().holdersAmong(nodes).size()));
+    return forEachOwn(nodes, (id, holders) -> handOver(id, holders, wanted));
   }
 
   /** Passes on the checkpoints and pins that no peer lists. Reads no other checkpoint. */
@@ -336,7 +343,8 @@ final class CheckpointCopyMaintainer {
       CheckpointId id, CheckpointHolderSurvey holders, int copies) {
     files.busy().hold(id);
     Deque<NodeId> candidates = new ArrayDeque<>(holders.of(id));
-    candidates.addAll(spread.inTurn(holders.without(id), holders.of(id)));
+    candidates.addAll(
+        spread.inTurn(peers.roles().holdersFirst(holders.without(id)), holders.of(id)));
     return peers
         .onDisk(
             () ->

@@ -203,7 +203,9 @@ final class CheckpointOperations implements Operable.Movable, WriteHandoff {
   /** This node's part in a {@link DecommissionProtocol}. */
   private CompletableFuture<?> finish(List<NodeId> nodes) {
     if (nodes.contains(self)) {
-      return gate.pass(ReplicatedCheckpointStore.FORMING, left -> scope.call(upkeep()::restore));
+      return gate.pass(
+          ReplicatedCheckpointStore.FORMING,
+          left -> copies.roles().refresh().thenCompose(known -> scope.call(upkeep()::restore)));
     }
     hasLeft = !listed.isEmpty();
     int wanted = copies.keepers().copies();

@@ -51,6 +51,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   private final Executor disk;
   private final Consumer<CheckpointId> heard;
   private final IntSupplier keepLast;
+  private final CheckpointHolderRoles roles;
   private final PeerChannel channel;
 
   /** As the options say, or as much as the transport takes. */
@@ -82,7 +83,9 @@ final class CheckpointPeers implements Handler, AutoCloseable {
       EventLoop loop,
       Executor disk,
       Consumer<CheckpointId> heard,
-      IntSupplier keepLast) {
+      IntSupplier keepLast,
+      CheckpointHolderRoles roles) {
+    this.roles = roles;
     this.keepLast = keepLast;
     this.environment = environment;
     this.files = files;
@@ -94,6 +97,10 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     this.channel = new StoreName(options.name()).open(environment, SERVICE, loop, this);
     this.chunkBytes =
         Math.min(options.chunkBytes(), channel.maxPayloadBytes() - KeyValueConverter.OVERHEAD_BYTES);
+  }
+
+  CheckpointHolderRoles roles() {
+    return roles;
   }
 
   /** Copies {@code info}, which is on this node, to {@code peer}. */
@@ -139,7 +146,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     heard.accept(id);
     files.busy().hold(id);
     scope.then(
-        fetchNow(peer, id),
+        roles.becomeHolder(scope).thenCompose(held -> fetchNow(peer, id)),
         (info, failure) -> {
           fetching.remove(id);
           files.busy().release(id);
@@ -228,6 +235,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
       if (fetching.containsKey(begin.id())) {
         turn = fetching.get(begin.id()).handle((fetched, failure) -> null);
       }
+      turn = turn.thenCompose(free -> roles.becomeHolder(scope));
     } else if (message instanceof CheckpointMessage.Chunk chunk) {
       receivedNanos.put(chunk.id(), scope.nowNanos());
     }

@@ -112,8 +112,10 @@ record CheckpointRecovery(
     List<CheckpointBackup.Item> held = new CopyOnWriteArrayList<>();
     return store.whenFormed(
         () ->
-            store
-                .onLane(() -> CheckpointBackup.read(files, in, held))
+            copies
+                .roles()
+                .becomeHolder(scope)
+                .thenCompose(holding -> store.onLane(() -> CheckpointBackup.read(files, in, held)))
                 .thenCompose(this::replicate)
                 .thenCompose(ids -> then.apply(ids).thenApply(done -> (long) ids.size()))
                 .whenComplete((count, failure) -> CheckpointBackup.release(files, held)));

@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -25,7 +26,15 @@ final class CheckpointZonePolicy implements AutoCloseable {
   private final Supplier<CheckpointPeerSet> keepers;
   private final PeerZoneExchange zones;
 
-  CheckpointZonePolicy(NodeId self, Supplier<CheckpointPeerSet> keepers, PeerZoneExchange zones) {
+  /** Throws if the given absent nodes may have all copies, despite enough answers. */
+  private final Consumer<List<NodeId>> holderCheck;
+
+  CheckpointZonePolicy(
+      NodeId self,
+      Supplier<CheckpointPeerSet> keepers,
+      PeerZoneExchange zones,
+      Consumer<List<NodeId>> holderCheck) {
+    this.holderCheck = holderCheck;
     this.self = self;
     this.keepers = keepers;
     this.zones = zones;
@@ -115,5 +124,6 @@ final class CheckpointZonePolicy implements AutoCloseable {
               + (now.witnesses() + 1)
               + " are needed to know the newest checkpoint");
     }
+    holderCheck.accept(absent);
   }
 }

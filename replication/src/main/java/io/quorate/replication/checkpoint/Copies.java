@@ -36,10 +36,16 @@ final class Copies implements AutoCloseable {
   private static final int PUSH_ATTEMPTS = 3;
   private static final long PUSH_RETRY_NANOS = 500_000_000;
 
+  /** A copy is late after this time, plus that of its bytes at 10 MB/s. */
+  private static final long LATE_NANOS = 3_000_000_000L;
+
+  private static final long LATE_NANOS_PER_BYTE = 100;
+
   private final NodeId self;
   private final CheckpointOptions options;
   private final Scope loop;
   private final Busy busy;
+  private final CheckpointHolderRoles roles;
 
   /** Null without peers, like the following two. */
   private final CheckpointPeers peers;
@@ -87,9 +93,11 @@ final class Copies implements AutoCloseable {
       EventLoop loop,
       Executor disk,
       boolean followsList,
+      CheckpointHolderRoles roles,
       Consumer<CheckpointId> heardOf) {
     this.self = environment.self();
     this.options = options;
+    this.roles = roles;
     this.keepLast = options.keepLast();
     this.wantedCopies = options.copies();
     this.loop = new Scope(loop, environment.clock(), "the checkpoint store");
@@ -105,13 +113,29 @@ final class Copies implements AutoCloseable {
       return;
     }
     this.peers =
-        new CheckpointPeers(environment, files, options, loop, disk, heardOf, () -> keepLast);
+        new CheckpointPeers(environment, files, options, loop, disk, heardOf, () -> keepLast, roles);
     String service = new StoreName(options.name()).service("checkpoint-zones");
-    this.spread = new CheckpointZonePolicy(self, this::keepers, new PeerZoneExchange(environment, service, loop));
+    this.spread =
+        new CheckpointZonePolicy(
+            self,
+            this::keepers,
+            new PeerZoneExchange(environment, service, loop),
+            this::requireHolders);
     this.upkeep = new CheckpointCopyMaintainer(self, this.loop, files, peers, spread, this::keepers, () -> keepLast);
     if (!followsList) {
       loop.execute(upkeep::restoreSoon);
     }
+  }
+
+  /** A store that a job has narrowed asks only holders in the first place. */
+  private void requireHolders(List<NodeId> absent) {
+    if (keepers.peers().stream().anyMatch(roles::isStandby)) {
+      roles.requireHolders(listed, absent, wantedCopies);
+    }
+  }
+
+  CheckpointHolderRoles roles() {
+    return roles;
   }
 
   CheckpointPeerSet keepers() {
@@ -212,8 +236,14 @@ final class Copies implements AutoCloseable {
     }
     if (peers != null) {
       Replication replication = new Replication(info, progress, result);
-      for (int i = keepers.followsList() ? keepers.copies() : keepers.peers().size(); i > 0; i--) {
+      // If the holders suffice, a spare copy is no reason to involve a standby.
+      boolean suffice = 1 + roles.holdersAmong(keepers.peers()).size() == keepers.copies();
+      int pushes = keepers.copies() - (suffice ? 1 : 0);
+      for (int i = keepers.followsList() ? pushes : keepers.peers().size(); i > 0; i--) {
         replication.pushNext();
+      }
+      if (suffice && pushes < keepers.peers().size()) {
+        replication.pushNextIfLate();
       }
     }
   }
@@ -260,7 +290,7 @@ final class Copies implements AutoCloseable {
     private final List<NodeId> holders = new ArrayList<>();
 
     /** The peers whose push has not ended, including those of {@link #unused}. */
-    private final List<NodeId> pending = new ArrayList<>(keepers.peers());
+    private final List<NodeId> pending = new ArrayList<>(roles.holdersFirst(keepers.peers()));
 
     private final Deque<NodeId> unused =
         new ArrayDeque<>(keepers.followsList() ? spread.inTurn(pending, List.of(self)) : pending);
@@ -270,6 +300,18 @@ final class Copies implements AutoCloseable {
       this.info = info;
       this.progress = progress;
       this.result = result;
+    }
+
+    /** Lets a standby step in for a holder that neither answers nor fails. */
+    void pushNextIfLate() {
+      long bytes = info.shards().stream().mapToLong(ShardInfo::bytes).sum();
+      loop.later(
+          LATE_NANOS + bytes * LATE_NANOS_PER_BYTE,
+          () -> {
+            if (!result.isDone()) {
+              pushNext();
+            }
+          });
     }
 
     void pushNext() {

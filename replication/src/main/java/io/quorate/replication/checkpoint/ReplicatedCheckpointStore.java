@@ -95,10 +95,10 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
       Optional<CheckpointArchive> archive,
       CheckpointFiles files,
       boolean readOnly,
-      boolean followsList,
+      Optional<ClusterNode> cluster,
       StoreClaims.Claim claim) {
     this.claim = claim;
-    this.followsList = followsList;
+    this.followsList = cluster.isPresent();
     this.environment = environment;
     this.options = options;
     this.files = files;
@@ -112,8 +112,9 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     this.calls = new StoreCallRunner(environment, loop, "the checkpoint store", MAX_OPERATIONS);
     this.saveLanes = new StreamThreadAllocator(environment, name + "-save-");
     this.readLanes = new StreamThreadAllocator(environment, name + (readOnly ? "-view-" : "-read-"));
+    CheckpointHolderRoles roles = new CheckpointHolderRoles(environment, idOf(options), cluster);
     this.copies =
-        new Copies(environment, files, options, loop, directory, followsList, this::heardOf);
+        new Copies(environment, files, options, loop, directory, followsList, roles, this::heardOf);
     this.operations =
         new CheckpointOperations(
             environment, loop, new StoreName(options.name()), this, copies, files);
@@ -124,7 +125,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   static CheckpointStore open(
       Environment environment, CheckpointOptions options, Optional<CheckpointArchive> archive) {
     ReplicatedCheckpointStore store =
-        open(environment, withoutSelf(environment, options), archive, false);
+        open(environment, withoutSelf(environment, options), archive, Optional.empty());
     store.register(store.operations.withFixedPeers());
     store.offerToJobs(new JobPlacement(store.copies, Optional.empty()));
     return store;
@@ -132,7 +133,8 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
 
   static CheckpointStore open(
       ClusterNode cluster, CheckpointOptions options, Optional<CheckpointArchive> archive) {
-    ReplicatedCheckpointStore store = open(cluster.environment(), options, archive, true);
+    ReplicatedCheckpointStore store =
+        open(cluster.environment(), options, archive, Optional.of(cluster));
     String name = StoreName.forOperators(options.name(), options.directory());
     store.registrations.add(
         store.claim.during(
@@ -156,19 +158,23 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
       Environment environment,
       CheckpointOptions options,
       Optional<CheckpointArchive> archive,
-      boolean followsList) {
-    String name = StoreName.forOperators(options.name(), options.directory());
-    StoreClaims.Claim claim =
-        StoreClaims.of(environment)
-            .claim(new ComponentId("checkpoints", name), options.directory());
+      Optional<ClusterNode> cluster) {
+    StoreClaims.Claim claim = StoreClaims.of(environment).claim(idOf(options), options.directory());
     return claim.during(
         () -> {
           CheckpointFiles files = new CheckpointFiles(environment.storage(), options.directory());
-          environment.storage().createDirectories(options.directory());
+          if (!claim.isForMaintenance()) {
+            environment.storage().createDirectories(options.directory());
+          }
           files.sweep(Set.of());
           return new ReplicatedCheckpointStore(
-              environment, options, archive, files, false, followsList, claim);
+              environment, options, archive, files, false, cluster, claim);
         });
+  }
+
+  private static ComponentId idOf(CheckpointOptions options) {
+    return new ComponentId(
+        "checkpoints", StoreName.forOperators(options.name(), options.directory()));
   }
 
   /** Keeps as many checkpoints and copies as the application has last asked for on any node. */
@@ -223,7 +229,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
             Optional.empty(),
             new CheckpointFiles(environment.storage(), options.directory()),
             true,
-            false,
+            Optional.empty(),
             new StoreClaims.Claim(false, CompletableFuture.allOf(), () -> {}));
     store.operations.gate().open();
     return store;

@@ -1,0 +1,122 @@
+package io.quorate.replication.checkpoint;
+
+import io.quorate.core.Environment;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.catalog.ComponentId;
+import io.quorate.core.cluster.ClusterNode;
+import io.quorate.core.maintenance.StoreClaims;
+import io.quorate.core.maintenance.StoreHolders;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+
+/**
+ * Tells the holders of a checkpoint store from its standbys. A standby maintains the store without
+ * files: it answers its peers, but fetches nothing. It becomes a holder when it succeeds one, or
+ * when a peer needs it for a copy. Thread-safe.
+ */
+final class CheckpointHolderRoles {
+  private final NodeId self;
+  private final ComponentId id;
+
+  /** Empty for a store with fixed peers, which are all holders. */
+  private final Optional<ClusterNode> cluster;
+
+  private final Optional<StoreHolders> catalog;
+
+  /** Empty unless the node has opened the store by itself. */
+  private final OptionalLong generation;
+
+  /** True once the catalog has confirmed this node, which its local copy may not show yet. */
+  private volatile boolean confirmed;
+
+  /** Call this on the thread that opens the store. */
+  CheckpointHolderRoles(Environment environment, ComponentId id, Optional<ClusterNode> cluster) {
+    StoreClaims claims = StoreClaims.of(environment);
+    this.self = environment.self();
+    this.id = id;
+    this.cluster = cluster;
+    this.catalog = cluster.flatMap(any -> claims.holders());
+    this.generation = claims.openingForMaintenance(id);
+  }
+
+  boolean isStandby(NodeId node) {
+    if (catalog.isEmpty()) {
+      return false;
+    }
+    Set<NodeId> holders = catalog.get().knownHolders(id);
+    return !holders.contains(node)
+        && (node.equals(self) ? generation.isPresent() && !confirmed : !holders.isEmpty());
+  }
+
+  List<NodeId> holdersAmong(Collection<NodeId> nodes) {
+    return nodes.stream().filter(node -> !isStandby(node)).toList();
+  }
+
+  List<NodeId> holdersFirst(Collection<NodeId> nodes) {
+    return nodes.stream().sorted(Comparator.comparing(this::isStandby)).toList();
+  }
+
+  /** Learns whether this node has just become a successor. Completes on any thread. */
+  CompletableFuture<Void> refresh() {
+    return !isStandby(self)
+        ? CompletableFuture.allOf()
+        : cluster
+            .orElseThrow()
+            .holders(id)
+            .thenAccept(
+                holders -> {
+                  if (holders.contains(self)) {
+                    confirmed = true;
+                  }
+                });
+  }
+
+  /** Completes on {@code loop} once this node may have files of the store. */
+  CompletableFuture<Void> becomeHolder(Executor loop) {
+    return !isStandby(self)
+        ? CompletableFuture.allOf()
+        : catalog
+            .orElseThrow()
+            .hold(id, generation.orElseThrow())
+            .handleAsync(
+                (held, failure) -> {
+                  if (failure != null || !held) {
+                    throw new RefusedException(
+                        self
+                            + " cannot hold "
+                            + id
+                            + ": "
+                            + (failure == null
+                                ? "it was dropped"
+                                : FailureInspector.reason(failure)),
+                        failure);
+                  }
+                  confirmed = true;
+                  return null;
+                },
+                loop);
+  }
+
+  /**
+   * Throws if the absent holders may have all copies of a checkpoint. A job places its copies among
+   * the holders only, so the answers of standbys prove nothing.
+   */
+  void requireHolders(List<NodeId> listed, Collection<NodeId> absent, int wantedCopies) {
+    List<NodeId> holders = holdersAmong(listed);
+    List<NodeId> missing = holdersAmong(absent);
+    if (holders.size() > 1
+        && holders.size() < listed.size()
+        && missing.size() >= CheckpointPeerSet.among(holders, self, wantedCopies).copies()) {
+      throw new RefusedException(
+          missing + " do not answer, and may have all copies of the newest checkpoint");
+    }
+  }
+}
