@@ -1,6 +1,7 @@
 package io.quorate.replication.checkpoint;
 
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -11,6 +12,22 @@ final class Busy {
 
   /** Checkpoints that a collection leaves, but that a save on a full disk may delete. */
   private final Set<CheckpointId> reserved = new TreeSet<>();
+
+  /** The holds of backups, if they outlast this instance of the store. */
+  private final Optional<Busy> backups;
+
+  Busy() {
+    this.backups = Optional.empty();
+  }
+
+  Busy(Busy backups) {
+    this.backups = Optional.of(backups);
+  }
+
+  /** The place for the holds of backups and restores. */
+  Busy backups() {
+    return backups.orElse(this);
+  }
 
   synchronized void reserve(CheckpointId id) {
     reserved.add(id);
@@ -29,13 +46,14 @@ final class Busy {
   }
 
   synchronized boolean holds(CheckpointId id) {
-    return holders.containsKey(id);
+    return holders.containsKey(id) || backups.filter(its -> its.holds(id)).isPresent();
   }
 
   /** Returns a copy of the held and the reserved checkpoints. */
   synchronized Set<CheckpointId> all() {
     Set<CheckpointId> all = new TreeSet<>(holders.keySet());
     all.addAll(reserved);
+    backups.ifPresent(its -> all.addAll(its.all()));
     return all;
   }
 }

@@ -46,11 +46,11 @@ final class CheckpointBackup {
     List<Item> held = new ArrayList<>();
     try {
       for (CheckpointId id : files.committed()) {
-        files.busy().hold(id);
+        files.busy().backups().hold(id);
         try {
           held.add(0, new Item(files.info(id), files.pinOf(id)));
         } catch (StorageException e) {
-          files.busy().release(id);
+          files.busy().backups().release(id);
           leaveOut(id, files.judge(id), files.pinned(id));
         }
       }
@@ -62,7 +62,7 @@ final class CheckpointBackup {
   }
 
   static void release(CheckpointFiles files, List<Item> held) {
-    held.forEach(item -> files.busy().release(item.info().id()));
+    held.forEach(item -> files.busy().backups().release(item.info().id()));
   }
 
   /** A job resumes from an earlier checkpoint, but nothing replaces a pinned one. */
@@ -167,7 +167,7 @@ final class CheckpointBackup {
         restored.replaced().add(info.id());
         files.delete(info.id());
       }
-      files.busy().hold(info.id());
+      files.busy().backups().hold(info.id());
       held.add(item.get());
       read(files, info, in);
       pin.ifPresent(holder -> files.pin(info.id(), holder));

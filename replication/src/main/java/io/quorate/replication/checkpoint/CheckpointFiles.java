@@ -59,10 +59,16 @@ final class CheckpointFiles {
   /** The checkpoints that were damaged when they were last read whole. */
   private final Set<CheckpointId> damaged = new ConcurrentSkipListSet<>();
 
-  private final Busy busy = new Busy();
-  private final CheckpointSpaceReclaimer space = new CheckpointSpaceReclaimer(this, busy);
+  private final Busy busy;
+  private final CheckpointSpaceReclaimer space;
 
   CheckpointFiles(Storage storage, String directory) {
+    this(storage, directory, new Busy());
+  }
+
+  CheckpointFiles(Storage storage, String directory, Busy busy) {
+    this.busy = busy;
+    this.space = new CheckpointSpaceReclaimer(this, busy);
     this.storage = storage;
     this.directory = directory;
     this.locks = new CheckpointLockTable(storage);

@@ -39,7 +39,7 @@ record CheckpointRecovery(
         held.stream().filter(item -> !earlier.contains(nameOf(item))).toList();
     return Snapshot.of(
         Report.of("held", held.stream().map(CheckpointRecovery::nameOf).toList()).with(ROWS, rows),
-        out -> onLane(() -> CheckpointBackup.write(files, others, out)),
+        out -> store.evenIfClosed(() -> CheckpointBackup.write(files, others, out)),
         () -> CheckpointBackup.release(files, held));
   }
 

@@ -162,7 +162,12 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     StoreClaims.Claim claim = StoreClaims.of(environment).claim(idOf(options), options.directory());
     return claim.during(
         () -> {
-          CheckpointFiles files = new CheckpointFiles(environment.storage(), options.directory());
+          CheckpointDirectoryState shared =
+              CheckpointDirectoryState.of(environment, options.directory());
+          shared.releaseClosing();
+          CheckpointFiles files =
+              new CheckpointFiles(
+                  environment.storage(), options.directory(), new Busy(shared.backups()));
           if (!claim.isForMaintenance()) {
             environment.storage().createDirectories(options.directory());
           }
@@ -252,6 +257,15 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     return scope
         .<T>blocking(readLanes.executor(lane), work)
         .whenComplete((value, failure) -> readLanes.free(lane));
+  }
+
+  /** Any thread: runs work that only reads held checkpoints, and so may outlast this store. */
+  <T> CompletableFuture<T> evenIfClosed(Callable<T> work) {
+    CompletableFuture<T> result = new CompletableFuture<>();
+    scope.then(
+        scope.<T>blocking(environment.callbackExecutor(), work),
+        (value, failure) -> finish(result, value, failure));
+    return result;
   }
 
   /** Completes once the running saves have ended, in whichever way. Call this on the loop. */
@@ -647,6 +661,8 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     if (claim.isForMaintenance()) {
       // The application's instance opens the same services as soon as this method has returned.
       releaseNames();
+    } else if (!readOnly && !namesReleased.get()) {
+      CheckpointDirectoryState.of(environment, options.directory()).closing(this::releaseNames);
     }
     if (!scope.offer(() -> calls.close().thenRun(this::release))) {
       // The environment has closed, and ended this store with it.
@@ -656,7 +672,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   }
 
   /** Closes the services, metrics and registrations, once. Any thread. */
-  private void releaseNames() {
+  private synchronized void releaseNames() {
     if (!namesReleased.getAndSet(true)) {
       figures.close();
       registrations.forEach(Registration::close);
@@ -670,6 +686,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
       released = true;
       environmentEnd.close();
       releaseNames();
+      CheckpointDirectoryState.of(environment, options.directory()).releaseClosing();
       archiver.ifPresent(ArchiveScheduler::close);
       Set<CheckpointId> unfinished = new TreeSet<>(writing);
       scope

@@ -32,6 +32,7 @@ import io.quorate.replication.cluster.StoreOpeningGate;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.scan.KeyValueScan;
+import io.quorate.replication.scan.ResumableBackup;
 import java.io.OutputStream;
 import java.time.Duration;
 import java.util.Collection;
@@ -81,6 +82,7 @@ abstract class MemberStore<K, V> implements Lifecycle {
     opener.own(claim);
     opener.begin(CompletableFuture.completedFuture(opened), this::opened);
     standalone = true;
+    opener.own(backupSource().offer(environment));
     opener.own(Admin.of(environment).register(kind, nameForOperators(), operations));
   }
 
@@ -134,6 +136,7 @@ abstract class MemberStore<K, V> implements Lifecycle {
     opener.own(claim);
     // The cluster refuses a second store of this name, so no file may be open yet.
     opener.own(claim.during(() -> cluster.adopt(kind, nameForOperators(), component)));
+    opener.own(backupSource().offer(environment));
     opener.begin(
         claim.whenFree(
             () ->
@@ -242,21 +245,30 @@ abstract class MemberStore<K, V> implements Lifecycle {
     return whenOpen(() -> scan().backup(out));
   }
 
+  final CompletableFuture<Long> backupAfterRepair(OutputStream out, Consumer<NodeId> unread) {
+    return new ResumableBackup(environment, backupSource(), unread).writeTo(out);
+  }
+
+  private ResumableBackup.Source backupSource() {
+    return new ResumableBackup.Source(
+        new ComponentId(kind, nameForOperators()), opener.scope(), this::scanAfterRepair);
+  }
+
   /**
    * Refuses the backup of a member that is new or cut off, and so lacks the writes of others. A
    * dead member must not prevent a backup, and is passed to {@code unread}.
    */
-  final CompletableFuture<Long> backupAfterRepair(OutputStream out, Consumer<NodeId> unread) {
+  private CompletableFuture<KeyValueScan> scanAfterRepair(Consumer<NodeId> unread) {
     return ready()
         .handle((synced, failure) -> failure == null)
         .thenCompose(isReady -> fetchFromAll(unread).thenApply(fetched -> isReady && fetched))
         .thenCompose(complete -> staleness().thenApply(peers -> complete || hasRecentPeer(peers)))
-        .thenCompose(
+        .thenApply(
             current -> {
               if (!current) {
                 throw new RefusedException("this node has not synced with any other member lately");
               }
-              return backup(out);
+              return scan();
             });
   }
 

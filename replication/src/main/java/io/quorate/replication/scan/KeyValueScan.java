@@ -149,6 +149,16 @@ public final class KeyValueScan {
         result -> new Walk(found -> () -> writer.write(found), end, result).from(0));
   }
 
+  /** A scan of other pages, with the clock of this store. */
+  KeyValueScan over(StoreCallRunner runner, KeyPageSource source) {
+    return new KeyValueScan(runner, clock, source);
+  }
+
+  CompletableFuture<KeyScanPage> pageWithValues(int leaf) {
+    return calls.begin(
+        StoreCallRunner.NO_LIMIT, result -> next(leaf, true, result, result::complete));
+  }
+
   long wallMillis() {
     return clock.wallMillis();
   }

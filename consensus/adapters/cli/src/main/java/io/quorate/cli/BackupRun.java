@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -39,6 +40,7 @@ import java.util.concurrent.CompletableFuture;
 final class BackupRun implements AutoCloseable {
   private static final Duration PROGRESS = Duration.ofSeconds(10);
   private static final int MAX_REASON_LENGTH = 500;
+  private static final int MAX_REOPENINGS = 5;
 
   private final ClusterSession session;
   private final CommandOutput out;
@@ -63,9 +65,20 @@ final class BackupRun implements AutoCloseable {
     this.session = session;
     this.out = out;
     this.partial = partial;
-    this.survey = session.settledSurvey();
+    this.survey = firstSurvey(session);
     this.inventory = new ClusterInventory(survey);
     this.tally = new ArchiveTally(out, session, "saving");
+  }
+
+  /** A store that is still closing is neither open nor awaited for maintenance. */
+  private static ClusterSurvey firstSurvey(ClusterSession session) {
+    ClusterSurvey first = session.settledSurvey();
+    return first.unopened().stream().allMatch(first::isRetired) ? first : laterSurvey(session);
+  }
+
+  private static ClusterSurvey laterSurvey(ClusterSession session) {
+    session.pause(Duration.ofSeconds(2));
+    return session.settledSurvey();
   }
 
   void write(OutputStream target) throws IOException {
@@ -181,9 +194,33 @@ final class BackupRun implements AutoCloseable {
 
   private boolean secureIfAble(ReportedComponent part) {
     if (part.status().recoverable()) {
-      open(part, begin(part, Report.EMPTY));
+      secure(part, Report.EMPTY);
     }
     return part.status().recoverable();
+  }
+
+  private void secure(ReportedComponent part, Report arguments) {
+    ClusterSurvey known = survey;
+    for (int attempt = 0; ; attempt++) {
+      try {
+        open(part, begin(part, arguments));
+        return;
+      } catch (OperationException e) {
+        known = afterReopening(part, known, attempt).orElseThrow(() -> e);
+      }
+    }
+  }
+
+  /** A settled survey, if some node has opened or closed the component since {@code known}. */
+  private Optional<ClusterSurvey> afterReopening(
+      ReportedComponent part, ClusterSurvey known, int attempt) {
+    ClusterSurvey now = session.survey();
+    boolean reopens =
+        !now.users(part.id()).equals(known.users(part.id()))
+            || now.up().stream().anyMatch(node -> node.closed().awaited().contains(part.id()));
+    return reopens && attempt < MAX_REOPENINGS
+        ? Optional.of(laterSurvey(session))
+        : Optional.empty();
   }
 
   private void securePositions(ReportedComponent part) throws IOException {
@@ -210,16 +247,34 @@ final class BackupRun implements AutoCloseable {
     }
   }
 
-  /** Pauses the commits across shards until each leader has captured its shards. */
   private void captureShards(ReportedComponent store) throws IOException {
-    SortedMap<String, List<String>> shards = shardsByLeader(store);
+    ClusterSurvey known = survey;
+    for (int attempt = 0; ; attempt++) {
+      try {
+        captureShards(store, new ClusterInventory(known));
+        return;
+      } catch (OperationException e) {
+        // Older nodes secure nothing, so their sections may be in the archive already.
+        if (!known.parts(store.id()).stream().allMatch(part -> part.status().recoverable())) {
+          throw e;
+        }
+        transfersOf(store.title()).forEach(BackupTransfer::close);
+        transfers.removeAll(transfersOf(store.title()));
+        known = afterReopening(store, known, attempt).orElseThrow(() -> e);
+      }
+    }
+  }
+
+  /** Pauses the commits across shards until each leader has captured its shards. */
+  private void captureShards(ReportedComponent store, ClusterInventory now) throws IOException {
+    SortedMap<String, List<String>> shards = shardsByLeader(store, now);
     if (shards.isEmpty()) {
       out.say(store.title() + " is not formed, and has no data.");
       return;
     }
     List<ReportedComponent> leaders =
         shards.keySet().stream()
-            .map(node -> survey.node(node).part(store.id()).orElse(store.on(node)))
+            .map(node -> now.survey().node(node).part(store.id()).orElse(store.on(node)))
             .toList();
     Report paused = session.act(store, "pause", Report.EMPTY);
     List<BackupTransfer> running = new ArrayList<>();
@@ -243,16 +298,15 @@ final class BackupRun implements AutoCloseable {
     }
   }
 
-  private SortedMap<String, List<String>> shardsByLeader(ReportedComponent store) {
+  private SortedMap<String, List<String>> shardsByLeader(
+      ReportedComponent store, ClusterInventory now) {
     if (!survey.older().isEmpty()) {
       throw new RefusedException(
           "a backup of " + store.name() + " needs this release on " + survey.older());
     }
     SortedMap<String, List<String>> shards = new TreeMap<>();
-    for (String group : inventory.groupsOf(store)) {
-      shards
-          .computeIfAbsent(inventory.leaderOf(group).node(), first -> new ArrayList<>())
-          .add(group);
+    for (String group : now.groupsOf(store)) {
+      shards.computeIfAbsent(now.leaderOf(group).node(), first -> new ArrayList<>()).add(group);
     }
     if (shards.isEmpty()
         && (!survey.ofKind("cluster").isEmpty() || survey.group(store.name() + ".0").isPresent())) {
@@ -264,7 +318,7 @@ final class BackupRun implements AutoCloseable {
 
   private void secureLaterCheckpoints(ReportedComponent part) throws IOException {
     if (part.status().recoverable()) {
-      open(part, begin(part, transfersOf(part.title()).get(0).description()));
+      secure(part, transfersOf(part.title()).get(0).description());
     } else {
       savePresent(part, Report.EMPTY);
     }

@@ -98,7 +98,11 @@ final class TableRecovery implements Recoverable {
     }
     return Snapshot.of(
         Report.of("slots", rows.slotCount()).with("cuts", slots),
-        out -> blocking(() -> write(cuts, files, new DataOutputStream(out))),
+        // The files stay open, so the backup may outlast this instance of the tables.
+        out ->
+            scope.blocking(
+                environment.callbackExecutor(),
+                () -> write(cuts, files, new DataOutputStream(out))),
         close);
   }
 

@@ -53,6 +53,7 @@ import io.quorate.replication.quorum.core.Operation;
 import io.quorate.replication.quorum.core.QuorumSizes;
 import io.quorate.replication.scan.KeyValueRestore;
 import io.quorate.replication.scan.KeyValueScan;
+import io.quorate.replication.scan.ResumableBackup;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.time.Duration;
@@ -217,6 +218,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   }
 
   private void begin(CompletableFuture<QuorumNode> opening) {
+    opener.own(backupSource().offer(environment));
     opener.begin(
         opening,
         opened -> {
@@ -545,11 +547,19 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   @Override
   public CompletableFuture<Long> backup(OutputStream out) {
     required("out", out);
-    return backup(out, unread -> {});
+    return gate.pass(TIMEOUT, left -> scan(true, unread -> {}).backup(out));
   }
 
   CompletableFuture<Long> backup(OutputStream out, Consumer<NodeId> unread) {
-    return gate.pass(TIMEOUT, left -> scan(true, unread).backup(out));
+    return new ResumableBackup(environment, backupSource(), unread).writeTo(out);
+  }
+
+  private ResumableBackup.Source backupSource() {
+    return new ResumableBackup.Source(
+        new ComponentId("quorum", nameForOperators()),
+        opener.scope(),
+        unread ->
+            gate.pass(TIMEOUT, left -> CompletableFuture.completedFuture(scan(true, unread))));
   }
 
   @Override
