@@ -11,6 +11,7 @@ import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Phase;
 import io.quorate.core.cluster.ListedNode;
+import io.quorate.core.maintenance.StoreDefinition;
 import io.quorate.core.status.ComponentDetail;
 import io.quorate.core.status.ComponentStatus;
 import io.quorate.core.status.HealthAspect;
@@ -213,6 +214,17 @@ final class ClusterOperations implements Operable, ReadCheck {
               .acceptLoss(
                   ComponentId.parse(arguments.text("entry")),
                   arguments.texts("nodes").stream().map(NodeId::of).toList())
+              .thenApply(done -> Report.EMPTY);
+      case "define" -> maintainer.definitions().define(ComponentId.parse(arguments.text("entry")));
+      case "define-by-default" ->
+          CompletableFuture.completedFuture(
+              maintainer.definitions().defineByDefault(ComponentId.parse(arguments.text("entry"))));
+      case "create" ->
+          maintainer
+              .definitions()
+              .create(
+                  ComponentId.parse(arguments.text("entry")),
+                  StoreDefinition.decode(arguments.bytes("definition")))
               .thenApply(done -> Report.EMPTY);
       case "drop" -> {
         ComponentId id = ComponentId.parse(arguments.text("entry"));

@@ -101,6 +101,11 @@ final class StoreMaintainer {
         .forEach(provider -> provider.kinds().forEach(kind -> providers.put(kind, provider)));
   }
 
+  /** Any thread. */
+  StoreDefinitionHandler definitions() {
+    return new StoreDefinitionHandler(context, cluster, providers);
+  }
+
   /** Any thread: opens no further store. */
   void stop() {
     stopped = true;

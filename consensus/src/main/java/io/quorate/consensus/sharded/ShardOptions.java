@@ -38,6 +38,20 @@ public record ShardOptions(int shards, int replicas, Optional<Character> separat
     return new ShardOptions(Integer.highestOneBit(nodes * LEADERS_PER_NODE), 3, Optional.empty());
   }
 
+  /**
+   * The options of an existing store, from the bytes of the agreed value that has its layout.
+   *
+   * @throws io.quorate.core.codec.MalformedException if the bytes are no layout
+   * @since 0.2.0
+   */
+  public static ShardOptions ofLayout(byte[] agreed) {
+    ShardLayout layout = ShardLayout.decode(agreed);
+    return new ShardOptions(
+        layout.shards(),
+        layout.replicas(),
+        Optional.of(layout.separator()).filter(separator -> separator != 0));
+  }
+
   /** These options with another number of replicas. */
   public ShardOptions withReplicas(int replicas) {
     return new ShardOptions(shards, replicas, separator);

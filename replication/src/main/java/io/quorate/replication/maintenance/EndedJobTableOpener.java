@@ -37,10 +37,14 @@ final class EndedJobTableOpener {
             cluster.agreed(TableShape.valueName(job)).read(),
             (record, shared) ->
                 shared
+                    .map(found -> SharedOptions.decode(found.value()))
+                    // A restore writes the tables before the job's record.
                     .filter(
-                        any ->
-                            record.filter(its -> its.value().phase() != Phase.ACTIVE).isPresent())
-                    .map(found -> TableShape.of(SharedOptions.decode(found.value())))
+                        options ->
+                            record
+                                .map(its -> its.value().phase() != Phase.ACTIVE)
+                                .orElse(options.get(ReplicatedStoreProvider.RESTORED, 0) == 1))
+                    .map(TableShape::of)
                     .map(shape -> () -> open(cluster, job, shape)));
   }
 

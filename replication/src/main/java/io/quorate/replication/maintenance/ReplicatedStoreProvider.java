@@ -6,6 +6,7 @@ import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.maintenance.StoreDefinition;
 import io.quorate.core.maintenance.StoreProvider;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;
@@ -16,6 +17,7 @@ import io.quorate.replication.cluster.SharedOptions;
 import io.quorate.replication.eventual.EventualOptions;
 import io.quorate.replication.eventual.EventualStore;
 import io.quorate.replication.local.LocalOptions;
+import io.quorate.replication.parameters.node.TableShape;
 import io.quorate.replication.quorum.QuorumOptions;
 import io.quorate.replication.quorum.QuorumStore;
 import java.nio.ByteBuffer;
@@ -39,6 +41,9 @@ public final class ReplicatedStoreProvider implements StoreProvider {
   /** Small, because all caches of a process share one limit. */
   private static final int CACHE_BYTES = 4 << 20;
 
+  /** The shared option of a store that a restore has created, and no application has opened. */
+  static final String RESTORED = "restored";
+
   /** Called by the service loader. */
   public ReplicatedStoreProvider() {}
 
@@ -59,22 +64,14 @@ public final class ReplicatedStoreProvider implements StoreProvider {
     if (id.kind().equals("tables")) {
       return EndedJobTableOpener.prepare(cluster, id.name());
     }
-    String kind = id.kind().equals("checkpoints") ? "checkpoint" : id.kind();
-    // A store without a name has values without a suffix. One without the record was opened
-    // without the cluster.
-    String name = spec.values().contains(kind + "-nodes") ? "" : id.name();
+    String kind = prefixOf(id);
+    String name = nameOf(id, spec);
+    // A store without the record was opened without the cluster.
     boolean hasRecord = name.isEmpty() || spec.values().contains(kind + "-nodes." + name);
     if (kind.equals("merging") || !hasRecord || spec.directories().isEmpty()) {
       return CompletableFuture.completedFuture(Optional.empty());
     }
-    return cluster
-        .agreed(SharedOptions.valueName(kind, name))
-        .read()
-        .thenApply(
-            found ->
-                found
-                    .map(its -> SharedOptions.decode(its.value()))
-                    .orElse(SharedOptions.in(spec.directories().get(0))))
+    return readOptions(id, spec, cluster)
         .thenCompose(
             shared -> {
               Entry entry = new Entry(cluster, name, spec, shared);
@@ -86,6 +83,60 @@ public final class ReplicatedStoreProvider implements StoreProvider {
                     CompletableFuture.completedFuture(Optional.of(() -> openCheckpoints(entry)));
               };
             });
+  }
+
+  private static String prefixOf(ComponentId id) {
+    return id.kind().equals("checkpoints") ? "checkpoint" : id.kind();
+  }
+
+  /** A store without a name has values without a suffix. */
+  private static String nameOf(ComponentId id, Spec spec) {
+    return spec.values().contains(prefixOf(id) + "-nodes") ? "" : id.name();
+  }
+
+  private static String optionsName(ComponentId id, Spec spec) {
+    return id.kind().equals("tables")
+        ? TableShape.valueName(id.name())
+        : SharedOptions.valueName(prefixOf(id), nameOf(id, spec));
+  }
+
+  private static CompletableFuture<SharedOptions> readOptions(
+      ComponentId id, Spec spec, ClusterNode cluster) {
+    return cluster
+        .agreed(optionsName(id, spec))
+        .read()
+        .thenApply(
+            found ->
+                found
+                    .map(its -> SharedOptions.decode(its.value()))
+                    .orElseGet(() -> SharedOptions.in(spec.directories().get(0))));
+  }
+
+  @Override
+  public CompletableFuture<Optional<StoreDefinition>> define(
+      ComponentId id, Spec spec, ClusterNode cluster) {
+    return readOptions(id, spec, cluster)
+        .thenApply(shared -> Optional.of(definition(id, spec, shared)));
+  }
+
+  @Override
+  public Optional<StoreDefinition> defineByDefault(ComponentId id, int nodes) {
+    String name = id.name();
+    if (List.of("merging", "tables").contains(id.kind()) || !name.matches("[\\w.-]{1,40}")) {
+      return Optional.empty();
+    }
+    String record = prefixOf(id) + "-nodes." + name;
+    Spec spec =
+        id.kind().equals("quorum")
+            ? Spec.of(Spec.Data.LOCAL)
+                .withDirectories(name + "/cells", name + "/cells-hints")
+                .withValues(record, "quorum-placement." + name)
+            : Spec.of(Spec.Data.LOCAL).withDirectories(name).withValues(record);
+    return Optional.of(definition(id, spec, SharedOptions.in(spec.directories().get(0))));
+  }
+
+  private static StoreDefinition definition(ComponentId id, Spec spec, SharedOptions shared) {
+    return new StoreDefinition(spec, optionsName(id, spec), shared.with(RESTORED, 1).encode());
   }
 
   private record Entry(ClusterNode cluster, String name, Spec spec, SharedOptions shared) {
@@ -113,7 +164,10 @@ public final class ReplicatedStoreProvider implements StoreProvider {
     }
   }
 
-  /** Without a placement in the cluster, the application has its own register. */
+  /**
+   * Without a placement in the cluster, the application has its own register, unless a restore has
+   * just created the store.
+   */
   private static CompletableFuture<Optional<Supplier<Lifecycle>>> prepareQuorum(Entry entry) {
     return entry
         .cluster
@@ -121,7 +175,8 @@ public final class ReplicatedStoreProvider implements StoreProvider {
         .read()
         .thenApply(
             placement ->
-                placement
+                Optional.of(entry)
+                    .filter(any -> placement.isPresent() || entry.shared.get(RESTORED, 0) == 1)
                     .filter(any -> entry.shared.get("ownRegister", 0) == 0)
                     .map(any -> () -> openQuorum(entry)));
   }

@@ -30,8 +30,13 @@ import java.util.TreeMap;
  *   | varint logs | (text title | varint index)*
  *   | text omission*                                 up to the end of the block
  * </pre>
+ *
+ * <p>A section {@code definition/KIND/NAME} has the definition of a store in one chunk, or no chunk
+ * if only the application can create that store. It counts no items, so earlier releases skip it.
  */
 final class ArchiveFormat {
+  static final String DEFINITION = "definition/";
+
   private static final int MAGIC = 0x51524133;
   private static final int MAX_BLOCK_BYTES = 1 << 20;
   private static final int HEADER = 0;

@@ -7,6 +7,8 @@ import io.quorate.core.admin.Report;
 import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.status.ClusterSurvey;
+import io.quorate.core.status.ComponentKinds;
+import io.quorate.core.status.NodeStatus;
 import io.quorate.core.status.ReportedComponent;
 import io.quorate.core.status.ReportedRaftGroup;
 import java.io.BufferedOutputStream;
@@ -95,6 +97,7 @@ final class BackupRun implements AutoCloseable {
                 session.nowMillis(),
                 ArchiveFormat.identityOf(survey),
                 omissions()));
+    saveDefinitions();
     forEach(ArchiveLayer.CHECKPOINTS, (part, parts) -> secureIfAble(part));
     forEach(ArchiveLayer.TOPICS, (part, parts) -> securePositions(part));
     forEach(ArchiveLayer.CAPTURED, (part, parts) -> capture(part));
@@ -113,6 +116,36 @@ final class BackupRun implements AutoCloseable {
     }
     archive.end(trailer);
     bytes.flush();
+  }
+
+  /** Lets a new cluster create the stores that its application has not opened. */
+  private void saveDefinitions() throws IOException {
+    Map<String, CompletableFuture<Report>> answers = new TreeMap<>();
+    for (List<ReportedComponent> parts : inventory.saved()) {
+      ReportedComponent store = survey.best(parts);
+      NodeStatus node = survey.node(store.node());
+      if (node.closed().kinds().contains(store.kind())) {
+        answers.put(
+            store.title(),
+            session.begin(
+                node.part(ComponentKinds.CLUSTER).orElseThrow(),
+                "define",
+                Report.of("entry", store.title()),
+                ClusterSession.TIMEOUT));
+      }
+    }
+    for (var each : answers.entrySet()) {
+      // Earlier releases refuse the action. A restore then says that it assumes default options.
+      Optional<Report> answer =
+          session.await(each.getValue().handle((defined, refused) -> Optional.ofNullable(defined)));
+      if (answer.isPresent()) {
+        archive.beginSection(ArchiveFormat.DEFINITION + each.getKey());
+        if (answer.get().has("definition")) {
+          archive.chunk(answer.get().bytes("definition"));
+        }
+        archive.endSection(0);
+      }
+    }
   }
 
   /** Prints the contents of the archive, and all that it lacks. */

@@ -12,6 +12,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -95,6 +96,7 @@ final class RestoreCommand extends CliCommand.Planned {
     }
     ClusterSurvey survey = session().settledSurvey();
     RestoreTargets targets = new RestoreTargets(survey, archive.contents(), only);
+    MissingStoreCreator missing = new MissingStoreCreator(session(), archive, targets);
     RestoreChecks checks = new RestoreChecks(session(), out, archive, targets);
     requireOrigin(header, survey, checks);
     checks.requireTablesUsable(replace);
@@ -102,7 +104,10 @@ final class RestoreCommand extends CliCommand.Planned {
     if (!replace && !merge) {
       checks.requireOneState();
     }
-    archive.contents().print(targets.titles());
+    archive
+        .contents()
+        .print(Stream.concat(targets.titles().stream(), targets.missing().stream()).toList());
+    missing.plan().forEach(out::say);
     out.field("cluster", header.cluster());
     out.field("identity", header.identity());
     out.field("millis", header.millis());
@@ -117,7 +122,9 @@ final class RestoreCommand extends CliCommand.Planned {
             + Instant.ofEpochMilli(header.millis()).truncatedTo(ChronoUnit.SECONDS)
             + ". "
             + effects(targets, emptied))) {
-      RestoreRun run = new RestoreRun(session(), out, archive, targets);
+      RestoreTargets all = new RestoreTargets(missing.create(), archive.contents(), only);
+      all.requireOpen();
+      RestoreRun run = new RestoreRun(session(), out, archive, all);
       if (!resetVersions) {
         run.continueVersions();
       }

@@ -22,6 +22,7 @@ final class RestoreTargets {
   private final ClusterInventory inventory;
   private final boolean isWhole;
   private final Map<String, ReportedComponent> parts = new LinkedHashMap<>();
+  private final List<String> missing = new ArrayList<>();
 
   /** The stores or topics to restore, for each section that is not restored whole. */
   private final Map<String, List<String>> selected = new TreeMap<>();
@@ -38,7 +39,7 @@ final class RestoreTargets {
     Set<String> whole = new TreeSet<>(only.isEmpty() ? contents.titles() : List.of());
     only.forEach(name -> choose(name, contents.titles(), whole));
     selected.keySet().removeAll(whole);
-    List<String> missing = new ArrayList<>();
+
     for (String title : contents.titles()) {
       if (whole.contains(title) || selected.containsKey(title)) {
         List<ReportedComponent> found = replicasOf(title);
@@ -50,10 +51,7 @@ final class RestoreTargets {
         }
       }
     }
-    if (!missing.isEmpty()) {
-      throw new RefusedException(
-          "the application has not opened " + UnitFormat.names(missing) + "; see --only");
-    }
+
     requireAble();
   }
 
@@ -111,6 +109,18 @@ final class RestoreTargets {
       throw new RefusedException("a restore needs this release on " + older);
     } else if (survey.groups().stream().anyMatch(group -> group.leaderName().isEmpty())) {
       throw new RefusedException("a group has no leader; see quorate doctor");
+    }
+  }
+
+  /** The chosen components that have data in the archive, and that no node has open. */
+  List<String> missing() {
+    return List.copyOf(missing);
+  }
+
+  void requireOpen() {
+    if (!missing.isEmpty()) {
+      throw new RefusedException(
+          "no node has " + UnitFormat.names(missing) + " open any more; try again");
     }
   }
 

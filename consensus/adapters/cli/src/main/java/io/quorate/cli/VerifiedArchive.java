@@ -18,12 +18,14 @@ import java.util.function.BiFunction;
  *
  * @param contents the components that were saved whole
  * @param trailer empty for the archives of releases up to 0f55ed9e
+ * @param definitions by title; an empty one marks a store that only the application can create
  */
 record VerifiedArchive(
     Path path,
     ArchiveFormat.Header header,
     ArchiveTally contents,
-    Optional<ArchiveFormat.Trailer> trailer) {
+    Optional<ArchiveFormat.Trailer> trailer,
+    Map<String, Optional<byte[]>> definitions) {
   /** Reads the whole archive. Needs no cluster. */
   static VerifiedArchive check(Path path, CommandOutput out) throws IOException {
     try (InputStream in = Files.newInputStream(path)) {
@@ -36,10 +38,18 @@ record VerifiedArchive(
       throws IOException {
     // Without a session there is no clock, so progress counts 100 MB as a second.
     long[] bytes = {0};
+    Map<String, Optional<byte[]>> definitions = new TreeMap<>();
     ArchiveTally contents = new ArchiveTally(out, () -> 10 * bytes[0], "checking");
     try (InputStream in = new BufferedInputStream(source)) {
       ArchiveFormat.Reader archive = new ArchiveFormat.Reader(in);
       for (var title = archive.nextSection(); title.isPresent(); title = archive.nextSection()) {
+        if (title.get().startsWith(ArchiveFormat.DEFINITION)) {
+          byte[] definition = new ChunkStream(archive::nextChunk).readAllBytes();
+          definitions.put(
+              title.get().substring(ArchiveFormat.DEFINITION.length()),
+              Optional.of(definition).filter(its -> its.length > 0));
+          continue;
+        }
         for (var chunk = archive.nextChunk(); chunk.isPresent(); chunk = archive.nextChunk()) {
           bytes[0] += chunk.get().length;
           contents.add(title.get(), 0, chunk.get().length);
@@ -47,7 +57,7 @@ record VerifiedArchive(
         contents.add(title.get(), archive.items(), 0);
       }
       archive.trailer().ifPresent(end -> end.unsaved().keySet().forEach(contents::remove));
-      return new VerifiedArchive(path, archive.header(), contents, archive.trailer());
+      return new VerifiedArchive(path, archive.header(), contents, archive.trailer(), definitions);
     }
   }
 

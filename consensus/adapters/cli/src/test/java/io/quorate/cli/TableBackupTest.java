@@ -125,5 +125,13 @@ class TableBackupTest {
 
       assertThat(served(target)).containsExactly(trained);
     }
+    nodes.clear();
+    List<Cluster> bare = new ArrayList<>();
+    try (Simulated target = new Simulated(3, 3, bare::add)) {
+      assertThat(target.quorate(restore).text())
+          .contains("creates checkpoints/ranker, tables/ranker");
+      bare.forEach(this::open);
+      assertThat(served(target)).containsExactly(trained);
+    }
   }
 }

@@ -1,0 +1,126 @@
+package io.quorate.cli;
+
+import io.quorate.core.RefusedException;
+import io.quorate.core.admin.Report;
+import io.quorate.core.catalog.Catalog;
+import io.quorate.core.catalog.ComponentId;
+import io.quorate.core.status.ClusterSurvey;
+import io.quorate.core.status.ComponentKinds;
+import io.quorate.core.status.NodeStatus;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/** Creates the stores of an archive that the application has never opened in this cluster. */
+final class MissingStoreCreator {
+  private static final int MAX_OPENING_SECONDS = 120;
+
+  private final ClusterSession session;
+  private final ClusterSurvey survey;
+  private final Map<String, byte[]> definitions = new TreeMap<>();
+
+  /** The stores of which the archive has no definition. */
+  private final List<String> assumed = new ArrayList<>();
+
+  /** Refuses the restore unless the nodes can create all missing targets. Changes nothing. */
+  MissingStoreCreator(ClusterSession session, VerifiedArchive archive, RestoreTargets targets) {
+    this.session = session;
+    this.survey = targets.inventory().survey();
+    List<String> impossible = new ArrayList<>();
+    for (String title : targets.missing()) {
+      definitionOf(title, archive)
+          .ifPresentOrElse(found -> definitions.put(title, found), () -> impossible.add(title));
+    }
+    if (!impossible.isEmpty()) {
+      throw new RefusedException(unopened(impossible));
+    }
+  }
+
+  private static String unopened(List<String> titles) {
+    return "the application has not opened " + UnitFormat.names(titles) + "; see --only";
+  }
+
+  private Optional<byte[]> definitionOf(String title, VerifiedArchive archive) {
+    ComponentId id = ComponentId.parse(title);
+    Catalog.Entry entry = survey.entries().get(id);
+    if (entry != null && (entry.holdsData() || entry.phase().isDropped())
+        || !survey.up().stream().allMatch(node -> node.closed().kinds().contains(id.kind()))) {
+      return Optional.empty();
+    } else if (archive.definitions().containsKey(title)) {
+      return archive.definitions().get(title);
+    }
+    assumed.add(title);
+    return Optional.of(act("define-by-default", title, Report.EMPTY))
+        .filter(answer -> answer.has("definition"))
+        .map(answer -> answer.bytes("definition"));
+  }
+
+  /** Asks the node with the most free space, which becomes the first holder. */
+  private Report act(String action, String title, Report arguments) {
+    NodeStatus node =
+        survey.up().stream()
+            .max(
+                Comparator.comparingLong(
+                    each -> each.host().flatMap(NodeStatus.Host::usableBytes).orElse(0L)))
+            .orElseThrow();
+    try {
+      return session.act(
+          node.part(ComponentKinds.CLUSTER).orElseThrow(), action, arguments.with("entry", title));
+    } catch (RefusedException e) {
+      throw new RefusedException(
+          unopened(List.of(title)) + ". " + node.name() + " cannot create it: " + e.getMessage(),
+          e);
+    }
+  }
+
+  /** The sentences for the plan of the restore. */
+  List<String> plan() {
+    List<String> sentences = new ArrayList<>();
+    if (!definitions.isEmpty()) {
+      sentences.add(
+          "The restore creates " + UnitFormat.names(List.copyOf(definitions.keySet())) + ".");
+    }
+    if (!assumed.isEmpty()) {
+      sentences.add(
+          "The archive lacks the options of "
+              + UnitFormat.names(assumed)
+              + ", so the defaults apply. If the application sets a directory, a register or a"
+              + " layout of shards, let it open the store before the restore.");
+    }
+    return sentences;
+  }
+
+  /** Returns a survey in which all reachable nodes serve the new stores. */
+  ClusterSurvey create() {
+    definitions.forEach(
+        (title, definition) -> act("create", title, Report.of("definition", definition)));
+    ClusterSurvey now = survey;
+    for (int left = MAX_OPENING_SECONDS; !unready(now).isEmpty(); left--) {
+      if (left == 0) {
+        throw new RefusedException(
+            "the nodes have not opened "
+                + UnitFormat.names(unready(now))
+                + ", and nothing was restored; see quorate doctor");
+      }
+      session.pause(Duration.ofSeconds(1));
+      now = session.survey();
+    }
+    return now;
+  }
+
+  private List<String> unready(ClusterSurvey now) {
+    return definitions.keySet().stream()
+        .filter(
+            title -> !now.up().stream().allMatch(node -> serves(node, ComponentId.parse(title))))
+        .toList();
+  }
+
+  private static boolean serves(NodeStatus node, ComponentId id) {
+    return node.part(id).filter(part -> part.status().isReady()).isPresent()
+        && !node.closed().awaited().contains(id);
+  }
+}

@@ -1,0 +1,51 @@
+package io.quorate.core.maintenance;
+
+import io.quorate.core.catalog.Spec;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * The facts with which a restore creates a store that no application has opened.
+ *
+ * <pre>
+ * int8 version 1 | bool consensus | text format | varint count | text directory*
+ *   | varint count | text value* | text name of the options | block options
+ * </pre>
+ *
+ * @param optionsName the agreed value from which the store's provider reads {@code options}
+ */
+public record StoreDefinition(Spec spec, String optionsName, byte[] options) {
+  private static final int VERSION = 1;
+
+  public byte[] encode() {
+    ByteWriter out =
+        new ByteWriter().int8(VERSION).bool(spec.data() == Spec.Data.CONSENSUS).text(spec.format());
+    for (List<String> texts : List.of(spec.directories(), spec.values())) {
+      out.varint(texts.size());
+      texts.forEach(out::text);
+    }
+    return out.text(optionsName).block(options).toByteArray();
+  }
+
+  public static StoreDefinition decode(byte[] bytes) {
+    ByteReader in = new ByteReader(bytes);
+    in.expectVersion(VERSION, "definition of a store");
+    Spec spec =
+        new Spec(
+            in.bool() ? Spec.Data.CONSENSUS : Spec.Data.LOCAL,
+            in.text(),
+            readTexts(in),
+            readTexts(in));
+    return new StoreDefinition(spec, in.text(), in.block());
+  }
+
+  private static List<String> readTexts(ByteReader in) {
+    List<String> texts = new ArrayList<>();
+    for (int left = in.count(1, "names"); left > 0; left--) {
+      texts.add(in.text());
+    }
+    return texts;
+  }
+}
