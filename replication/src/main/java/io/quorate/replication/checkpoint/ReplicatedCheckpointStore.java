@@ -87,6 +87,10 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   private long highestSequence;
   private final List<CompletableFuture<?>> saves = new ArrayList<>();
   private boolean released;
+
+  /** Runs at the first collection. */
+  private volatile Runnable shareRetention = () -> {};
+
   private final AtomicBoolean namesReleased = new AtomicBoolean();
 
   private ReplicatedCheckpointStore(
@@ -145,10 +149,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     if (store.claim.isForMaintenance()) {
       store.followOptions(cluster.agreed(shared));
     } else {
-      SharedOptions.in(options.directory())
-          .with("keepLast", options.keepLast())
-          .with("copies", options.copies())
-          .publish(cluster, shared, store.copies.scope());
+      store.shareOptions(cluster, shared);
       store.offerToJobs(new JobPlacement(store.copies, Optional.of(() -> cluster.holders(id))));
     }
     return store;
@@ -180,6 +181,20 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   private static ComponentId idOf(CheckpointOptions options) {
     return new ComponentId(
         "checkpoints", StoreName.forOperators(options.name(), options.directory()));
+  }
+
+  /** Only a node that collects may lower the retention, so a reader's defaults delete nothing. */
+  private void shareOptions(ClusterNode cluster, String valueName) {
+    SharedOptions own =
+        SharedOptions.in(options.directory())
+            .with("keepLast", options.keepLast())
+            .with("copies", options.copies());
+    own.publish(
+        cluster,
+        valueName,
+        copies.scope(),
+        former -> own.with("keepLast", Math.max(options.keepLast(), former.get("keepLast", 0))));
+    shareRetention = () -> own.publish(cluster, valueName, copies.scope());
   }
 
   /** Keeps as many checkpoints and copies as the application has last asked for on any node. */
@@ -633,6 +648,8 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
         StoreCallRunner.NO_LIMIT,
         result -> {
           requireWritable();
+          shareRetention.run();
+          shareRetention = () -> {};
           BackgroundFailureLogger.watch(
               scope, "collect on peers", copies.share(new CheckpointMessage.Collect()));
           Set<CheckpointId> inUse = busy.all();

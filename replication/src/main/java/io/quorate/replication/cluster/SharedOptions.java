@@ -13,6 +13,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 
 /**
  * The options with which an application has last opened a store. They are an agreed value, so that
@@ -72,8 +73,14 @@ public record SharedOptions(String directory, SortedMap<String, Long> numbers) {
 
   /** Stores these options in the background, until that succeeds or {@code scope} closes. */
   public void publish(ClusterNode cluster, String valueName, Scope scope) {
+    publish(cluster, valueName, scope, former -> this);
+  }
+
+  /** As the other method, but stores the result of {@code merge} if there are former options. */
+  public void publish(
+      ClusterNode cluster, String valueName, Scope scope, UnaryOperator<SharedOptions> merge) {
     AgreedValue<byte[]> value = cluster.agreed(valueName);
-    byte[] bytes = encode();
+
     Supplier<CompletableFuture<Boolean>> attempt =
         () ->
             cluster
@@ -81,14 +88,15 @@ public record SharedOptions(String directory, SortedMap<String, Long> numbers) {
                 .thenCompose(declared -> value.read())
                 .thenCompose(
                     // A lost race leaves the options of another node, which are as recent.
-                    found ->
-                        scope.isClosed()
-                                || found
-                                    .filter(its -> Arrays.equals(its.value(), bytes))
-                                    .isPresent()
-                            ? CompletableFuture.completedFuture(true)
-                            : value.compareAndSet(
-                                found.map(AgreedValue.Version::version).orElse(0L), bytes));
+                    found -> {
+                      byte[] bytes =
+                          found.map(its -> merge.apply(decode(its.value()))).orElse(this).encode();
+                      return scope.isClosed()
+                              || found.filter(its -> Arrays.equals(its.value(), bytes)).isPresent()
+                          ? CompletableFuture.completedFuture(true)
+                          : value.compareAndSet(
+                              found.map(AgreedValue.Version::version).orElse(0L), bytes);
+                    });
     BackgroundFailureLogger.watch(scope, "share the options", scope.repeat(attempt, INSISTING));
   }
 }

@@ -1,0 +1,172 @@
+package io.quorate.life;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.catalog.ComponentId;
+import io.quorate.replication.checkpoint.CheckpointId;
+import io.quorate.replication.checkpoint.CheckpointOptions;
+import io.quorate.replication.checkpoint.CheckpointStore;
+import io.quorate.replication.checkpoint.SaveProgress;
+import io.quorate.replication.checkpoint.ShardSource;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Checkpoints stay on the nodes that need them, and {@code can-stop} reads only sole copies. */
+@Tag("slow")
+class CheckpointHoldersTest {
+  private OperatedStores shop;
+
+  @AfterEach
+  void close() {
+    shop.close();
+  }
+
+  private CheckpointStore store(String node) {
+    return (CheckpointStore) shop.store(node, "checkpoints/c").component();
+  }
+
+  private CheckpointId save(CheckpointStore store, int shards) {
+    Map<String, ShardSource> sources = new TreeMap<>();
+    IntStream.range(0, shards).forEach(i -> sources.put("s" + i, ShardSource.of(new byte[9])));
+    return shop.await(store.save(1, Map.of(), sources, SaveProgress.NONE)).id();
+  }
+
+  private List<String> holders() {
+    return shop.await(shop.cluster("n1").holders(ComponentId.parse("checkpoints/c"))).stream()
+        .map(NodeId::value)
+        .toList();
+  }
+
+  private long files(String node, String name) {
+    return shop.node(node).disk().paths().stream()
+        .filter(path -> path.startsWith("c/") && path.endsWith(name))
+        .count();
+  }
+
+  private void saveOnTwoOfThree() {
+    shop = new OperatedStores(3);
+    List.of("n2", "n3").forEach(this::store);
+    shop.run(5);
+    save(store("n2"), 1);
+    shop.closeEverywhere("checkpoints/c");
+    shop.run(5);
+  }
+
+  @Test
+  void only_successors_become_holders() {
+    saveOnTwoOfThree();
+    shop.succeed("backup -");
+    assertThat(shop.replace("n2", "n4").code()).isZero();
+    shop.node("n2").wipe();
+    shop.node("n3").wipe();
+    assertThat(shop.replace("n3", "n5").code()).isZero();
+
+    assertThat(List.of(files("n4", "manifest"), files("n5", "manifest"))).containsOnly(1L);
+    shop.run(35);
+    shop.succeed("doctor");
+    assertThat(holders()).doesNotContain("n1");
+    assertThat(files("n1", "")).isZero();
+  }
+
+  @Test
+  void a_removed_holder_gets_a_successor_among_the_members() {
+    saveOnTwoOfThree();
+    shop.succeed("remove n3 --execute");
+
+    assertThat(holders()).contains("n1");
+    assertThat(files("n1", "manifest")).isOne();
+  }
+
+  @Test
+  void standbys_do_not_vouch_for_the_absence_of_checkpoints() {
+    saveOnTwoOfThree();
+    for (String node : List.of("n4", "n5")) {
+      shop.start(node);
+      shop.run(2);
+      shop.succeed("add " + node + " --execute");
+    }
+    shop.run(35);
+    assertThat(holders()).containsExactly("n2", "n3");
+    List.of("n2", "n3").forEach(node -> shop.node(node).stop());
+    shop.run(5);
+
+    assertThatThrownBy(() -> shop.await(store("n1").latest()))
+        .hasMessageContaining("[n2, n3] do not answer");
+  }
+
+  @Test
+  void a_standby_takes_the_copy_that_a_save_needs_even_after_a_drop() {
+    saveOnTwoOfThree();
+    shop.succeed("drop checkpoints/c --execute");
+    store("n2");
+    shop.run(8);
+    shop.node("n3").stop();
+    save(store("n2"), 1);
+
+    assertThat(holders()).containsExactly("n1", "n2");
+    assertThat(files("n1", "manifest")).isOne();
+  }
+
+  @Test
+  void can_stop_reads_no_shared_checkpoint_but_passes_on_sole_copies_and_pins() {
+    shop = new OperatedStores(3, "checkpoints/c");
+    CheckpointId large = save(store("n1"), 100);
+    CheckpointId small = save(store("n1"), 1);
+    shop.run(1);
+    long calls = shop.node("n1").disk().callCount();
+    shop.succeed("can-stop n1");
+    assertThat(shop.node("n1").disk().callCount() - calls).isLessThan(100);
+
+    List.of("n2", "n3").forEach(node -> shop.await(store(node).delete(small)));
+    shop.node("n1").environment().storage().replace("c/" + large + "/pinned", new byte[0]);
+    shop.succeed("can-stop n1");
+    assertThat(files("n2", small + "/manifest") + files("n3", small + "/manifest")).isOne();
+    assertThat(files("n2", "pinned") + files("n3", "pinned")).isOne();
+  }
+
+  @Test
+  void the_defaults_of_a_reader_do_not_lower_the_retention() {
+    shop = new OperatedStores(3);
+    var trainer =
+        CheckpointStore.open(shop.cluster("n1"), "c", CheckpointOptions.in("c").withKeepLast(6));
+    shop.run(5);
+    IntStream.range(0, 8).forEach(step -> save(trainer, 1));
+    shop.await(store("n2").latest());
+    shop.run(1);
+    shop.closeEverywhere("checkpoints/c");
+    shop.run(5);
+    shop.await(trainer.collect());
+    shop.run(1);
+
+    assertThat(files("n2", "manifest")).isEqualTo(6);
+  }
+
+  @Test
+  void a_standby_steps_in_for_a_holder_whose_disk_hangs() {
+    saveOnTwoOfThree();
+    shop.await(store("n2").ready());
+    shop.node("n3").disk().stall(Duration.ofMinutes(5));
+    long beganNanos = shop.simulation.nowNanos();
+    save(store("n2"), 1);
+
+    assertThat(Duration.ofNanos(shop.simulation.nowNanos() - beganNanos))
+        .isLessThan(Duration.ofSeconds(10));
+  }
+
+  @Test
+  void a_store_opens_again_right_after_close() {
+    shop = new OperatedStores(1, "checkpoints/c");
+    CheckpointId id = save(store("n1"), 1);
+    shop.closeEverywhere("checkpoints/c");
+
+    assertThat(shop.await(store("n1").latest()).orElseThrow().id()).isEqualTo(id);
+  }
+}
