@@ -34,6 +34,12 @@ public final class RangeCopy {
   private static final long FILE_PAUSE_NANOS = 200_000_000;
   private static final long ARRAY_PAUSE_NANOS = 50_000_000;
 
+  /** A queue of this length harms no other message. */
+  private static final long QUICK_NANOS = 8_000_000;
+
+  /** The time for which a quick answer shows the link's speed. */
+  private static final long QUICK_VALID_NANOS = 1_000_000_000;
+
   /** The bytes {@code [from, to)} of a file or array. An empty range is one empty piece. */
   public record Range(long from, long to) {
     /** Rejects a range that ends before it begins. */
@@ -113,6 +119,11 @@ public final class RangeCopy {
   /** The round trip of the last answered piece. */
   private long roundTripNanos;
 
+  /** The most bytes of arrays that the link has lately carried in {@link #QUICK_NANOS}. */
+  private long quickBytes;
+
+  private long quickSinceNanos;
+
   private RangeCopy(
       Environment environment, Scope scope, NodeId peer, BooleanSupplier crowded, boolean arrays) {
     this.scope = scope;
@@ -181,7 +192,7 @@ public final class RangeCopy {
       while (!ready.isEmpty()
           && !reading
           && heldBytes + window.flyingBytes() < window.maxBytes()
-          && window.hasRoom()) {
+          && hasRoom()) {
         if (window.flyingBytes() - beforeBytes >= MAX_BURST_BYTES
             || (window.flyingBytes() > 0 && crowded.getAsBoolean())) {
           sendLater();
@@ -191,6 +202,28 @@ public final class RangeCopy {
       }
     } finally {
       sending = false;
+    }
+  }
+
+  /**
+   * On a fast link, copying a piece takes longer than the distance, and the window mistakes that
+   * for a queue. Arrays may therefore exceed the window, but never the node's budget.
+   */
+  private boolean hasRoom() {
+    return window.flyingBytes() < quickBytes() ? lane.admits() : window.hasRoom();
+  }
+
+  private long quickBytes() {
+    return scope.nowNanos() - quickSinceNanos < QUICK_VALID_NANOS ? quickBytes : 0;
+  }
+
+  private void measure(CongestionWindow.Piece answered) {
+    roundTripNanos = scope.nowNanos() - answered.sentNanos();
+    long bytes = answered.flyingBytes() * QUICK_NANOS / Math.max(QUICK_NANOS / 2, roundTripNanos);
+    bytes = Math.min(2L * MAX_PIECE_BYTES, Long.highestOneBit(bytes));
+    if (ofArrays && roundTripNanos <= QUICK_NANOS && bytes >= quickBytes()) {
+      quickBytes = bytes;
+      quickSinceNanos = scope.nowNanos();
     }
   }
 
@@ -212,7 +245,8 @@ public final class RangeCopy {
     if (!ofArrays) {
       return window.pieceBytes();
     }
-    long halfWindow = Long.highestOneBit((window.limitBytes() - CongestionWindow.MIN_BYTES) / 2);
+    long roomBytes = Math.max(quickBytes(), window.limitBytes() - CongestionWindow.MIN_BYTES);
+    long halfWindow = Long.highestOneBit(roomBytes / 2);
     int maxBytes = Math.min(MAX_PIECE_BYTES, Integer.highestOneBit(lane.pieceBytes()));
     return (int) Math.min(Math.max(window.pieceBytes(), halfWindow), maxBytes) / 1024 * 1024;
   }
@@ -302,9 +336,10 @@ public final class RangeCopy {
           (received, failure) -> {
             if (unsent || failure instanceof OperationException) {
               window.lost(flying);
+              quickBytes = 0;
             } else {
               window.answered(flying, scope.nowNanos());
-              roundTripNanos = scope.nowNanos() - flying.sentNanos();
+              measure(flying);
             }
             if (failure == null) {
               next.received = received;

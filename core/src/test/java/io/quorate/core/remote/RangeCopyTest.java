@@ -20,6 +20,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.function.LongUnaryOperator;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -147,6 +148,54 @@ class RangeCopyTest {
 
     // One piece of each copy would take eight times as long as a piece.
     assertThat(longestQueueNanos).isLessThanOrEqualTo(2 * pieceNanos);
+  }
+
+  /** Copies an array over a short link that takes {@code nanosPerByte} at each offset. */
+  private List<Piece> copyArray(int bytes, LongUnaryOperator nanosPerByte) {
+    List<Piece> pieces = new ArrayList<>();
+    distanceNanos = MILLI / 10;
+    Download link = new Download();
+    RangeCopy.Mover mover =
+        new RangeCopy.Mover() {
+          @Override
+          public CompletableFuture<byte[]> request(Piece piece, byte[] read) {
+            pieces.add(piece);
+            pieceNanos = piece.bytes() * nanosPerByte.applyAsLong(piece.offset());
+            return link.request(piece, read);
+          }
+
+          @Override
+          public boolean resumes(Gap gap) {
+            return false;
+          }
+        };
+    BulkTraffic.measured(node, NodeId.of("peer"), distanceNanos);
+    RangeCopy copy = RangeCopy.ofArrays(node, scope, NodeId.of("peer"), () -> false);
+    sim.await(copy.run(List.of(new Range(0, bytes)), mover), LIMIT);
+    return pieces;
+  }
+
+  @Test
+  void an_array_crosses_a_fast_link_in_the_largest_pieces() {
+    assertThat(copyArray(100 * (512 << 10), offset -> 3).size()).isLessThan(150);
+    assertThat(longestQueueNanos).isLessThan(8 * MILLI);
+  }
+
+  @Test
+  void an_array_builds_no_long_queue_on_a_narrow_link() {
+    copyArray(4 << 20, offset -> 800);
+
+    assertThat(longestQueueNanos).isLessThan(50 * MILLI);
+  }
+
+  @Test
+  void the_pieces_of_an_array_shrink_when_its_link_narrows() {
+    List<Piece> pieces = copyArray(16 << 20, offset -> offset < 8 << 20 ? 3 : 800);
+
+    assertThat(pieces)
+        .filteredOn(piece -> piece.offset() > 11 << 20)
+        .isNotEmpty()
+        .allMatch(piece -> piece.bytes() <= PIECE);
   }
 
   @AfterEach

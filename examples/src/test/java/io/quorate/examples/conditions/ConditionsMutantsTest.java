@@ -46,7 +46,7 @@ class ConditionsMutantsTest {
               bug(
                   "and requests all pieces at once",
                   "core.remote.RangeCopy",
-                  "&& window.hasRoom())",
+                  "&& hasRoom())",
                   ")")),
           new Fault(
               "quorum busy",
