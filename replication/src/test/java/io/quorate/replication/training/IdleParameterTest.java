@@ -3,6 +3,7 @@ package io.quorate.replication.training;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -29,5 +30,18 @@ class IdleParameterTest {
       assertThat(moments[0]).isZero();
       assertThat(moments[1]).isGreaterThan(0.9e-34f);
     }
+  }
+
+  @Test
+  void a_decay_in_the_gradient_ends_at_zero() {
+    Optimizer optimizer = Optimizer.adam(AdamOptions.of(1e-3, 0.01));
+    float[] parameters = {0.1f};
+    float[][] state = new float[2][1];
+    for (int step = 0; step < 5_000; step++) {
+      optimizer.apply(parameters, new float[1], 1, state, step);
+    }
+
+    assertThat(parameters[0]).isZero();
+    assertThat(state[0][0]).isZero();
   }
 }

@@ -47,6 +47,9 @@ public record DecayingAdam(AdamOptions options, boolean decoupled, long firstSte
   @Override
   public void apply(Update update, int from, int to) {
     SubnormalFlush.apply(update, from, to);
+    if (options.weightDecay() > 0) {
+      SubnormalFlush.applyToDecayed(update, from, to);
+    }
     float[] parameters = update.parameters();
     float[] mean = update.state()[0];
     float[] square = update.state()[1];
