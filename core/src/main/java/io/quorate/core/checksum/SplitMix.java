@@ -10,4 +10,14 @@ public final class SplitMix {
     z = (z ^ z >>> 27) * 0x94d049bb133111ebL;
     return z ^ z >>> 31;
   }
+
+  /** The first number of the generator that is seeded with {@code value}. */
+  public static long hash(long value) {
+    return mix(value + 0x9e3779b97f4a7c15L);
+  }
+
+  /** Hashes two values, whose order matters. */
+  public static long hash(long first, long second) {
+    return hash(hash(first) ^ second);
+  }
 }

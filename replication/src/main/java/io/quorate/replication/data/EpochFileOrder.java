@@ -1,6 +1,6 @@
 package io.quorate.replication.data;
 
-import io.quorate.replication.parameters.core.RowHashMixer;
+import io.quorate.core.checksum.SplitMix;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -55,7 +55,7 @@ final class EpochFileOrder {
    * and epochs give unrelated streams.
    */
   static Random random(long seed, long epoch, long place) {
-    return new Random(RowHashMixer.of(RowHashMixer.of(seed, epoch) ^ place));
+    return new Random(SplitMix.hash(SplitMix.hash(seed, epoch) ^ place));
   }
 
   long examples() {

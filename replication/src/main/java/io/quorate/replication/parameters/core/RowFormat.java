@@ -1,5 +1,6 @@
 package io.quorate.replication.parameters.core;
 
+import io.quorate.core.checksum.SplitMix;
 import io.quorate.replication.parameters.ParameterTable;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
@@ -29,16 +30,16 @@ public final class RowFormat {
     this.floats = width + rule.stateFloats(width) + 2;
     CRC32C name = new CRC32C();
     name.update(table.name().getBytes(StandardCharsets.US_ASCII));
-    this.seed = RowHashMixer.of(seed, name.getValue());
+    this.seed = SplitMix.hash(seed, name.getValue());
   }
 
   /** Writes the values of a key without a row. */
   public void initial(long key, float[] out, int at) {
     float scale = table.initialScale();
-    long own = RowHashMixer.of(seed, key);
+    long own = SplitMix.hash(seed, key);
     for (int i = 0; i < width; i++) {
       // 23 bits, uniform from -1 to 1, both exclusive.
-      float even = ((RowHashMixer.of(own + i) >>> 41) * 2 + 1) * 0x1p-23f - 1;
+      float even = ((SplitMix.hash(own + i) >>> 41) * 2 + 1) * 0x1p-23f - 1;
       out[at + i] = scale * even + 0f;
     }
   }

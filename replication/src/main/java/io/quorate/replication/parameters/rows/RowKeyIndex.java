@@ -1,6 +1,6 @@
 package io.quorate.replication.parameters.rows;
 
-import io.quorate.replication.parameters.core.RowHashMixer;
+import io.quorate.core.checksum.SplitMix;
 import java.util.Arrays;
 
 /**
@@ -152,6 +152,6 @@ public final class RowKeyIndex {
   }
 
   private int home(long key) {
-    return (int) ((RowHashMixer.of(key) >>> 32) * keys.length >>> 32);
+    return (int) ((SplitMix.hash(key) >>> 32) * keys.length >>> 32);
   }
 }
