@@ -6,6 +6,8 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.callback.NoServiceException;
+import io.quorate.core.callback.NotListeningException;
 import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.ParameterRequest;
@@ -144,8 +146,10 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
         .whenComplete(
             (answer, failure) -> {
               pinged.remove(node);
+              // A full queue or a slow handshake is a refusal too, but the process may still run.
+              Throwable cause = FailureInspector.cause(failure);
               boolean refused =
-                  failure != null && FailureInspector.cause(failure) instanceof RefusedException;
+                  cause instanceof NotListeningException || cause instanceof NoServiceException;
               if (!refused) {
                 refusals.remove(node);
               } else if (refusals.merge(node, 1, Integer::sum) == REFUSALS) {
