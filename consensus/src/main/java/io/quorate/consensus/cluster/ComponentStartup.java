@@ -38,6 +38,11 @@ final class ComponentStartup {
   /** Complete while the component waits for nodes that have not opened it. */
   private volatile CompletableFuture<Void> excused = new CompletableFuture<>();
 
+  /** The newest check for {@link #await}, and the one after which it begins. Guarded by this. */
+  private CompletableFuture<Void> lastCheck = CompletableFuture.allOf();
+
+  private CompletableFuture<Void> previousCheck = lastCheck;
+
   private volatile boolean isNew;
   private volatile String reason = "it is starting";
 
@@ -80,12 +85,24 @@ final class ComponentStartup {
 
   /** Completes when the component serves now, or is excused. */
   CompletableFuture<?> await() {
-    CompletableFuture<Void> ready =
-        context
-            .scope()
-            .repeat(
-                this::attempt, RULE.after(failure -> !FinalFailureClassifier.isHopeless(failure)));
+    CompletableFuture<Void> ready = nextCheck().copy();
     return finished ? ready : CompletableFuture.anyOf(ready, excused);
+  }
+
+  /** A check that begins after this call. All callers during one check share the next one. */
+  private synchronized CompletableFuture<Void> nextCheck() {
+    if (previousCheck.isDone()) {
+      previousCheck = lastCheck;
+      lastCheck =
+          previousCheck.exceptionally(seenByItsCallers -> null).thenCompose(ended -> check());
+    }
+    return lastCheck;
+  }
+
+  private CompletableFuture<Void> check() {
+    return context
+        .scope()
+        .repeat(this::attempt, RULE.after(failure -> !FinalFailureClassifier.isHopeless(failure)));
   }
 
   void cancel() {
