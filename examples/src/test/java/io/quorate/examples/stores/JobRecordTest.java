@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.cluster.Cluster;
+import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Admin;
@@ -30,6 +31,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -254,6 +256,23 @@ class JobRecordTest {
     open("a");
     model(STEPS);
     assertThat(taken).startsWith(10L);
+  }
+
+  @Test
+  @Tag("slow")
+  void a_run_that_lost_its_inputs_before_its_first_checkpoint_has_a_lineage() {
+    start("a b c");
+    open("a", master -> master.run(7));
+    fleet.run(3);
+    fleet.restartAll();
+    fleet.ready();
+    // An empty record, as after a restore.
+    AgreedValue<byte[]> record = fleet.on("a").agreed("training-run.ranker");
+    long version = fleet.await(record.read()).orElseThrow().version();
+    assertThat(fleet.await(record.compareAndSet(version, new byte[] {1, 0, 0, 0}))).isTrue();
+
+    open("a b", master -> master.run(7));
+    assertThat(fleet.await(jobs.get("a").model()).metadata()).containsEntry("run", "7");
   }
 
   @Test
