@@ -82,6 +82,23 @@ public sealed interface ComponentDetail {
   record Shards(long shards, long replicas) implements ComponentDetail {}
 
   /**
+   * One node's request to a training job.
+   *
+   * @param left true if the node has closed the job before it had an outcome
+   * @param awaitedRun the later run that the node requests
+   * @param requestedAfter the attempt that the node requests to change or to retry
+   * @param requestedArguments equal on all nodes that request the same change
+   * @param request the request as operators see it; empty if there is none
+   */
+  record Training(
+      boolean left,
+      Optional<Long> awaitedRun,
+      Optional<Long> requestedAfter,
+      String requestedArguments,
+      String request)
+      implements ComponentDetail {}
+
+  /**
    * The list of nodes.
    *
    * @param problem the progress or the obstacle of a reconfiguration; may be empty

@@ -92,6 +92,12 @@ public final class StatusReportCodec {
       return out.put("keys", eventual.keys());
     } else if (detail instanceof ComponentDetail.Shards shards) {
       return out.put("shards", shards.shards()).put("replicas", shards.replicas());
+    } else if (detail instanceof ComponentDetail.Training job) {
+      return out.put("left", ifSet(job.left()))
+          .put("awaitedRun", job.awaitedRun())
+          .put("requestedAfter", job.requestedAfter())
+          .put("requestedArguments", unlessEmpty(job.requestedArguments()))
+          .put("request", unlessEmpty(job.request()));
     } else if (detail instanceof ComponentDetail.Membership list) {
       return out.put("changing", list.changing())
           .put("problem", list.problem())
@@ -384,6 +390,13 @@ public final class StatusReportCodec {
       case "sharded" ->
           new ComponentDetail.Shards(
               in.number("shards").orElseThrow(), in.number("replicas").orElseThrow());
+      case "training" ->
+          new ComponentDetail.Training(
+              in.isSet("left"),
+              in.number("awaitedRun"),
+              in.number("requestedAfter"),
+              in.text("requestedArguments").orElse(""),
+              in.text("request").orElse(""));
       case "list" ->
           new ComponentDetail.Membership(
               in.flag("changing").orElseThrow(),

@@ -80,6 +80,12 @@ class StatusReportCodecTest {
                   List.of(STORE),
                   CATALOG)));
 
+  static {
+    DETAILS.put(
+        "training",
+        new ComponentDetail.Training(true, Optional.of(8L), Optional.of(2L), "sgd", "a retry"));
+  }
+
   private static ComponentStatus statusOf(String kind) {
     return ComponentStatus.of(List.of(A), DETAILS.get(kind))
         .with(HealthAspect.WRITABLE, true)

@@ -43,7 +43,7 @@ final class JobLedger {
   static final String LOOP = "training-job";
 
   /** The report's flag for a node that has closed the job before it had an outcome. */
-  static final String LEFT = "left";
+  private static final String LEFT = "left";
 
   private static final StepRetryRule INSISTING =
       StepRetryRule.pausing(100_000_000L, 2_000_000_000L);

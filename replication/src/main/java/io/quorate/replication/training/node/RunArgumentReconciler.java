@@ -456,7 +456,7 @@ final class RunArgumentReconciler {
                         + " same change job={} steps={} request={} nodes={}",
                     arguments.options().job(),
                     state.plan().steps(),
-                    report().text("request"),
+                    standing.current().map(RunRequest::summary).orElse("none"),
                     state.nodes().participants());
               }
               reset();

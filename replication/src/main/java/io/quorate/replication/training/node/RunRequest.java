@@ -1,6 +1,7 @@
 package io.quorate.replication.training.node;
 
 import io.quorate.core.admin.Report;
+import io.quorate.core.status.ComponentDetail;
 import java.util.Optional;
 
 /**
@@ -18,13 +19,13 @@ record RunRequest(long after, long laterRun, String arguments, String summary) {
   }
 
   /** Reads the request for the attempt {@code after} from a node's report of the job. */
-  static Optional<RunRequest> from(Report job, long after) {
-    if (job.has("awaitedRun")) {
-      return Optional.of(ofRun(after, job.number("awaitedRun")));
+  static Optional<RunRequest> from(ComponentDetail.Training job, long after) {
+    if (job.awaitedRun().isPresent()) {
+      return Optional.of(ofRun(after, job.awaitedRun().get()));
     }
-    return job.has("request") && job.number("requestedAfter") == after
-        ? Optional.of(new RunRequest(after, 0, job.text("requestedArguments"), job.text("request")))
-        : Optional.empty();
+    return job.requestedAfter()
+        .filter(attempt -> attempt == after)
+        .map(attempt -> new RunRequest(after, 0, job.requestedArguments(), job.request()));
   }
 
   boolean agreesWith(RunRequest other) {

@@ -6,6 +6,9 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.catalog.ComponentId;
+import io.quorate.core.status.ComponentDetail;
+import io.quorate.core.status.StatusReportCodec;
 import io.quorate.replication.training.core.JobState;
 import java.time.Duration;
 import java.util.List;
@@ -75,13 +78,13 @@ final class RunRequestPoll {
   }
 
   private Map<NodeId, RunRequest> tally(
-      JobState state, List<NodeId> nodes, List<Optional<Report>> reports) {
+      JobState state, List<NodeId> nodes, List<Optional<ComponentDetail.Training>> reports) {
     Map<NodeId, RunRequest> requests = new TreeMap<>();
     boolean awaitsRestart = false;
     objector = Optional.empty();
     for (int i = 0; i < nodes.size(); i++) {
       NodeId node = nodes.get(i);
-      Optional<Report> report = reports.get(i);
+      Optional<ComponentDetail.Training> report = reports.get(i);
       if (report.isPresent()) {
         silentSinceNanos.remove(node);
         RunRequest.from(report.get(), attempt).ifPresent(its -> requests.put(node, its));
@@ -96,13 +99,14 @@ final class RunRequestPoll {
     return awaitsRestart || objector.isPresent() ? Map.of() : requests;
   }
 
-  private static boolean objects(JobState state, NodeId node, Optional<Report> report) {
+  private static boolean objects(
+      JobState state, NodeId node, Optional<ComponentDetail.Training> report) {
     return state.nodes().participants().contains(node)
         && report.filter(its -> RunRequest.from(its, state.attempt()).isEmpty()).isPresent();
   }
 
   /** Completes on the loop; empty if the node is silent, or does not have the job open. */
-  private CompletableFuture<Optional<Report>> reportOf(NodeId node) {
+  private CompletableFuture<Optional<ComponentDetail.Training>> reportOf(NodeId node) {
     return admin
         .ask(node, "report", Report.of("kind", JobLedger.KIND), TIMEOUT)
         .handleAsync(
@@ -110,10 +114,10 @@ final class RunRequestPoll {
             scope::finish);
   }
 
-  private Optional<Report> openJobIn(Report node) {
-    return node.reports("components").stream()
-        .filter(part -> part.text("kind").equals(JobLedger.KIND) && part.text("name").equals(job))
-        .filter(part -> !part.flag(JobLedger.LEFT))
-        .findFirst();
+  private Optional<ComponentDetail.Training> openJobIn(Report node) {
+    return StatusReportCodec.node(node.toMap())
+        .part(new ComponentId(JobLedger.KIND, job))
+        .flatMap(part -> part.detail(ComponentDetail.Training.class))
+        .filter(detail -> !detail.left());
   }
 }
