@@ -1,6 +1,6 @@
 package io.quorate.core.runtime;
 
-import io.quorate.core.admin.checks.DiskWaitMonitor;
+import io.quorate.core.callback.DiskWaitMonitor;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;
 import java.nio.ByteBuffer;

@@ -1,6 +1,6 @@
 package io.quorate.core.sim;
 
-import io.quorate.core.admin.checks.DiskWaitMonitor;
+import io.quorate.core.callback.DiskWaitMonitor;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.storage.StorageException.Problem;

@@ -3,7 +3,7 @@ package io.quorate.core.runtime;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.quorate.core.admin.checks.DiskWaitMonitor;
+import io.quorate.core.callback.DiskWaitMonitor;
 import io.quorate.core.storage.ForwardingStorage;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;

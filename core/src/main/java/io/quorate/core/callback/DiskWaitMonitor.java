@@ -1,4 +1,4 @@
-package io.quorate.core.admin.checks;
+package io.quorate.core.callback;
 
 import io.quorate.core.Environment;
 import java.util.ArrayList;
