@@ -25,7 +25,7 @@ import java.util.OptionalInt;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
-/** Leaves 8 MB of rows in the cuts of a job whose tables no node leads. */
+/** Leaves 8 MB of rows in the cuts of a finished job. */
 final class FinishedTableJob {
   private static final Duration LIMIT = Duration.ofMinutes(10);
   private static final int STEPS = 8;
@@ -68,7 +68,7 @@ final class FinishedTableJob {
 
   private FinishedTableJob() {}
 
-  /** Trains on all {@code clusters}, and then ends the leadership of the tables. */
+  /** Trains on all {@code clusters}, and then reopens the tables of their leader. */
   static void run(Simulation sim, List<Cluster> clusters) {
     List<ParameterStore> tables = new ArrayList<>();
     List<TrainingJob> jobs = new ArrayList<>();

@@ -5,6 +5,7 @@ import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.storage.StorageException;
 import io.quorate.replication.parameters.RowUsage;
@@ -17,8 +18,10 @@ import io.quorate.replication.parameters.rows.RowServer;
 import io.quorate.replication.parameters.rows.SlotCopySource;
 import java.io.ByteArrayOutputStream;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -47,6 +50,9 @@ final class RowServerDriver implements ParameterMessenger.Role {
   /** Time without a plan after which the job counts as not running. */
   private static final long IDLE_NANOS = 3_000_000_000L;
 
+  private static final StepRetryRule RESUMING =
+      StepRetryRule.pausing(HELLO_NANOS, HELLO_NANOS).within(STUCK_NANOS);
+
   private final Environment environment;
   private final ParameterJobSettings job;
   private final Scope loop;
@@ -73,6 +79,9 @@ final class RowServerDriver implements ParameterMessenger.Role {
 
   /** Slots that are being copied to this node. */
   private final Set<Integer> copying = new TreeSet<>();
+
+  /** For each node that copies slots from this one. Owned by the rows' thread. */
+  private final Map<NodeId, SlotPartSizer> sizers = new TreeMap<>();
 
   private boolean leaving;
   private boolean closed;
@@ -196,8 +205,11 @@ final class RowServerDriver implements ParameterMessenger.Role {
 
   private CompletableFuture<byte[]> copyRest(
       int slot, NodeId source, long term, long epoch, ByteArrayOutputStream content) {
-    return exchange
-        .ask(source, new ParameterRequest.Copy(term, epoch, slot, content.size()))
+    ParameterRequest next = new ParameterRequest.Copy(term, epoch, slot, content.size());
+    // On a busy link, a copy that began again after each late part would never end.
+    return loop.repeat(
+            () -> exchange.ask(source, next),
+            RESUMING.after(failure -> plan.term() == term && isSource(source, slot)))
         .thenCompose(
             answer -> {
               if (!(answer instanceof ParameterResponse.Part part)) {
@@ -210,11 +222,18 @@ final class RowServerDriver implements ParameterMessenger.Role {
             });
   }
 
+  private boolean isSource(NodeId node, int slot) {
+    return slot < plan.sources().size() && plan.sources().get(slot).equals(Optional.of(node));
+  }
+
   @Override
   public void answer(ParameterRequest question, NodeId from, Consumer<ParameterResponse> reply) {
     if (question instanceof ParameterRequest.Look) {
       urgent.add(() -> reply.accept(rows.answer(question, from)));
       run(this::answerUrgent);
+    } else if (question instanceof ParameterRequest.Copy copy) {
+      long askedNanos = loop.nowNanos();
+      run(() -> reply.accept(part(copy, from, askedNanos)));
     } else {
       run(
           () -> {
@@ -227,6 +246,14 @@ final class RowServerDriver implements ParameterMessenger.Role {
             reply.accept(answer);
           });
     }
+  }
+
+  private ParameterResponse part(ParameterRequest.Copy copy, NodeId asker, long askedNanos) {
+    sizers.values().removeIf(sizer -> sizer.isOutdated(askedNanos));
+    SlotPartSizer sizer = sizers.computeIfAbsent(asker, first -> new SlotPartSizer());
+    ParameterResponse part = rows.copy(copy, asker, sizer.next(copy, askedNanos));
+    sizer.sent(copy.slot(), loop.nowNanos());
+    return part;
   }
 
   private void answerUrgent() {

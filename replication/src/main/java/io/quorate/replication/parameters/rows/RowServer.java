@@ -111,8 +111,6 @@ public final class RowServer {
       return fetch(fetch);
     } else if (question instanceof ParameterRequest.Add add) {
       return add(add);
-    } else if (question instanceof ParameterRequest.Copy copy) {
-      return copy(copy, from);
     } else if (question instanceof ParameterRequest.Cut cut) {
       boolean follows = cut.ticket() == plan.ticket() && cut.epoch() == epoch;
       return follows ? cut(cut.cut()) : new ParameterResponse.Later("the plan has changed");
@@ -233,7 +231,8 @@ public final class RowServer {
     early[slot] = 0;
   }
 
-  private ParameterResponse copy(ParameterRequest.Copy copy, NodeId asker) {
+  /** Answers with at most {@code maxBytes} of a slot. */
+  public ParameterResponse copy(ParameterRequest.Copy copy, NodeId asker, int maxBytes) {
     if (copy.from() == 0) {
       RowSlot slot = slots[copy.slot()];
       if (copy.term() != plan.term() || slot == null || !slot.isComplete()) {
@@ -243,7 +242,7 @@ public final class RowServer {
       slot.fence(copy.epoch());
       copies.begin(asker, slot);
     }
-    return copies.part(asker, copy.slot(), copy.from());
+    return copies.part(asker, copy.slot(), copy.from(), maxBytes);
   }
 
   /** Installs a copy of a slot. */

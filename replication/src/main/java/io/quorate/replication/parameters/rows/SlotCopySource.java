@@ -17,8 +17,6 @@ public final class SlotCopySource {
   /** Slots that a node copies concurrently. */
   public static final int AT_ONCE = 4;
 
-  private static final int PART_BYTES = 512 << 10;
-
   private record SlotCopy(int slot, byte[] content) {}
 
   private final SlotFormat format;
@@ -52,14 +50,14 @@ public final class SlotCopySource {
   }
 
   /** Returns the part of a copy from byte {@code from} on; drops the copy after the last part. */
-  ParameterResponse part(NodeId asker, int slot, int from) {
+  ParameterResponse part(NodeId asker, int slot, int from, int maxBytes) {
     Deque<SlotCopy> own = copies.getOrDefault(asker, new ArrayDeque<>());
     Optional<SlotCopy> copy = own.stream().filter(known -> known.slot() == slot).findFirst();
     if (copy.isEmpty() || from >= copy.get().content().length) {
       return new ParameterResponse.Later("the copy of slot " + slot + " is gone");
     }
     byte[] all = copy.get().content();
-    int end = Math.min(all.length, from + PART_BYTES);
+    int end = Math.min(all.length, from + maxBytes);
     if (end == all.length) {
       own.remove(copy.get());
     }
