@@ -31,11 +31,12 @@ import java.util.TreeMap;
  *   | text omission*                                 up to the end of the block
  * </pre>
  *
- * <p>A section {@code definition/KIND/NAME} has the definition of a store in one chunk, or no chunk
- * if only the application can create that store. It counts no items, so earlier releases skip it.
+ * <p>A section {@code KIND/NAME (definition)} has the definition of a store in one chunk, or no
+ * chunk if only the application can create that store. It counts no items, so earlier releases skip
+ * it.
  */
 final class ArchiveFormat {
-  static final String DEFINITION = "definition/";
+  static final String DEFINITION = " (definition)";
 
   private static final int MAGIC = 0x51524133;
   private static final int MAX_BLOCK_BYTES = 1 << 20;

@@ -139,7 +139,7 @@ final class BackupRun implements AutoCloseable {
       Optional<Report> answer =
           session.await(each.getValue().handle((defined, refused) -> Optional.ofNullable(defined)));
       if (answer.isPresent()) {
-        archive.beginSection(ArchiveFormat.DEFINITION + each.getKey());
+        archive.beginSection(each.getKey() + ArchiveFormat.DEFINITION);
         if (answer.get().has("definition")) {
           archive.chunk(answer.get().bytes("definition"));
         }

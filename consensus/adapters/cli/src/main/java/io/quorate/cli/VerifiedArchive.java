@@ -43,10 +43,10 @@ record VerifiedArchive(
     try (InputStream in = new BufferedInputStream(source)) {
       ArchiveFormat.Reader archive = new ArchiveFormat.Reader(in);
       for (var title = archive.nextSection(); title.isPresent(); title = archive.nextSection()) {
-        if (title.get().startsWith(ArchiveFormat.DEFINITION)) {
+        if (title.get().endsWith(ArchiveFormat.DEFINITION)) {
           byte[] definition = new ChunkStream(archive::nextChunk).readAllBytes();
           definitions.put(
-              title.get().substring(ArchiveFormat.DEFINITION.length()),
+              title.get().replace(ArchiveFormat.DEFINITION, ""),
               Optional.of(definition).filter(its -> its.length > 0));
           continue;
         }

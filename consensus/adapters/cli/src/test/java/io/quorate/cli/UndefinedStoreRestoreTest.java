@@ -35,7 +35,7 @@ class UndefinedStoreRestoreTest {
       var writer = new ArchiveFormat.Writer(out, reader.header());
       for (var title = reader.nextSection(); title.isPresent(); title = reader.nextSection()) {
         byte[] section = new ChunkStream(reader::nextChunk).readAllBytes();
-        if (!title.get().startsWith(ArchiveFormat.DEFINITION)) {
+        if (!title.get().endsWith(ArchiveFormat.DEFINITION)) {
           writer.beginSection(title.get());
           writer.chunk(section);
           writer.endSection(reader.items());
