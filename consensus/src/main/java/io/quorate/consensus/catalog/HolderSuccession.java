@@ -37,8 +37,26 @@ record HolderSuccession(ComponentId id, NodeListState list, ClusterSurvey survey
     holders.retainAll(list.wanted().nodes());
     long unreplaced = Math.max(0, leaving - successors.size());
     long wanted = Math.max(MIN_HOLDERS, Math.min(KEPT_HOLDERS, holders.size() + unreplaced));
-    candidates(holders).stream().limit(Math.max(0, wanted - holders.size())).forEach(holders::add);
+    // A third holder is optional, and must not fill the disk of a much smaller node.
+    long roomBytes =
+        holders.stream()
+                .map(node -> survey.node(node.value()))
+                .filter(NodeStatus::isUp)
+                .mapToLong(HolderSuccession::usableBytes)
+                .min()
+                .orElse(0)
+            / 2;
+    for (NodeId node : candidates(holders)) {
+      if (holders.size()
+          < (usableBytes(survey.node(node.value())) >= roomBytes ? wanted : MIN_HOLDERS)) {
+        holders.add(node);
+      }
+    }
     return CatalogTransitions.held(entry, holders);
+  }
+
+  private static long usableBytes(NodeStatus node) {
+    return node.host().flatMap(NodeStatus.Host::usableBytes).orElse(0L);
   }
 
   private boolean canOpen(NodeStatus node) {
@@ -56,8 +74,7 @@ record HolderSuccession(ComponentId id, NodeListState list, ClusterSurvey survey
         .filter(NodeStatus::isUp)
         .sorted(
             Comparator.comparing((NodeStatus node) -> zones.contains(node.zone()))
-                .thenComparingLong(
-                    node -> -node.host().flatMap(NodeStatus.Host::usableBytes).orElse(0L)))
+                .thenComparingLong(node -> -usableBytes(node)))
         .map(node -> NodeId.of(node.name()))
         .toList();
   }

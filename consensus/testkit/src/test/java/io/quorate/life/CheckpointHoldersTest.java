@@ -18,6 +18,8 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checkpoints stay on the nodes that need them, and {@code can-stop} reads only sole copies. */
 @Tag("slow")
@@ -83,6 +85,21 @@ class CheckpointHoldersTest {
 
     assertThat(holders()).contains("n1");
     assertThat(files("n1", "manifest")).isOne();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void only_a_node_of_similar_size_becomes_the_third_holder(boolean isSmall) {
+    shop = new OperatedStores(4);
+    List.of("n2", "n3", "n4").forEach(this::store);
+    if (isSmall) {
+      shop.node("n1").disk().freeBytes(50 << 20);
+    }
+    shop.run(5);
+    save(store("n2"), 1);
+    shop.succeed("remove n4 --execute");
+
+    assertThat(holders().contains("n1")).isEqualTo(!isSmall);
   }
 
   @Test
