@@ -347,7 +347,7 @@ final class ShardHost implements AgreedLayout.Follower {
     rounds++;
     if (rounds % LAYOUT_ROUNDS == 0 && replicas.values().stream().anyMatch(Replica::leads)) {
       // The watch of a removed node is silent, so its layout may look complete.
-      checkLayout(layout);
+      loop.then(clients.isLatest(layout), (latest, failure) -> layoutRead(failure));
     }
     for (int shard : List.copyOf(replicas.keySet())) {
       Replica replica = replicas.get(shard);
@@ -428,29 +428,33 @@ final class ShardHost implements AgreedLayout.Follower {
     }
   }
 
-  /**
-   * Returns whether a new read finds no layout after {@code known}; false if the read fails. A node
-   * that was removed from the layout's group while it was unreachable can never read the layout
-   * again, so it leaves its shards to other leaders. An outage of that group changes no leader.
-   */
+  /** Returns whether a new read finds no layout after {@code known}; false if the read fails. */
   private CompletableFuture<Boolean> checkLayout(ShardLayout known) {
     return clients
         .isLatest(known)
         .handleAsync(
             (latest, failure) -> {
-              if (failure != null && FinalFailureClassifier.isHopeless(failure)) {
-                log.info(
-                    "layout is unreadable here, transferring the leadership of shards store={}"
-                        + " reason={}",
-                    name,
-                    FailureInspector.reason(failure));
-                replicas.values().forEach(replica -> replica.resigns = replica.leads());
-              } else if (failure != null) {
-                log.debug("moves of shards wait for the layout store={}", name, failure);
-              }
+              layoutRead(failure);
               return failure == null && latest;
             },
             loop);
+  }
+
+  /**
+   * Leaves the shards to other leaders if this node can never read the layout again, as after its
+   * removal from the layout's group while it was unreachable. An outage of that group changes no
+   * leader.
+   */
+  private void layoutRead(Throwable failure) {
+    if (failure != null && FinalFailureClassifier.isHopeless(failure)) {
+      log.info(
+          "layout is unreadable here, transferring the leadership of shards store={} reason={}",
+          name,
+          FailureInspector.reason(failure));
+      replicas.values().forEach(replica -> replica.resigns = replica.leads());
+    } else if (failure != null) {
+      log.debug("moves of shards wait for the layout store={}", name, failure);
+    }
   }
 
   private void resign(int shard, Replica replica, RaftStatus status) {

@@ -2,8 +2,8 @@ package io.quorate.consensus.store.lease;
 
 import io.quorate.core.Environment;
 import io.quorate.core.callback.FutureCombinators;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -24,7 +24,7 @@ final class RunningWork {
   private final Map<CompletableFuture<Void>, Piece> running = new LinkedHashMap<>();
 
   /** The resources of the work that ran when draining began. A loop would take these again. */
-  private final Set<Object> drained = new HashSet<>();
+  private final Set<Object> drained = new LinkedHashSet<>();
 
   /** The end of the work that the calling thread executes. */
   private final ThreadLocal<CompletableFuture<Void>> current = new ThreadLocal<>();
