@@ -100,7 +100,7 @@ class CoordinationMutantTest {
         new Bug(
             mutant(
                 "a component that has failed counts as changed",
-                "coordination.ReconcilerDriver",
+                "coordination.ReconcilerAttempt",
                 "return failure == null\n",
                 "return true\n"),
             LIST,
