@@ -186,8 +186,10 @@ final class GroupBootstrap {
     if (existing.isPresent()) {
       throw new RefusedException(
           existing.get()
-              + ", and waits for its data. To begin a new cluster, stop the nodes of that one or"
-              + " choose another name, and start with empty directories");
+              + ", and waits for its data. Unless this node is a member, add it with NodeList.add"
+              + " or quorate add: further initial members do not enlarge an existing cluster. To"
+              + " begin a new cluster, stop the nodes of that one or choose another name, and start"
+              + " with empty directories");
     }
     return start
         .witnesses()

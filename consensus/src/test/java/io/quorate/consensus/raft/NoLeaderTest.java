@@ -66,6 +66,12 @@ class NoLeaderTest {
   }
 
   @Test
+  void a_group_without_members_first_advises_to_start_the_initial_members() {
+    assertThat(whyNot(start("a", IDS, List.of())))
+        .containsSubsequence("start all initial members", "NodeList.add", "Cluster.follow");
+  }
+
+  @Test
   void one_that_lists_others_alone_is_no_member() {
     RaftNode<Long, Long, Counter> stranger = start("d", IDS, IDS);
 

@@ -198,7 +198,10 @@ public final class CommandSubmitter<C, R> {
     byte[] bytes = encode(Objects.requireNonNull(command, "command"));
     if (bytes.length > options.maxCommandBytes()) {
       throw new IllegalArgumentException(
-          "command of " + bytes.length + " bytes, at most " + options.maxCommandBytes());
+          "split the value or command, or see RaftOptions.maxCommandBytes: command of "
+              + bytes.length
+              + " bytes, at most "
+              + options.maxCommandBytes());
     }
     if (withinNanos < timeoutNanos) {
       shortened = true;

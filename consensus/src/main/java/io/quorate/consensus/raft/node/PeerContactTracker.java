@@ -105,10 +105,11 @@ public final class PeerContactTracker {
   /** Explains why {@code members} have no leader, as far as this node can tell. */
   String whyNoLeader(Electorate members, long nowNanos) {
     if (members.voters().isEmpty()) {
-      return self
+      return "no members yet: in a new cluster, start all initial members. Otherwise "
+          + self
           + " waits to be added to group "
           + group
-          + ", or for its founders to begin it; see NodeList.add or RaftNode.addMember."
+          + "; see NodeList.add or RaftNode.addMember."
           + " A group of a Cluster begins once each node has passed it to Cluster.follow";
     }
     if (isStranger(members)) {
