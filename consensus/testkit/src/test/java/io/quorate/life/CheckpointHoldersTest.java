@@ -120,6 +120,21 @@ class CheckpointHoldersTest {
   }
 
   @Test
+  void checkpoints_without_a_job_stay_available_with_one_of_three_holders() {
+    shop = new OperatedStores(5);
+    List.of("n1", "n2", "n3").forEach(this::store);
+    shop.run(8);
+    CheckpointId id = save(store("n1"), 1);
+    assertThat(holders()).containsExactly("n1", "n2", "n3");
+    List.of("n2", "n3").forEach(node -> shop.node(node).stop());
+    shop.run(5);
+
+    assertThat(shop.await(store("n1").latest()).orElseThrow().id()).isEqualTo(id);
+    assertThatThrownBy(() -> shop.await(store("n1").latestOf("ranker")))
+        .hasMessageContaining("[n2, n3] do not answer");
+  }
+
+  @Test
   void a_standby_takes_the_copy_that_a_save_needs_even_after_a_drop() {
     saveOnTwoOfThree();
     shop.succeed("drop checkpoints/c --execute");

@@ -120,7 +120,8 @@ final class CheckpointCopyMaintainer {
                   damaged -> {
                     damaged.forEach(id -> holders.discount(self, id));
                     return fetchCurrent(holders, holders.byId().keySet());
-                  });
+                  })
+              .thenRun(() -> spread.requireHolders(holders.answered(), jobs.values()));
         });
   }
 

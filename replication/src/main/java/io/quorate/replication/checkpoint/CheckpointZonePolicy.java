@@ -124,6 +124,18 @@ final class CheckpointZonePolicy implements AutoCloseable {
               + (now.witnesses() + 1)
               + " are needed to know the newest checkpoint");
     }
-    holderCheck.accept(absent);
+  }
+
+  /**
+   * Throws if the absent holders may have all copies of a job's checkpoint. Without jobs, saves
+   * count their copies among all nodes, so {@link #requireWitnesses} suffices.
+   *
+   * @param jobs the jobs of the checkpoints that were found; the empty name stands for no job
+   */
+  void requireHolders(Collection<NodeId> answered, Collection<String> jobs) {
+    if (jobs.isEmpty() || !jobs.stream().allMatch(String::isEmpty)) {
+      holderCheck.accept(
+          keepers.get().peers().stream().filter(peer -> !answered.contains(peer)).toList());
+    }
   }
 }

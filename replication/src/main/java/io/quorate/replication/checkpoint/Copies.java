@@ -445,7 +445,15 @@ final class Copies implements AutoCloseable {
                   .byId()
                   .forEach((id, nodes) -> nodes.forEach(n -> sources.add(new Source(id, n))));
               sources.removeIf(s -> local.isPresent() && s.id.compareTo(local.get().id()) <= 0);
-              return fetchFirst(sources, job).thenApply(found -> found.or(() -> local));
+              return fetchFirst(sources, job)
+                  .thenApply(
+                      fetched -> {
+                        Optional<CheckpointInfo> found = fetched.or(() -> local);
+                        spread.requireHolders(
+                            holders.answered(),
+                            found.stream().map(info -> Retention.jobOf(info)).toList());
+                        return found;
+                      });
             });
   }
 
