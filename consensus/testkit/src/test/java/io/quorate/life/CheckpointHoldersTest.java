@@ -103,6 +103,23 @@ class CheckpointHoldersTest {
   }
 
   @Test
+  void a_removal_keeps_the_copies_that_the_options_demand() {
+    shop = new OperatedStores(4);
+    List<String> names = List.of("n2", "n3", "n4");
+    CheckpointOptions options =
+        CheckpointOptions.in("c").withPeers(names.stream().map(NodeId::of).toList(), 3);
+    List<CheckpointStore> stores =
+        names.stream().map(node -> CheckpointStore.open(shop.cluster(node), "c", options)).toList();
+    shop.node("n1").disk().freeBytes(50 << 20);
+    shop.run(5);
+    save(stores.get(0), 1);
+    assertThat(files("n1", "manifest")).isZero();
+    shop.succeed("remove n4 --execute");
+
+    assertThat(files("n1", "manifest")).isOne();
+  }
+
+  @Test
   void standbys_do_not_vouch_for_the_absence_of_checkpoints() {
     saveOnTwoOfThree();
     for (String node : List.of("n4", "n5")) {

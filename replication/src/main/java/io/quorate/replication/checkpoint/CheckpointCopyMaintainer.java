@@ -300,9 +300,7 @@ final class CheckpointCopyMaintainer {
 
   /** Copies every intact checkpoint of this node, with its pin, to enough of {@code nodes}. */
   CompletableFuture<Void> handOver(List<NodeId> nodes, int copies) {
-    // Standbys step in for holders that take no copy, but do not add to their number.
-    int wanted = Math.min(copies, Math.max(2, peers.roles().holdersAmong(nodes).size()));
-    return forEachOwn(nodes, (id, holders) -> handOver(id, holders, wanted));
+    return forEachOwn(nodes, (id, holders) -> handOver(id, holders, copies));
   }
 
   /** Passes on the checkpoints and pins that no peer lists. Reads no other checkpoint. */

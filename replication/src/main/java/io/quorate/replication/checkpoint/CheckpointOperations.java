@@ -208,7 +208,7 @@ final class CheckpointOperations implements Operable.Movable, WriteHandoff {
           left -> copies.roles().refresh().thenCompose(known -> scope.call(upkeep()::restore)));
     }
     hasLeft = !listed.isEmpty();
-    int wanted = copies.keepers().copies();
+    int wanted = copies.handoffCopies(nodes);
     return store.whenSaved().thenCompose(saved -> upkeep().handOver(nodes, wanted));
   }
 

@@ -134,6 +134,15 @@ final class Copies implements AutoCloseable {
     }
   }
 
+  /**
+   * The number of copies that a leaving node ensures on {@code nodes}. Standbys add to the holders
+   * only for a second copy, or for the copies that the options demand.
+   */
+  int handoffCopies(List<NodeId> nodes) {
+    int demanded = Math.max(2, wantedCopies);
+    return Math.min(keepers.copies(), Math.max(demanded, roles.holdersAmong(nodes).size()));
+  }
+
   CheckpointHolderRoles roles() {
     return roles;
   }
