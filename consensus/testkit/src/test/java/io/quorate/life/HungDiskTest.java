@@ -56,6 +56,20 @@ class HungDiskTest {
   }
 
   @Test
+  void the_only_member_stays_ready_if_its_disk_hangs() {
+    shop = new OperatedStores(1, "eventual/e");
+    shop.fill("n1", "eventual/e", "a");
+    shop.run(5);
+    assertThat(shop.page("n1", "/ready").status()).isEqualTo(200);
+    hang("n1");
+    CompletableFuture<?> put = shop.store("n1", "eventual/e").put().apply("k");
+    shop.run(35);
+
+    assertThat(put).isCompletedExceptionally();
+    assertThat(shop.page("n1", "/ready").status()).isEqualTo(200);
+  }
+
+  @Test
   void a_slow_disk_that_is_always_busy_stays_ready() {
     shop = new OperatedStores(3, "quorum/q");
     shop.fill("n1", "quorum/q", "a");

@@ -52,9 +52,15 @@ public final class HealthEvaluator {
         : Optional.empty();
   }
 
-  /** Returns whether several nodes answer, and none has a disk that could take more traffic. */
+  /**
+   * Returns whether no node has a disk that could take more traffic. A single answer proves that
+   * only in a cluster of one node.
+   */
   public static boolean allDisksHang(ClusterSurvey survey) {
-    return survey.up().size() > 1 && survey.up().stream().allMatch(NodeStatus::hasHungDisk);
+    boolean isOnlyMember =
+        survey.nodes().size() == 1 && survey.nodes().get(0).membership().isPresent();
+    return (isOnlyMember || survey.up().size() > 1)
+        && survey.up().stream().allMatch(NodeStatus::hasHungDisk);
   }
 
   /** Returns whether {@code node} answers, and knows its cluster if it runs one. */
