@@ -292,6 +292,32 @@ class ClusterTrainingTest {
     }
   }
 
+  @Test
+  @Tag("slow")
+  void serve_waits_for_late_nodes_while_another_node_looks_up_rows() {
+    AtomicBoolean trains = new AtomicBoolean(true);
+    try (var fleet = new Fleet<>(5, "a b c d e", cluster -> withTables(cluster, trains.get()))) {
+      reportOf(fleet, Node::job);
+      fleet.run(2);
+      float[] expected = rowsOn(fleet, "a");
+      trains.set(false);
+      fleet.restartAll();
+      fleet.ready();
+      List<String> late = List.of("c", "d", "e");
+      late.forEach(name -> fleet.on(name).tables.close());
+
+      var served = fleet.on("a").tables.serve(0, fleet.on("a").checkpoints);
+      fleet.run(1);
+      var lookup = fleet.on("b").tables.lookup(ITEMS, new long[1], Duration.ofMinutes(1));
+      fleet.run(20);
+      assertThat(served).isNotDone();
+
+      late.forEach(name -> ParameterStore.open(fleet.cluster(name), OPTIONS, TABLES));
+      assertThat(fleet.await(served).orElseThrow().step()).isEqualTo(STEPS);
+      assertThat(fleet.await(lookup).values()).containsExactly(expected[0], expected[1]);
+    }
+  }
+
   private static int probe(Fleet<Node> fleet, String name, String path) {
     return fleet.await(Admin.of(fleet.cluster(name).environment()).page(path)).status();
   }

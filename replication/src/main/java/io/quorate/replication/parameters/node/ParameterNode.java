@@ -363,7 +363,12 @@ public final class ParameterNode {
   /** Restores the rows of the newest checkpoint on the nodes. */
   public CompletableFuture<Optional<TrainingModel>> serve(long term, CheckpointStore checkpoints) {
     CheckpointStore joint = lead(term, checkpoints, false);
-    return call(() -> TrainingModel.newest(joint));
+    return call(
+        () -> {
+          CompletableFuture<Optional<TrainingModel>> served = TrainingModel.newest(joint);
+          standby.ifPresent(own -> own.protect(served));
+          return served;
+        });
   }
 
   private <T> CompletableFuture<T> call(Supplier<CompletableFuture<T>> work) {

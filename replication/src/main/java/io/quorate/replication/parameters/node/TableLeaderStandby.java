@@ -77,6 +77,9 @@ final class TableLeaderStandby {
   /** The version of the announcement whose leader is silent; -1 while a leader answers. */
   private long missedVersion = -1;
 
+  /** The last call of {@code serve}, until this node enters the election for it. */
+  private CompletableFuture<?> serving = CompletableFuture.allOf();
+
   private boolean hasCheckpoint;
   private boolean isBusy;
   private String obstacle = "";
@@ -93,6 +96,11 @@ final class TableLeaderStandby {
     servedNanos = scope.nowNanos();
     tookOverNanos = servedNanos - PAUSE_NANOS;
     scope.every(CHECK_NANOS, this::check);
+  }
+
+  /** Prevents takeovers while {@code serve} waits for rows, since its leader sends no plans yet. */
+  void protect(CompletableFuture<?> call) {
+    serving = call;
   }
 
   /** The reason why lookups have not worked for some time, although there is a checkpoint. */
@@ -147,6 +155,11 @@ final class TableLeaderStandby {
   private CompletableFuture<Void> missLeader(Optional<JobState> job) {
     hasCheckpoint =
         job.filter(its -> its.master().tables()).flatMap(JobState::checkpoint).isPresent();
+    if (hasCheckpoint && !serving.isDone()) {
+      ClusterNode.Election election = cluster.election(JobTableRegistry.electionOf(tables.job));
+      serving.whenComplete((model, failure) -> election.close());
+      serving = CompletableFuture.allOf();
+    }
     if (!hasCheckpoint || tables.leadership.current().isPresent()) {
       return CompletableFuture.allOf();
     }
