@@ -318,6 +318,24 @@ class ClusterTrainingTest {
     }
   }
 
+  @Test
+  @Tag("slow")
+  void rows_can_be_read_as_soon_as_a_restarted_node_has_the_model() {
+    try (var fleet = new Fleet<>(5, "a b c", cluster -> withTables(cluster, true))) {
+      reportOf(fleet, Node::job);
+      fleet.run(2);
+      String leader = fleet.report("a", "tables").text("leader");
+      fleet.node(leader).crash();
+      fleet.restartAll();
+      fleet.run(1);
+
+      Node node = fleet.on(leader.equals("a") ? "b" : "a");
+      fleet.await(node.job.model());
+      Lookup rows = fleet.await(node.tables.lookup(ITEMS, new long[1], Duration.ofSeconds(1)));
+      assertThat(rows.step()).isEqualTo(STEPS);
+    }
+  }
+
   private static int probe(Fleet<Node> fleet, String name, String path) {
     return fleet.await(Admin.of(fleet.cluster(name).environment()).page(path)).status();
   }

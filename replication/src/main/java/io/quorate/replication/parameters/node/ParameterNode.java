@@ -70,6 +70,9 @@ public final class ParameterNode {
 
   private static final long PLAN_NANOS = 100_000_000;
 
+  /** The time for which the model of a finished job waits for its rows after a restart. */
+  private static final long RELOAD_NANOS = 20_000_000_000L;
+
   private final Environment environment;
   private final TrainingOptions training;
   private final StoreClaims.Claim claim;
@@ -165,8 +168,14 @@ public final class ParameterNode {
     TableLeaderStandby own = new TableLeaderStandby(cluster, loop, tables, options.silence());
     standby = Optional.of(own);
     operations.reportOutages(own::outage);
-    registrations.add(JobTableRegistry.of(environment).addStandby(job.name));
+    registrations.add(JobTableRegistry.of(environment).addStandby(job.name, this::reloaded));
     loop.execute(own::begin);
+  }
+
+  private CompletableFuture<CutId> reloaded(long step) {
+    return loop.repeat(
+        () -> plans.served(step),
+        StepRetryRule.pausing(PLAN_NANOS, PLAN_NANOS).within(RELOAD_NANOS));
   }
 
   /** Ends the maintenance once an application leads the tables again, on any node. */

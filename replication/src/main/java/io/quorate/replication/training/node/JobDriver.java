@@ -505,7 +505,17 @@ public final class JobDriver implements Lifecycle {
 
   /** Reads the last checkpoint of the finished job. */
   public CompletableFuture<TrainingModel> model() {
-    return outcome.thenCompose(finished -> results.model(finished.orElseThrow(this::closedEarly)));
+    return outcome.thenCompose(finished -> modelOf(finished.orElseThrow(this::closedEarly)));
+  }
+
+  /** After a restart, the application looks up rows as soon as it has the model. */
+  private CompletableFuture<TrainingModel> modelOf(JobState finished) {
+    if (roles.isPresent() || !finished.master().tables() || finished.checkpoint().isEmpty()) {
+      return results.model(finished);
+    }
+    return JobTableRegistry.of(cluster.environment())
+        .awaitRows(job, finished.step())
+        .thenCompose(waited -> results.model(finished));
   }
 
   private RefusedException closedEarly() {

@@ -2,15 +2,18 @@ package io.quorate.replication.training.node;
 
 import io.quorate.core.Environment;
 import io.quorate.core.Registration;
-import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.ConcurrentSkipListSet;
-import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.LongFunction;
 
 /** Connects the training jobs of one node with their embedding tables. Thread-safe. */
 public final class JobTableRegistry {
   private final Set<String> opened = new ConcurrentSkipListSet<>();
-  private final List<String> standbys = new CopyOnWriteArrayList<>();
+  private final Map<String, LongFunction<CompletableFuture<?>>> standbys =
+      new ConcurrentSkipListMap<>();
 
   private JobTableRegistry() {}
 
@@ -32,13 +35,25 @@ public final class JobTableRegistry {
     return opened.contains(job);
   }
 
-  /** Records that this node can lead the tables of {@code job} without a master. */
-  public Registration addStandby(String job) {
-    standbys.add(job);
-    return () -> standbys.remove(job);
+  /**
+   * Records that this node can lead the tables of {@code job} without a master.
+   *
+   * @param served waits for a limited time until the rows of a step can be read
+   */
+  public Registration addStandby(String job, LongFunction<CompletableFuture<?>> served) {
+    standbys.put(job, served);
+    return () -> standbys.remove(job, served);
+  }
+
+  /** Waits for the rows of {@code step}. Never fails, since the tables report their own outages. */
+  CompletableFuture<Void> awaitRows(String job, long step) {
+    return standbys
+        .getOrDefault(job, any -> CompletableFuture.allOf())
+        .apply(step)
+        .handle((served, outage) -> null);
   }
 
   boolean hasStandby(String job) {
-    return standbys.contains(job);
+    return standbys.containsKey(job);
   }
 }
