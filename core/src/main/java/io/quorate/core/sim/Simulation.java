@@ -1,7 +1,5 @@
 package io.quorate.core.sim;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import java.time.Duration;
