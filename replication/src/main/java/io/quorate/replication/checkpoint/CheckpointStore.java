@@ -29,7 +29,8 @@ public interface CheckpointStore extends Lifecycle {
    * name}. Waits only for the local disk: not to be called on an event loop.
    *
    * <p>A save completes once a majority of the listed nodes, and three at most, hold the
-   * checkpoint. Lost copies are made again, and a node that is removed hands its checkpoints over.
+   * checkpoint. Lost copies are made again on the nodes that hold the store, and a node that is
+   * removed hands its checkpoints over.
    * On a node that does not know the list yet, saves and {@link #latest} wait for up to a minute.
    *
    * @param name 1 to 40 of the characters {@code a-z A-Z 0-9 . _ -}; the same on all nodes
