@@ -15,6 +15,7 @@ import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.ServingOptions;
 import io.quorate.resilience.serving.Tensors;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -34,7 +35,7 @@ final class ClusterModelOpener {
     node.check();
     RegistryOptions all = RegistryOptions.defaults().withServing(serving);
     RegistryOptions options = node.servesNothing ? all.withServed(model -> false) : all;
-    ModelRegistry.Loader<Tensors, Tensors> loader = files -> load(files, batchSizes);
+    ModelRegistry.Loader<Tensors, Tensors> loader = files -> load(files, batchSizes, node);
     return node.isReplica()
         ? replica(node, http, options, loader)
         : member(node, http, options, loader);
@@ -106,7 +107,8 @@ final class ClusterModelOpener {
   }
 
   /** Further files, such as weights, lie beside the one that the runtime opens. */
-  private static Model<Tensors, Tensors> load(ModelFiles files, Map<String, Integer> batchSizes) {
+  private static Model<Tensors, Tensors> load(
+      ModelFiles files, Map<String, Integer> batchSizes, NodeArguments node) {
     List<String> all = files.names();
     List<String> models =
         all.stream().filter(name -> all.size() == 1 || name.endsWith(".onnx")).toList();
@@ -115,10 +117,15 @@ final class ClusterModelOpener {
           "a version must have model.onnx or a single file NAME.onnx, had " + all);
     }
     String file = models.size() == 1 ? models.get(0) : "model.onnx";
-    OnnxModel model =
-        OnnxModel.open(files.folder().resolve(file)).withHalfOutputs().withRequestedOutputsOnly();
+    OnnxModel model = openModel(files.folder().resolve(file), node.allowsNan);
     Integer rows = batchSizes.get(files.name());
     return rows == null ? model : model.withBatchSize(rows);
+  }
+
+  /** The check for NaN needs all outputs: a label looks valid even if its scores are NaN. */
+  static OnnxModel openModel(Path file, boolean allowsNan) {
+    OnnxModel model = OnnxModel.open(file).withHalfOutputs();
+    return allowsNan ? model.withRequestedOutputsOnly() : model;
   }
 
   static Predicate<Tensors> check(boolean allowsNan) {
