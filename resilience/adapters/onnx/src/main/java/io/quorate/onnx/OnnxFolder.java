@@ -24,7 +24,7 @@ import java.util.stream.Stream;
  * {@code 1}. Thread-safe.
  *
  * <p>A name cannot lead out of the folder. A missing model fails with {@link NoSuchFileException}.
- * Outputs of 16-bit floats keep their type, and only the requested outputs are fetched.
+ * Outputs of 16-bit floats keep their type.
  */
 public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
   /** A number such as 9, or numbers with dots such as 1.10.0. */
@@ -53,11 +53,14 @@ public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
   private final Optional<String> only;
 
   private final Map<String, Integer> batchSizes;
+  private final boolean omitsOutputs;
 
-  private OnnxFolder(Path folder, Optional<String> only, Map<String, Integer> batchSizes) {
+  private OnnxFolder(
+      Path folder, Optional<String> only, Map<String, Integer> batchSizes, boolean omitsOutputs) {
     this.folder = folder;
     this.only = only;
     this.batchSizes = batchSizes;
+    this.omitsOutputs = omitsOutputs;
   }
 
   /**
@@ -69,7 +72,7 @@ public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
     if (!Files.isDirectory(folder)) {
       throw new IllegalArgumentException("folder must be a directory, was " + folder);
     }
-    return new OnnxFolder(folder, Optional.empty(), Map.of());
+    return new OnnxFolder(folder, Optional.empty(), Map.of(), false);
   }
 
   /**
@@ -83,7 +86,7 @@ public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
       throw new IllegalArgumentException("model must be a file NAME.onnx, was " + file);
     }
     return new OnnxFolder(
-        file.toAbsolutePath().getParent(), Optional.of(withoutSuffix(name)), Map.of());
+        file.toAbsolutePath().getParent(), Optional.of(withoutSuffix(name)), Map.of(), false);
   }
 
   /**
@@ -98,7 +101,17 @@ public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
       throw new IllegalArgumentException(
           "rowsByName must have sizes of at least 1, was " + rowsByName);
     }
-    return new OnnxFolder(folder, only, Map.copyOf(rowsByName));
+    return new OnnxFolder(folder, only, Map.copyOf(rowsByName), omitsOutputs);
+  }
+
+  /**
+   * Creates a loader whose models {@linkplain OnnxModel#withRequestedOutputsOnly fetch only the
+   * requested outputs}.
+   *
+   * @since 0.2.0
+   */
+  public OnnxFolder withRequestedOutputsOnly() {
+    return new OnnxFolder(folder, only, batchSizes, true);
   }
 
   private static String withoutSuffix(String name) {
@@ -129,7 +142,10 @@ public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
               + "/model.onnx"
               + (version.equals("1") ? " or " + name + SUFFIX : ""));
     }
-    OnnxModel model = OnnxModel.open(file).withHalfOutputs().withRequestedOutputsOnly();
+    OnnxModel model = OnnxModel.open(file).withHalfOutputs();
+    if (omitsOutputs) {
+      model = model.withRequestedOutputsOnly();
+    }
     return batchSizes.containsKey(name) ? model.withBatchSize(batchSizes.get(name)) : model;
   }
 

@@ -730,4 +730,22 @@ class OnnxModelTest {
       assertThat(wrapped.predict(batch)).allMatch(answer -> answer.byName().size() == 2);
     }
   }
+
+  @Test
+  void a_folder_keeps_unrequested_outputs_by_default() throws Exception {
+    byte[] file =
+        model(
+            graph(node("Neg", List.of("x"), "y"), node("Abs", List.of("x"), "z"))
+                .message(12, value("z", FLOAT, ANY, 2)));
+    OnnxFolder folder = OnnxFolder.ofFile(Files.write(directory.resolve("m.onnx"), file));
+    List<Tensors> batch = List.of(asking(row(1, 2), "y"));
+    try (Model<Tensors, Tensors> plain = folder.load("m", "1");
+        Model<Tensors, Tensors> selective = folder.withRequestedOutputsOnly().load("m", "1")) {
+      plain.chooseBatchRows(64);
+      selective.chooseBatchRows(64);
+
+      assertThat(plain.predict(batch).get(0).byName()).containsOnlyKeys("y", "z");
+      assertThat(selective.predict(batch).get(0).byName()).containsOnlyKeys("y");
+    }
+  }
 }

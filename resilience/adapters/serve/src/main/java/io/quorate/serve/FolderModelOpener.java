@@ -42,7 +42,7 @@ final class FolderModelOpener {
           path + " has no model; expected NAME.onnx or NAME/VERSION/model.onnx in it");
     }
     ModelServer<Tensors, Tensors> server =
-        ModelServer.open(loader.withBatchSizes(batchSizes), options);
+        ModelServer.open(loader.withBatchSizes(batchSizes).withRequestedOutputsOnly(), options);
     List<String> problems = new ArrayList<>();
     for (String name : names) {
       long usedBytes = server.loaded().stream().mapToLong(ModelServer.Loaded::bytes).sum();
