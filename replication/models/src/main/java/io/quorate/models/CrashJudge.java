@@ -4,6 +4,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
@@ -27,8 +28,8 @@ final class CrashJudge {
   /** The time for which an event that has ended most replicas counts. */
   private static final long OUTAGE_MEMORY_NANOS = 86_400_000_000_000L;
 
-  /** The events with several ends, and the number of the model's replicas just before each. */
-  private final Map<CrashLog.Event, Long> fleetSizes = new LinkedHashMap<>();
+  /** The events with several ends, and the machine of each replica just before the event. */
+  private final Map<CrashLog.Event, List<String>> fleets = new LinkedHashMap<>();
 
   private final CrashLog.Suspect suspect;
   private final long beganNanos;
@@ -66,10 +67,12 @@ final class CrashJudge {
     measure(roster, log);
     List<CrashLog.Event> events = log.eventsOf(Optional.of(suspect));
     List<CrashLog.Event> outages = outages(events, roster);
-    if (!suspect.trial().stable().isEmpty() && causes(outages, roster) >= 2) {
+    Predicate<String> hasOthers = machine -> servesElsewhere(roster, machine);
+    if (!suspect.trial().stable().isEmpty()
+        && causes(outages, hasOthers.or(machine -> servedElsewhere(outages, machine))) >= 2) {
       return Optional.of(describe(outages));
     }
-    long causes = isInWaves ? events.size() : causes(events, roster);
+    long causes = isInWaves ? events.size() : causes(events, hasOthers);
     // A trial may last for weeks. The limit shrinks, so that the errors of all windows stay
     // bounded.
     double windows =
@@ -91,22 +94,30 @@ final class CrashJudge {
   private List<CrashLog.Event> outages(List<CrashLog.Event> recent, ReplicaLeaseTable roster) {
     recent.stream()
         .filter(event -> event.ends.size() > 1)
-        .forEach(event -> fleetSizes.computeIfAbsent(event, first -> fleetSize(event, roster)));
-    fleetSizes
+        .forEach(event -> fleets.computeIfAbsent(event, first -> machines(event, roster)));
+    fleets
         .keySet()
         .removeIf(
             event -> !event.isChargedTo(suspect) || event.ageNanos(roster) > OUTAGE_MEMORY_NANOS);
-    return fleetSizes.entrySet().stream()
-        .filter(fleet -> fleet.getValue() >= SMALLEST_FLEET)
-        .filter(fleet -> 2 * endedReplicas(fleet.getKey()) > fleet.getValue())
+    return fleets.entrySet().stream()
+        .filter(fleet -> fleet.getValue().size() >= SMALLEST_FLEET)
+        .filter(fleet -> 2 * endedReplicas(fleet.getKey()) > fleet.getValue().size())
         .map(Map.Entry::getKey)
         .toList();
   }
 
-  private long fleetSize(CrashLog.Event event, ReplicaLeaseTable roster) {
+  private List<String> machines(CrashLog.Event event, ReplicaLeaseTable roster) {
     return roster.all().stream()
         .filter(lease -> event.fallsWithin(lease) && lease.state.mayServe(suspect.name()))
-        .count();
+        .map(lease -> lease.state.address().host())
+        .toList();
+  }
+
+  /** An outage counts for a day, during which the replicas of other machines may stop. */
+  private boolean servedElsewhere(List<CrashLog.Event> outages, String machine) {
+    return outages.stream()
+        .flatMap(outage -> fleets.get(outage).stream())
+        .anyMatch(other -> !other.equals(machine));
   }
 
   private long endedReplicas(CrashLog.Event event) {
@@ -119,7 +130,7 @@ final class CrashJudge {
   /**
    * A machine that has most of the events to itself is one cause, unless it is the only machine.
    */
-  private long causes(List<CrashLog.Event> events, ReplicaLeaseTable roster) {
+  private long causes(List<CrashLog.Event> events, Predicate<String> hasOtherMachines) {
     Map<List<String>, Long> byMachines =
         events.stream()
             .collect(
@@ -129,7 +140,7 @@ final class CrashJudge {
     for (Map.Entry<List<String>, Long> group : byMachines.entrySet()) {
       if (group.getKey().size() == 1
           && 2 * group.getValue() > events.size()
-          && servesElsewhere(roster, group.getKey().get(0))) {
+          && hasOtherMachines.test(group.getKey().get(0))) {
         return events.size() - group.getValue() + 1;
       }
     }

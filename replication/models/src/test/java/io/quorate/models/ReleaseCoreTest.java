@@ -343,4 +343,18 @@ class ReleaseCoreTest {
     assertThat(later.hasOutcome("2")).isTrue();
     assertThat(later.advanced(0).hasOutcome("2")).isTrue();
   }
+
+  @Test
+  void two_losses_of_one_machine_stay_one_cause_after_the_other_machine_has_left() {
+    all(3, i -> TrialTally.NONE);
+    // Replicas 0 and 1 share a machine.
+    replicas.put(1, replicas.get(0));
+    run(PROBATION, 300);
+    for (long loss = 1; loss <= 2; loss++) {
+      restarts.putAll(Map.of(0, loss, 1, loss));
+      assertThat(run(PROBATION, 700)).isInstanceOf(TrialDecision.Wait.class);
+    }
+    replicas.remove(2);
+    assertThat(run(PROBATION, 120)).isInstanceOf(TrialDecision.Wait.class);
+  }
 }
