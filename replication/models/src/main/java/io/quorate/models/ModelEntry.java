@@ -162,7 +162,7 @@ record ModelEntry(
 
   /**
    * Returns whether the history has the outcome of a release of {@code version}. A timeout without
-   * replicas is none, unless another version has taken its place.
+   * replicas is not an outcome, unless another version has taken its place.
    */
   boolean hasOutcome(String version) {
     boolean isReplaced = main.isPresent() || !candidate().orElse(version).equals(version);

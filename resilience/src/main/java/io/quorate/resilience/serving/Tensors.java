@@ -83,4 +83,10 @@ public record Tensors(SortedMap<String, Tensor> byName, List<String> requestedOu
     }
     return Optional.empty();
   }
+
+  @Override
+  public String toString() {
+    String outputs = requestedOutputs.isEmpty() ? "" : ", requestedOutputs=" + requestedOutputs;
+    return "Tensors[byName=" + byName + outputs + "]";
+  }
 }
