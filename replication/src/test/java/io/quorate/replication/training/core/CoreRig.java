@@ -33,11 +33,16 @@ final class CoreRig {
   private long lastId;
 
   CoreRig(long term, TrainingOptions options, TrainingState state, Optimizer optimizer) {
+    this(term, options, state, optimizer, new MasterCore(term, options, state, SimulatedJob.STEPS, 0));
+  }
+
+  CoreRig(
+      long term, TrainingOptions options, TrainingState state, Optimizer optimizer, MasterCore core) {
     this.term = term;
     this.options = options;
     this.begin = state;
     this.optimizer = optimizer;
-    this.core = new MasterCore(term, options, state, SimulatedJob.STEPS, nowNanos);
+    this.core = core;
     this.reducer = new StepReducer(options.codec(), optimizer, VectorBlockRunner.IN_ORDER);
     this.computer =
         new ShardComputer<>(
