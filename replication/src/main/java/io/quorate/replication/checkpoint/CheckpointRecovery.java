@@ -124,14 +124,7 @@ record CheckpointRecovery(
   private CompletableFuture<List<CheckpointId>> replicate(CheckpointBackup.Restored restored) {
     CompletableFuture<?> all = scope.call(() -> copies.makeRoomFor(restored));
     for (CheckpointInfo info : restored.checkpoints()) {
-      all =
-          all.thenComposeAsync(
-              earlier -> {
-                CompletableFuture<CheckpointInfo> copied = new CompletableFuture<>();
-                copies.replicate(info, SaveProgress.NONE, copied);
-                return copied;
-              },
-              scope);
+      all = all.thenComposeAsync(earlier -> copies.replicateRestored(info), scope);
     }
     return all.thenApply(done -> restored.checkpoints().stream().map(CheckpointInfo::id).toList());
   }

@@ -240,14 +240,34 @@ final class Copies implements AutoCloseable {
    */
   void replicate(
       CheckpointInfo info, SaveProgress progress, CompletableFuture<CheckpointInfo> result) {
+    replicate(info, progress, result, Integer.MAX_VALUE);
+  }
+
+  /**
+   * Copies a restored checkpoint. By default, two holders need no third copy on a standby, which
+   * may lack the room: a job on these holders would not make one either.
+   */
+  CompletableFuture<CheckpointInfo> replicateRestored(CheckpointInfo info) {
+    int holders = 1 + roles.holdersAmong(keepers.peers()).size();
+    int maxCopies = holders > 1 && wantedCopies == 1 ? holders : Integer.MAX_VALUE;
+    CompletableFuture<CheckpointInfo> result = new CompletableFuture<>();
+    replicate(info, SaveProgress.NONE, result, maxCopies);
+    return result;
+  }
+
+  private void replicate(
+      CheckpointInfo info,
+      SaveProgress progress,
+      CompletableFuture<CheckpointInfo> result,
+      int maxCopies) {
     if (keepers.copies() == 1) {
       result.complete(info);
     }
     if (peers != null) {
-      Replication replication = new Replication(info, progress, result);
+      Replication replication = new Replication(info, progress, result, maxCopies);
       // If the holders suffice, a spare copy is no reason to involve a standby.
-      boolean suffice = 1 + roles.holdersAmong(keepers.peers()).size() == keepers.copies();
-      int pushes = keepers.copies() - (suffice ? 1 : 0);
+      boolean suffice = 1 + roles.holdersAmong(keepers.peers()).size() == replication.wanted();
+      int pushes = replication.wanted() - (suffice ? 1 : 0);
       for (int i = keepers.followsList() ? pushes : keepers.peers().size(); i > 0; i--) {
         replication.pushNext();
       }
@@ -295,6 +315,7 @@ final class Copies implements AutoCloseable {
     private final CheckpointInfo info;
     private final SaveProgress progress;
     private final CompletableFuture<CheckpointInfo> result;
+    private final int maxCopies;
     private final CompletableFuture<?> learned = spread.learn();
     private final List<NodeId> holders = new ArrayList<>();
 
@@ -305,10 +326,19 @@ final class Copies implements AutoCloseable {
         new ArrayDeque<>(keepers.followsList() ? spread.inTurn(pending, List.of(self)) : pending);
 
     Replication(
-        CheckpointInfo info, SaveProgress progress, CompletableFuture<CheckpointInfo> result) {
+        CheckpointInfo info,
+        SaveProgress progress,
+        CompletableFuture<CheckpointInfo> result,
+        int maxCopies) {
       this.info = info;
       this.progress = progress;
       this.result = result;
+      this.maxCopies = maxCopies;
+    }
+
+    /** The number of copies that completes the result. It follows changes of the nodes. */
+    int wanted() {
+      return Math.min(maxCopies, keepers.copies());
     }
 
     /** Lets a standby step in for a holder that neither answers nor fails. */
@@ -366,9 +396,9 @@ final class Copies implements AutoCloseable {
         log.warn("checkpoint not copied id={} peer={} reason={}", info.id(), peer, reason(failure));
       }
       if (spread.isElsewhere(holders)) {
-        decide(info, holders, pending, result);
+        decide(info, wanted(), holders, pending, result);
       } else {
-        learned.whenComplete((zones, neverFails) -> decide(info, holders, pending, result));
+        learned.whenComplete((zones, neverFails) -> decide(info, wanted(), holders, pending, result));
       }
       if (!result.isDone() && (failure != null || pending.size() == unused.size())) {
         pushNext();
@@ -379,21 +409,21 @@ final class Copies implements AutoCloseable {
   /** Completes {@code result} unless a pending copy may still change it. */
   private void decide(
       CheckpointInfo info,
+      int wanted,
       List<NodeId> holders,
       List<NodeId> pending,
       CompletableFuture<CheckpointInfo> result) {
     int copies = 1 + holders.size();
     boolean isSpread =
         spread.isElsewhere(holders) || !spread.isElsewhere(pending) && !spread.isRequired();
-    if (copies >= keepers.copies() && isSpread) {
+    if (copies >= wanted && isSpread) {
       if (!result.isDone()) {
         lastHolders.put(
             Retention.jobOf(info), Stream.concat(Stream.of(self), holders.stream()).toList());
       }
       result.complete(info);
     } else if (pending.isEmpty()) {
-      String lack =
-          copies < keepers.copies() ? keepers.copies() + " wanted" : "all of them in one zone";
+      String lack = copies < wanted ? wanted + " wanted" : "all of them in one zone";
       result.completeExceptionally(
           new IndeterminateException(
               "checkpoint " + info.id() + " is on " + copies + " nodes, " + lack));
