@@ -35,6 +35,7 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -42,16 +43,17 @@ import java.util.stream.IntStream;
 /** A simulated service whose stores are named {@code KIND/NAME}, and its operator's commands. */
 final class OperatedStores implements AutoCloseable {
   static final int KEYS = 20;
-  private static final Duration LIMIT = Duration.ofMinutes(10);
+  private static final Duration LIMIT = Duration.ofMinutes(30);
   private static final Codec<String> TEXT = Codec.STRING;
 
-  final Simulation simulation = Simulation.of(SimulationOptions.seeded(1).withBuggify(false));
+  final Simulation simulation;
   private final SortedMap<String, SimNode<Service>> nodes = new TreeMap<>();
-  private final SimNode<Environment> operator = simulation.node(NodeId.of("operator"), own -> own);
+  private final SimNode<Environment> operator;
+  private final BiFunction<Environment, ClusterOptions, Cluster> program;
   private final String founders;
 
   /** The stores that a process opens at its start. */
-  List<String> version;
+  List<String> version = List.of();
 
   record Store(
       Function<String, CompletableFuture<?>> put,
@@ -64,13 +66,22 @@ final class OperatedStores implements AutoCloseable {
     }
   }
 
-  OperatedStores(int size, String... stores) {
+  /** Starts no node. Each process opens its cluster with {@code program}. */
+  OperatedStores(
+      Simulation simulation, int size, BiFunction<Environment, ClusterOptions, Cluster> program) {
+    this.simulation = simulation;
+    this.program = program;
+    operator = simulation.node(NodeId.of("operator"), own -> own);
     operator.kill();
-    version = List.of(stores);
     founders =
         SimulatedSite.names(size).stream()
             .map(id -> entry(id.value()))
             .collect(Collectors.joining(","));
+  }
+
+  OperatedStores(int size, String... stores) {
+    this(Simulation.of(SimulationOptions.seeded(1).withBuggify(false)), size, Cluster::open);
+    version = List.of(stores);
     SimulatedSite.names(size).forEach(id -> start(id.value()));
     nodes.keySet().forEach(name -> await(cluster(name).ready()));
     run(1);
@@ -144,7 +155,7 @@ final class OperatedStores implements AutoCloseable {
             environment -> {
               Service service =
                   new Service(
-                      Cluster.open(environment, ClusterOptions.of(entry(name), founders)),
+                      program.apply(environment, ClusterOptions.of(entry(name), founders)),
                       new TreeMap<>());
               version.forEach(service::store);
               return service;

@@ -60,18 +60,7 @@ final class TrainingWorkload {
       Cluster cluster, String name, long steps, GradientFunction<Long> gradients) {
     TrainingOptions job = TrainingOptions.of(name, "v1", 1, 1).withLimits(LIMITS);
     Environment node = cluster.environment();
-    BatchSource<Long> batches =
-        new BatchSource<>() {
-          @Override
-          public Long batch(long epoch, long step, int shard, int shards) {
-            return step;
-          }
-
-          @Override
-          public long stepsPerEpoch() {
-            return 1_000_000;
-          }
-        };
+    BatchSource<Long> batches = new StepNumberBatches();
     return TrainingJob.open(
             cluster,
             job,
