@@ -12,7 +12,6 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedDeque;
-import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
@@ -28,6 +27,9 @@ import java.util.stream.Stream;
  * request is not computed if its caller has cancelled it, or if its deadline has passed or would
  * pass while others wait. The model is asked to terminate a batch that no caller awaits any more.
  *
+ * <p>Requests are served in their order of arrival. While the oldest ones keep expiring or being
+ * cancelled, the newest go first, so that an overloaded model still answers at its capacity.
+ *
  * <p>If a batch fails, its halves are computed separately, and so on: only the invalid requests
  * fail. If the halves succeed, the batch was too large for the model, and later ones are smaller.
  *
@@ -36,22 +38,21 @@ import java.util.stream.Stream;
  */
 public final class Batcher<I, O> implements AutoCloseable {
   /** A request, or a new model and its maximum of rows if {@code next} is not null. */
-  private static final class Request<I, O> {
+  private static final class Request<I, O> extends BatchQueue.Item {
     final I input;
-    final int rows;
     final Deadline deadline;
     final Model<I, O> next;
     final CompletableFuture<O> answer = new CompletableFuture<>();
 
-    /** True if the request has left the queue, or is just being taken from it. */
-    volatile boolean isTaken;
+    /** True if the model has answered this request, or has failed for it. */
+    volatile boolean isComputed;
 
     /** True if the model has been called with this request. */
     volatile boolean isBegun;
 
     Request(I input, int rows, Deadline deadline, Model<I, O> next) {
+      super(rows);
       this.input = input;
-      this.rows = rows;
       this.deadline = deadline;
       this.next = next;
     }
@@ -75,10 +76,8 @@ public final class Batcher<I, O> implements AutoCloseable {
   private final LongSupplier clock;
   private final Timer timer;
 
-  private final ConcurrentLinkedQueue<Request<I, O>> queue = new ConcurrentLinkedQueue<>();
-
-  /** Requests in the queue; at most {@link BatchOptions#maxWaiting}. */
-  private final AtomicInteger waiting = new AtomicInteger();
+  /** Holds the replacements of the model as barriers. */
+  private final BatchQueue<Request<I, O>> queue;
 
   /** Each lane computes one batch at a time. Only a batcher with one lane replaces its model. */
   private final List<Lane> lanes;
@@ -124,6 +123,7 @@ public final class Batcher<I, O> implements AutoCloseable {
     this.options = options.withMaxRows(model.chooseBatchRows(options.maxRows()));
     this.clock = Objects.requireNonNull(clock, "clock");
     this.timer = Objects.requireNonNull(timer, "timer");
+    this.queue = new BatchQueue<>(options.maxWaiting(), clock);
     this.lanes = Stream.generate(Lane::new).limit(concurrency).toList();
     this.ended =
         CompletableFuture.allOf(
@@ -172,14 +172,10 @@ public final class Batcher<I, O> implements AutoCloseable {
     } catch (RuntimeException | Error e) {
       return CompletableFuture.failedFuture(e);
     }
-    if (closed) {
-      return CompletableFuture.failedFuture(refusal());
-    }
-    if (waiting.incrementAndGet() > options.maxWaiting()) {
-      waiting.decrementAndGet();
-      return CompletableFuture.failedFuture(refusal());
-    }
     Request<I, O> request = new Request<>(input, rows, deadline, null);
+    if (closed || !queue.offer(request)) {
+      return CompletableFuture.failedFuture(refusal());
+    }
     long remainingNanos = deadline.remainingNanos();
     Runnable cancel =
         remainingNanos < Long.MAX_VALUE
@@ -190,11 +186,10 @@ public final class Batcher<I, O> implements AutoCloseable {
           cancel.run();
           // A request that has expired or was cancelled makes room at once, however slow the model
           // is.
-          if (!request.isTaken && take(request) && !closed) {
+          if (!request.isComputed && queue.lose(request) && !closed) {
             dropped.increment();
           }
         });
-    queue.add(request);
     if (closed) {
       request.answer.completeExceptionally(refusal());
     }
@@ -217,16 +212,6 @@ public final class Batcher<I, O> implements AutoCloseable {
     }
   }
 
-  /** Removes a request from the queue; true for one caller only. */
-  private boolean take(Request<I, O> request) {
-    request.isTaken = true;
-    boolean isRemoved = queue.remove(request);
-    if (isRemoved) {
-      waiting.decrementAndGet();
-    }
-    return isRemoved;
-  }
-
   private void expire(Request<I, O> request) {
     request.answer.completeExceptionally(
         request.isBegun
@@ -243,7 +228,7 @@ public final class Batcher<I, O> implements AutoCloseable {
     Request<I, O> replacement = new Request<>(null, next.maxRows(), Deadline.none(), next);
     replacing.lock();
     try {
-      queue.add(replacement);
+      queue.addBarrier(replacement);
       newest = next;
     } finally {
       replacing.unlock();
@@ -280,7 +265,6 @@ public final class Batcher<I, O> implements AutoCloseable {
 
     @Override
     public void step(List<Runnable> completions) {
-      Request<I, O> first = queue.peek();
       if (closed) {
         refuse(refusal());
       } else if (!halves.isEmpty()) {
@@ -288,14 +272,21 @@ public final class Batcher<I, O> implements AutoCloseable {
         List<Request<I, O>> left =
             half.requests().stream().filter(each -> isWorthIt(each, true, completions)).toList();
         compute(left, half.whole(), completions);
-      } else if (first != null && first.next != null) {
-        queue.remove();
-        model = first.next;
-        maxRows = first.rows;
-        completions.add(() -> first.answer.complete(null));
-      } else {
+      } else if (!replaceModel(completions)) {
         compute(next(completions), null, completions);
       }
+    }
+
+    /** Adopts the next model if no request waits for the present one; returns whether it did. */
+    private boolean replaceModel(List<Runnable> completions) {
+      Request<I, O> replacement = queue.pollBarrier();
+      if (replacement == null) {
+        return false;
+      }
+      model = replacement.next;
+      maxRows = replacement.rows;
+      completions.add(() -> replacement.answer.complete(null));
+      return true;
     }
 
     @Override
@@ -303,12 +294,8 @@ public final class Batcher<I, O> implements AutoCloseable {
       for (Batch<I, O> half = halves.poll(); half != null; half = halves.poll()) {
         half.requests().forEach(request -> request.answer.completeExceptionally(reason));
       }
-      for (Request<I, O> request = queue.poll(); request != null; request = queue.poll()) {
-        request.isTaken = true;
-        if (request.next == null) {
-          waiting.decrementAndGet();
-        }
-        request.answer.completeExceptionally(reason);
+      for (Request<I, O> each = queue.pollOldest(); each != null; each = queue.pollOldest()) {
+        each.answer.completeExceptionally(reason);
       }
       if (closed) {
         ended.complete(null);
@@ -321,15 +308,15 @@ public final class Batcher<I, O> implements AutoCloseable {
       int most = size.rows(maxRows);
       // Leaves a share to each lane that is not computing, so that a burst uses all of them.
       int free = lanes.size() - computing.get();
-      int share = free > 1 ? Math.max(1, (waiting.get() + free - 1) / free) : Integer.MAX_VALUE;
+      int share = free > 1 ? Math.max(1, (queue.size() + free - 1) / free) : Integer.MAX_VALUE;
       int rows = 0;
-      for (Request<I, O> next = queue.peek();
-          next != null
-              && next.next == null
-              && batch.size() < share
-              && (rows == 0 || rows + next.rows <= most);
-          next = queue.peek()) {
-        if (take(next) && isWorthIt(next, rows > 0 || !queue.isEmpty(), completions)) {
+      queue.beginBatch();
+      while (batch.size() < share) {
+        Request<I, O> next = queue.poll(rows == 0 ? Integer.MAX_VALUE : most - rows);
+        if (next == null) {
+          break;
+        }
+        if (isWorthIt(next, rows > 0 || !queue.isEmpty(), completions)) {
           batch.add(next);
           rows += next.rows;
         }
@@ -345,7 +332,7 @@ public final class Batcher<I, O> implements AutoCloseable {
         return false;
       }
       long remainingNanos = request.deadline.remainingNanos();
-      if (remainingNanos > 0 && !(othersWait && size.isTooSlowFor(remainingNanos, waiting.get()))) {
+      if (remainingNanos > 0 && !(othersWait && size.isTooSlowFor(remainingNanos, queue.size()))) {
         return true;
       }
       dropped.increment();
@@ -377,6 +364,7 @@ public final class Batcher<I, O> implements AutoCloseable {
           }
           dropped.add(requests.size());
         } else if (requests.size() == 1) {
+          requests.get(0).isComputed = true;
           completions.add(() -> requests.get(0).answer.completeExceptionally(e));
         } else {
           Failed failed = new Failed(rows);
@@ -396,6 +384,7 @@ public final class Batcher<I, O> implements AutoCloseable {
       for (int i = 0; i < requests.size(); i++) {
         Request<I, O> request = requests.get(i);
         O answer = answers.get(i);
+        request.isComputed = true;
         completions.add(() -> request.answer.complete(answer));
       }
     }
@@ -452,7 +441,7 @@ public final class Batcher<I, O> implements AutoCloseable {
 
   List<Figure> figures(String prefix, String... tags) {
     return List.of(
-        Figure.gauge(prefix + "waiting", waiting::get, tags),
+        Figure.gauge(prefix + "waiting", queue::size, tags),
         Figure.counter(prefix + "computed", computed::sum, tags),
         Figure.counter(prefix + "batches", batches::sum, tags),
         Figure.counter(prefix + "dropped", dropped::sum, tags));
@@ -464,8 +453,7 @@ public final class Batcher<I, O> implements AutoCloseable {
     closed = true;
     // The model may hang, so that no further step begins.
     Stream<Batch<I, O>> halves = lanes.stream().flatMap(lane -> lane.halves.stream());
-    Stream.concat(queue.stream(), halves.flatMap(half -> half.requests().stream()))
-        .filter(request -> request.next == null)
+    Stream.concat(queue.requests().stream(), halves.flatMap(half -> half.requests().stream()))
         .forEach(request -> request.answer.completeExceptionally(refusal()));
     lanes.forEach(lane -> lane.steps.start());
   }

@@ -1,0 +1,132 @@
+package io.quorate.resilience.serving;
+
+/**
+ * Decides when a {@link BatchQueue} is overloaded, from the losses of its oldest requests. A
+ * request is lost if it expires or is cancelled before its answer. Not thread-safe.
+ *
+ * <p>An overload begins after losses during several batches, so that one pause or one burst does
+ * not count. It ends after a limited time even if losses continue, because serving the newest first
+ * causes losses itself: workers that each wait for their answer overtake one another for ever. An
+ * overload that returns soon lasts longer, since each detection wastes a few batches. Any overload
+ * ends when the load falls.
+ */
+final class QueueOverloadDetector {
+  private static final int LOSSY_BATCHES = 5;
+  private static final int LOSSY_BATCHES_IN_RELAPSE = 2;
+  private static final int LOSSY_BATCHES_TO_RAISE = 3;
+  private static final long MIN_PERIOD_NANOS = 1_000_000_000;
+
+  /** Periods without a loss after which earlier losses no longer count. */
+  private static final int CALM_PERIODS = 2;
+
+  /** Periods after an overload in which the next one is a relapse. */
+  private static final int RELAPSE_PERIODS = 20;
+
+  private static final long MIN_RELAPSE_NANOS = 15_000_000_000L;
+  private static final int MIN_RELAPSE_BATCHES = 100;
+
+  private boolean isOverloaded;
+  private boolean isRelapse;
+  private long patienceNanos;
+  private long batches;
+
+  /** Batches with a loss since the last overload or calm. */
+  private int lossyBatches;
+
+  private long lastLossBatch = -1;
+  private long lastLossNanos;
+  private long longerWaitBatch;
+
+  /**
+   * Consecutive batches, up to {@link #longerWaitBatch}, with a loss after more than the patience.
+   */
+  private int longerWaits;
+
+  private long beganBatch;
+  private long beganNanos;
+  private long relapseUntilNanos;
+
+  /** The arrivals of the present or last overload; null before the first. */
+  private ArrivalRateMonitor arrivals;
+
+  QueueOverloadDetector(long nowNanos) {
+    lastLossNanos = nowNanos;
+    relapseUntilNanos = nowNanos;
+  }
+
+  boolean isOverloaded() {
+    return isOverloaded;
+  }
+
+  /** The time after which callers have left in the present or last overload. */
+  long patienceNanos() {
+    return patienceNanos;
+  }
+
+  void arrived(long nowNanos) {
+    if (isOverloaded) {
+      arrivals.arrived(nowNanos);
+    }
+  }
+
+  /** Records the loss of a request that no older one was waiting ahead of. */
+  void lost(long waitedNanos, long nowNanos) {
+    if (isOverloaded) {
+      raisePatience(waitedNanos);
+    } else if (lastLossBatch != batches) {
+      lossyBatches = isCalm(waitedNanos, nowNanos) ? 1 : lossyBatches + 1;
+      isRelapse = nowNanos - relapseUntilNanos < 0;
+      if (lossyBatches >= (isRelapse ? LOSSY_BATCHES_IN_RELAPSE : LOSSY_BATCHES)) {
+        isOverloaded = true;
+        patienceNanos = waitedNanos;
+        beganBatch = batches;
+        beganNanos = nowNanos;
+        arrivals = new ArrivalRateMonitor(nowNanos);
+      }
+    }
+    lastLossBatch = batches;
+    lastLossNanos = nowNanos;
+  }
+
+  /** Ignores single callers that leave late: each rise delays all patient callers further. */
+  private void raisePatience(long waitedNanos) {
+    if (waitedNanos > patienceNanos && longerWaitBatch != batches) {
+      longerWaits = longerWaitBatch == batches - 1 ? longerWaits + 1 : 1;
+      longerWaitBatch = batches;
+      if (longerWaits >= LOSSY_BATCHES_TO_RAISE) {
+        patienceNanos = waitedNanos;
+      }
+    }
+  }
+
+  /** Counts a batch. Returns true if an overload ends now although losses continue. */
+  boolean beginBatch(long nowNanos) {
+    batches++;
+    if (!isOverloaded) {
+      return false;
+    }
+    boolean isCalm = isCalm(patienceNanos, nowNanos);
+    if (!isCalm && !arrivals.hasFallen() && !hasLastedLongEnough(nowNanos - beganNanos)) {
+      return false;
+    }
+    isOverloaded = false;
+    lossyBatches = 0;
+    relapseUntilNanos = lastLossNanos + RELAPSE_PERIODS * periodNanos(patienceNanos);
+    return !isCalm;
+  }
+
+  private boolean hasLastedLongEnough(long nanos) {
+    return nanos >= periodNanos(patienceNanos)
+        && (!isRelapse
+            || (nanos >= MIN_RELAPSE_NANOS && batches - beganBatch >= MIN_RELAPSE_BATCHES));
+  }
+
+  private boolean isCalm(long waitedNanos, long nowNanos) {
+    return nowNanos - lastLossNanos > CALM_PERIODS * periodNanos(waitedNanos);
+  }
+
+  /** The unit of time for callers that wait this long. */
+  private static long periodNanos(long waitedNanos) {
+    return Math.max(MIN_PERIOD_NANOS, waitedNanos);
+  }
+}
