@@ -241,6 +241,21 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
     return calls.end(token, verdict, nowNanos);
   }
 
+  /** The time at which a call in flight began. */
+  long startNanos(long token) {
+    return calls.startNanos(token);
+  }
+
+  /**
+   * The cost of one more call at the replica that {@code chooser} prefers, as {@link
+   * Policy#peakEwma} computes it; infinite without a replica. Begins no call.
+   */
+  float latencyCost(Policy<T> chooser, long chance, long nowNanos) {
+    int tick = decay.tick(nowNanos);
+    Member<T> best = roster.fleet().pick(chooser, Tried.none(), Group.FRESH, 0, chance, tick);
+    return best == null ? Float.POSITIVE_INFINITY : best.latencyCost(tick, decay);
+  }
+
   /** Records all calls for a comparison of {@code targets} with the rest, until {@link #endSoak}. */
   DeploymentSoakMonitor<T> beginSoak(Set<T> targets) {
     DeploymentSoakMonitor<T> soak = new DeploymentSoakMonitor<>(targets, clock.getAsLong());

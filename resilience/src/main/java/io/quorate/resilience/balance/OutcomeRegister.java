@@ -38,6 +38,11 @@ final class OutcomeRegister {
     return (bits.get() & IN_A_ROW) == IN_A_ROW;
   }
 
+  /** The failures among the last 64. */
+  int failures() {
+    return Long.bitCount(bits.get());
+  }
+
   void clear() {
     bits.set(0);
   }

@@ -101,6 +101,11 @@ final class ReplicaCallTracker<T> {
     return member != null && (member.onProbation || member.ejected) && !roster.fleet().panicking;
   }
 
+  /** The time at which a call in flight began. */
+  long startNanos(long token) {
+    return leases.startNanos(token);
+  }
+
   /** Exempts a call from leases: the caller waits for its end, however long it takes. */
   void await(long token) {
     leases.await(token);
