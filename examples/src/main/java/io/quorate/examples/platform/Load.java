@@ -5,21 +5,31 @@ import io.quorate.examples.platform.Exam.Question;
 import io.quorate.examples.serving.Latencies;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Users: so many questions a second, whether or not earlier ones have been answered. Latency counts
  * from when a question was due, so that a stall is not hidden by questions that were never asked.
+ *
+ * <p>A question that is overdue before it is sent counts as failed. Percentiles cover all questions;
+ * one without an answer counts with at least {@link Front#DEADLINE}.
  */
 final class Load {
   private static final Duration LAST_ANSWERS = Duration.ofSeconds(2);
 
-  private final Front front;
+  /** The service under load; see {@link Front#predict}. */
+  interface Predictor {
+    CompletableFuture<Answer> predict(String region, String user, String text);
+  }
+
+  private final Predictor front;
   private final List<Question> questions;
   private final double perSecond;
   private final Latencies local = new Latencies();
   private final Latencies remote = new Latencies();
   private final AtomicLong remoteAnswers = new AtomicLong();
+  private final AtomicLong offered = new AtomicLong();
   private final AtomicLong sent = new AtomicLong();
   private final AtomicLong inTime = new AtomicLong();
   private final AtomicLong ended = new AtomicLong();
@@ -34,7 +44,7 @@ final class Load {
   private volatile long endedNanos;
 
   /** Begins to ask. */
-  Load(Front front, List<Question> questions, double perSecond) {
+  Load(Predictor front, List<Question> questions, double perSecond) {
     this.front = front;
     this.questions = questions;
     this.perSecond = perSecond;
@@ -43,7 +53,7 @@ final class Load {
     thread.start();
   }
 
-  /** The latencies of users who were served in their own region. */
+  /** The latencies of users who were served in their own region, or not at all. */
   Latencies latencies() {
     return local;
   }
@@ -57,14 +67,14 @@ final class Load {
     return remoteAnswers.get();
   }
 
-  /** The latencies since this was last called. */
+  /** The latencies of the answers since this was last called. */
   Latencies takeRecent() {
     Latencies taken = recent;
     recent = new Latencies();
     return taken;
   }
 
-  /** As {@link #takeRecent}, for another reader. */
+  /** As {@link #takeRecent}, for another reader, and only of answers in time. */
   Latencies takePulse() {
     Latencies taken = pulse;
     pulse = new Latencies();
@@ -102,7 +112,7 @@ final class Load {
 
   /** The share of the questions that were answered within their deadline, 0 to 1. */
   double availability() {
-    return (double) inTime.get() / Math.max(1, sent.get());
+    return (double) inTime.get() / Math.max(1, offered.get());
   }
 
   /** As {@link #availability}, without the questions that are still in flight. */
@@ -111,16 +121,35 @@ final class Load {
     return (double) answered / Math.max(1, answered + Math.max(0, failed()));
   }
 
+  double sentPerSecond() {
+    return sent.get() / seconds();
+  }
+
   double answeredPerSecond() {
-    long until = stopped ? endedNanos : System.nanoTime();
-    return inTime.get() / ((until - beganNanos) / 1e9);
+    return inTime.get() / seconds();
+  }
+
+  private double seconds() {
+    return ((stopped ? endedNanos : System.nanoTime()) - beganNanos) / 1e9;
   }
 
   private void send() {
     double intervalNanos = 1e9 / perSecond;
-    for (long i = 0; !stopped; i++) {
+    boolean isOverdue = false;
+    for (long i = 0; ; i++) {
       long due = beganNanos + (long) (i * intervalNanos);
       Waiting.untilNanos(due);
+      if (stopped && due - endedNanos > 0) {
+        return;
+      }
+      offered.incrementAndGet();
+      long behindNanos = System.nanoTime() - due;
+      // Catches up by half the deadline, or the next questions would have no time left either.
+      isOverdue = behindNanos > Front.LOCAL_DEADLINE.toNanos() / (isOverdue ? 2 : 1);
+      if (isOverdue) {
+        unanswered("overdue before it was sent", behindNanos);
+        continue;
+      }
       Question question = questions.get((int) (i % questions.size()));
       String region = Platform.REGIONS.get((int) (i % Platform.REGIONS.size()));
       sent.incrementAndGet();
@@ -132,29 +161,37 @@ final class Load {
 
   private void done(Question question, Answer answer, Throwable failure, long due) {
     long tookNanos = System.nanoTime() - due;
-    if (failure == null
-        && tookNanos <= (answer.isLocal() ? Front.LOCAL_DEADLINE : Front.DEADLINE).toNanos()) {
-      (answer.isLocal() ? local : remote).add(tookNanos);
+    if (failure != null) {
+      unanswered(failure + " after " + tookNanos / 1_000_000 + " ms", tookNanos);
+      return;
+    }
+    (answer.isLocal() ? local : remote).add(tookNanos);
+    recent.add(tookNanos);
+    if (tookNanos <= (answer.isLocal() ? Front.LOCAL_DEADLINE : Front.DEADLINE).toNanos()) {
       remoteAnswers.addAndGet(answer.isLocal() ? 0 : 1);
-      recent.add(tookNanos);
       pulse.add(tookNanos);
       right.addAndGet(answer.prediction().label() == question.label() ? 1 : 0);
       profiled.addAndGet(answer.prediction().profiled() ? 1 : 0);
       inTime.incrementAndGet();
     } else {
-      lastFailure =
-          (failure == null ? "answered" : failure) + " after " + tookNanos / 1_000_000 + " ms";
+      lastFailure = "answered after " + tookNanos / 1_000_000 + " ms";
     }
+    ended.incrementAndGet();
+  }
+
+  private void unanswered(String fate, long tookNanos) {
+    local.add(Math.max(tookNanos, Front.DEADLINE.toNanos()));
+    lastFailure = fate;
     ended.incrementAndGet();
   }
 
   /** Asks no more, and waits for the answers that are out. */
   void stop() throws InterruptedException {
+    endedNanos = System.nanoTime();
     stopped = true;
     thread.join();
-    endedNanos = System.nanoTime();
-    long limit = endedNanos + LAST_ANSWERS.toNanos();
-    while (ended.get() < sent.get() && System.nanoTime() - limit < 0) {
+    long limit = System.nanoTime() + LAST_ANSWERS.toNanos();
+    while (ended.get() < offered.get() && System.nanoTime() - limit < 0) {
       Waiting.pause(5_000_000);
     }
   }

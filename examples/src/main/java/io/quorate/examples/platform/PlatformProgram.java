@@ -136,7 +136,7 @@ public final class PlatformProgram implements Callable<Integer> {
       throws InterruptedException {
     scene.chronicle.title("Still serving at " + page.address() + " until interrupted (Ctrl-C)");
     Load load =
-        new Load(scene.platform().front(), scene.exam.heldOut(), AFTERWARDS_PER_SECOND);
+        new Load(scene.platform().front()::predict, scene.exam.heldOut(), AFTERWARDS_PER_SECOND);
     scene.load(load);
     ground.awaitInterrupt(exitCode);
     load.stop();

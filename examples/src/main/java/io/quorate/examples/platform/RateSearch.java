@@ -11,7 +11,7 @@ import java.util.Locale;
 final class RateSearch {
   private static final double FIRST = 500;
   private static final double MOST = 1_000_000;
-  private static final double QUICK_FIRST = 8_000;
+  private static final Duration WARM_UP = Duration.ofSeconds(12);
   private static final Duration QUICK_LIMIT = Duration.ofSeconds(20);
   private static final int HALVINGS = 3;
   private static final long PAUSE_NANOS = 10_000_000;
@@ -31,8 +31,7 @@ final class RateSearch {
 
   /** Tells of the highest rate in {@code score}; returns the one to go on with. */
   double find(Scorecard score) {
-    // Once at a low rate, unmeasured: code that has not run often is slow.
-    isServedWellNow(FIRST, SETTLING);
+    warmUp();
     double good = 0;
     double bad = FIRST;
     while (bad < MOST && isServedWell(bad)) {
@@ -51,12 +50,12 @@ final class RateSearch {
     return ROOM * Math.max(FIRST, good);
   }
 
-  /** As {@link #find} on a warm platform, within {@link #QUICK_LIMIT} and without second tries. */
+  /** As {@link #find}, but searches within {@link #QUICK_LIMIT} and without second tries. */
   void findQuickly(Scorecard score) {
+    double rate = Math.max(FIRST, warmUp() / 2);
     long endNanos = System.nanoTime() + QUICK_LIMIT.toNanos();
     double good = 0;
     double bad = MOST;
-    double rate = QUICK_FIRST;
     // A step needs time for its last answers too.
     while (endNanos - System.nanoTime() > 2 * STEP_NANOS) {
       if (isServedWellNow(rate, Duration.ofNanos(endNanos - System.nanoTime() - 2 * STEP_NANOS))) {
@@ -69,6 +68,14 @@ final class RateSearch {
     tell(score, good);
   }
 
+  /** Lets the JVM compile its code and grow its heap; returns the answers a second meanwhile. */
+  private double warmUp() {
+    double rate = WarmUp.saturate(scene.platform().front(), scene.exam.heldOut(), WARM_UP);
+    scene.chronicle.event(
+        String.format(Locale.ROOT, "warm-up under full load: %,.0f answers per second", rate));
+    return rate;
+  }
+
   private static void tell(Scorecard score, double rate) {
     score.tell("highest rate within the limits, per second", rate, "");
     score.tell("per day", rate * 86_400, "");
@@ -79,7 +86,7 @@ final class RateSearch {
   }
 
   private boolean isServedWellNow(double rate, Duration settling) {
-    Load load = new Load(scene.platform().front(), scene.exam.heldOut(), rate);
+    Load load = new Load(scene.platform().front()::predict, scene.exam.heldOut(), rate);
     scene.load(load);
     try {
       Waiting.pause(STEP_NANOS);
@@ -97,8 +104,9 @@ final class RateSearch {
     scene.chronicle.event(
         String.format(
             Locale.ROOT,
-            "%,.0f requests per second: %,.0f answered, p99 %.1f ms, %.3f %% in time: %s",
-            rate, load.answeredPerSecond(), p99, 100 * load.availability(),
+            "%,.0f requests per second: %,.0f sent, %,.0f answered, p99 %.1f ms,"
+                + " %.3f %% in time: %s",
+            rate, load.sentPerSecond(), load.answeredPerSecond(), p99, 100 * load.availability(),
             isWell ? "passed" : "overloaded"));
     if (!isWell) {
       settle(settling);

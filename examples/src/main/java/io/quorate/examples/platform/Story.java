@@ -133,7 +133,7 @@ final class Story {
   }
 
   private void serve(double rate) throws Exception {
-    Load load = new Load(platform.front(), exam.heldOut(), rate);
+    Load load = new Load(platform.front()::predict, exam.heldOut(), rate);
     scene.load(load);
     chronicle.event(
         String.format(Locale.ROOT, "users send %,.0f requests per second", rate));
@@ -222,7 +222,7 @@ final class Story {
 
   private void scale() throws Exception {
     chronicle.title(
-        "Throughput as replicas are added (each prediction is delayed by "
+        "Throughput of a balancer as replicas are added (each prediction is delayed by "
             + Scaling.SERVICE.toMillis() + " ms)");
     List<Scaling.Point> points = new Scaling(platform, exam.heldOut()).measure();
     for (Scaling.Point point : points) {

@@ -6,6 +6,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.LongAdder;
 
 /**
  * Sends synthetic requests along the users' path before users are admitted. Code that the JVM has
@@ -18,7 +20,31 @@ final class WarmUp {
   private static final int AT_ONCE = 12;
   private static final Duration LIMIT = Duration.ofSeconds(10);
 
+  /** Requests in flight that keep all cores busy, and still wait only for milliseconds. */
+  private static final int SATURATING = 256;
+
   private WarmUp() {}
+
+  /** Sends requests as fast as they are answered; returns the answers per second. */
+  static double saturate(Front front, List<Question> questions, Duration duration) {
+    Semaphore places = new Semaphore(SATURATING);
+    LongAdder answers = new LongAdder();
+    long beganNanos = System.nanoTime();
+    for (int i = 0; System.nanoTime() - beganNanos < duration.toNanos(); i++) {
+      places.acquireUninterruptibly();
+      Question question = questions.get(i % questions.size());
+      String region = Platform.REGIONS.get(i % Platform.REGIONS.size());
+      front
+          .predict(region, Users.who(question.label(), i), question.text())
+          .whenComplete(
+              (answer, failure) -> {
+                answers.add(failure == null ? 1 : 0);
+                places.release();
+              });
+    }
+    places.acquireUninterruptibly(SATURATING);
+    return answers.sum() * 1e9 / (System.nanoTime() - beganNanos);
+  }
 
   /** Returns the number of requests that were sent. Their answers are not scored. */
   static int run(Front front, List<Question> questions)
