@@ -11,6 +11,7 @@ import io.quorate.partitioning.Member;
 import io.quorate.partitioning.Partitioner;
 import io.quorate.partitioning.RingOptions;
 import io.quorate.replication.quorum.QuorumStore;
+import io.quorate.resilience.Deadline;
 import io.quorate.resilience.Guard;
 import io.quorate.resilience.Retry;
 import io.quorate.resilience.balance.LoadBalancer;
@@ -27,6 +28,8 @@ import java.util.List;
 public final class GatewayNode {
   /** The answer if no back end answers, or the breaker is open. */
   private static final String FALLBACK = "bestsellers";
+
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   private final QuorumStore<String, String> profiles;
   private final RaftNode<String, Long, UsageLedger> usage;
@@ -46,34 +49,35 @@ public final class GatewayNode {
             .policy(Policy.affinity(ring::ownersOf, 1.25))
             .build(servers.stream().map(Replica::of).toList());
     // The guard retries on another back end, and its breaker opens if most calls fail.
-    guard =
-        Guard.named("ranker")
-            .timeout(Duration.ofSeconds(10))
-            .retry(Retry.idempotent(3))
-            .breaker()
-            .build();
+    guard = Guard.named("ranker").timeout(TIMEOUT).retry(Retry.idempotent(3)).breaker().build();
   }
 
   /** Answers {@code profile USER INTEREST}, {@code rank USER} and {@code usage}. */
-  private String handle(String request) throws Exception {
+  private String handle(String request, Deadline deadline) throws Exception {
     String[] words = request.split(" ", -1);
     return switch (words[0]) {
       case "profile" -> profiles.put(words[1], words[2]).thenApply(version -> "stored").join();
-      case "rank" -> rank(words[1]);
+      case "rank" -> rank(words[1], deadline);
       case "usage" -> usage.read(UsageLedger::total, Read.LINEARIZABLE).join().toString();
       default -> throw new IllegalArgumentException("unknown request " + words[0]);
     };
   }
 
-  private String rank(String user) throws Exception {
+  private String rank(String user, Deadline deadline) throws Exception {
     String interest = profiles.get(user).join().value().orElse("anything");
     String ranking =
-        guard.call(
-            backEnds.withAffinity(user),
-            server -> LoopbackHttp.post(URI.create(server), interest),
-            failure -> FALLBACK);
+        guard
+            .within(deadline)
+            .call(
+                backEnds.withAffinity(user),
+                server -> LoopbackHttp.post(URI.create(server), interest, timeoutWithin(deadline)),
+                failure -> FALLBACK);
     usage.submit(user).join();
     return ranking;
+  }
+
+  private static Duration timeoutWithin(Deadline deadline) {
+    return Duration.ofNanos(Math.min(TIMEOUT.toNanos(), deadline.remainingNanos()));
   }
 
   /**

@@ -14,6 +14,7 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.URI;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -39,7 +40,8 @@ public final class GatewayProgram implements Callable<Integer> {
   private final List<Process> nodes = new ArrayList<>();
 
   /** The client retries on another node, so a request whose answer was lost is billed twice. */
-  private final Guard client = Guard.named("gateway").retry(Retry.idempotent(5)).build();
+  private final Guard client =
+      Guard.named("gateway").timeout(Duration.ofSeconds(30)).retry(Retry.idempotent(5)).build();
 
   private volatile boolean starting = true;
 
@@ -89,13 +91,14 @@ public final class GatewayProgram implements Callable<Integer> {
   }
 
   private String send(LoadBalancer<URI> gateways, String request) throws Exception {
-    return client.call(gateways, (gateway, attempt) -> LoopbackHttp.post(gateway, request));
+    return client.call(
+        gateways, (gateway, attempt) -> LoopbackHttp.post(gateway, request, attempt.remaining()));
   }
 
   /** Starts the back ends and the nodes; returns the HTTP addresses of the nodes. */
   private List<URI> start(Path directory) throws IOException {
     for (String name : BACK_ENDS) {
-      backEnds.add(LoopbackHttp.serve(interest -> name + ": " + interest));
+      backEnds.add(LoopbackHttp.serve((interest, deadline) -> name + ": " + interest));
     }
     String members = initialMembers();
     for (String name : NODES) {
