@@ -34,7 +34,8 @@ import javax.net.ssl.SSLContext;
  * @since 0.2.0
  */
 public final class GrpcServer implements AutoCloseable {
-  private static final int MAX_CONNECTIONS = 4_096;
+  /** More than a model's default queue holds, even if each call has its own connection. */
+  private static final int MAX_CONNECTIONS = 4_608;
 
   /** Clients queue further calls. */
   private static final int MAX_CALLS_PER_CONNECTION = 1_024;

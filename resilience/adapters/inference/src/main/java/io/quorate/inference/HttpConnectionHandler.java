@@ -19,6 +19,7 @@ import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -44,6 +45,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
   private final HttpInferenceRouter endpoints;
   private final InferenceOptions options;
   private final ModelInferenceService<?, ?> service;
+  private final IntSupplier openConnections;
 
   /** Pipelined messages that arrived during a request. Reading pauses while there are any. */
   private final Queue<HttpObject> early = new ArrayDeque<>();
@@ -55,7 +57,11 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
   private InferenceHttpExchange exchange;
   private boolean isLast;
 
-  HttpConnectionHandler(HttpInferenceRouter endpoints, ModelInferenceService<?, ?> service) {
+  HttpConnectionHandler(
+      HttpInferenceRouter endpoints,
+      ModelInferenceService<?, ?> service,
+      IntSupplier openConnections) {
+    this.openConnections = openConnections;
     this.endpoints = endpoints;
     this.options = service.options();
     this.service = service;
@@ -128,7 +134,9 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     enter(State.READING);
     exchange = new InferenceHttpExchange(head, service);
     isLast |= !HttpUtil.isKeepAlive(head);
-    exchange.requireSize(HttpUtil.getContentLength(head, 0L));
+    long bodyBytes = HttpUtil.getContentLength(head, 0L);
+    exchange.requireSize(bodyBytes);
+    endpoints.requireRoom(exchange, bodyBytes, openConnections.getAsInt());
     if (HttpUtil.is100ContinueExpected(head)) {
       context.writeAndFlush(
           new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.CONTINUE));
@@ -173,6 +181,10 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     // A balancer of connections moves a client only when it reconnects. Closing the connection
     // later, while it is idle, would race with the client's next request.
     isLast |= service.isDraining() && early.isEmpty();
+    // Refused clients must not keep the spare connections.
+    isLast |=
+        reply.status() == 503
+            && openConnections.getAsInt() > ModelAdmissionLimiter.SHARED_CONNECTIONS;
     context
         .writeAndFlush(response(reply))
         .addListener(

@@ -11,11 +11,16 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /** Maps HTTP requests to the operations of the protocol. Thread-safe. */
 final class HttpInferenceRouter {
   /** Shorter responses gain nothing from compression. */
   private static final int COMPRESSED_BYTES = 512;
+
+  private static final Pattern INFER =
+      Pattern.compile("/v2/models/([^/]+)(?:/versions/([^/]+))?/infer");
 
   private final ModelInferenceService<?, ?> service;
   private final ModelServer<?, ?> models;
@@ -36,6 +41,28 @@ final class HttpInferenceRouter {
     return CompletableFuture.completedFuture(exchange)
         .thenCompose(request -> route(request, loop))
         .exceptionally(failure -> failed(exchange, failure));
+  }
+
+  /** Refuses an inference by its head if the model has used up its connections or its memory. */
+  void requireRoom(InferenceHttpExchange exchange, long bodyBytes, int openConnections) {
+    boolean needsMemory = bodyBytes > InferenceCall.FREE_BYTES;
+    if (!needsMemory && openConnections <= ModelAdmissionLimiter.SHARED_CONNECTIONS) {
+      return;
+    }
+    Matcher path = INFER.matcher(exchange.path());
+    if (!path.matches()) {
+      return;
+    }
+    ModelName name = new ModelName(path.group(1), Optional.ofNullable(path.group(2)));
+    try {
+      service.admissions.requireConnection(name.model(), openConnections);
+      if (needsMemory) {
+        service.admissions.requireMemory(name.model());
+      }
+    } catch (StatusException e) {
+      service.labelRefusal(exchange.call, name);
+      throw e;
+    }
   }
 
   /** Counts and logs a failure, and returns its response. */

@@ -4,6 +4,7 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 
 /**
@@ -13,7 +14,7 @@ import java.util.function.Supplier;
  */
 public final class InferenceCall {
   /** Smaller requests are always admitted, so that large uploads cannot starve them. */
-  private static final int FREE_BYTES = 8192;
+  static final int FREE_BYTES = 8192;
 
   final String user;
 
@@ -30,6 +31,9 @@ public final class InferenceCall {
 
   /** The model's work, which ends if the client goes away. */
   private volatile Future<?> work = CompletableFuture.completedFuture(null);
+
+  /** Ends the request's admission to its model; null before the admission and after its end. */
+  private final AtomicReference<Runnable> admission = new AtomicReference<>();
 
   InferenceCall(String user, AtomicLong budget) {
     this.user = Objects.requireNonNull(user, "user");
@@ -71,6 +75,21 @@ public final class InferenceCall {
     return held.get() < 0;
   }
 
+  /** Counts this decoded request for its model until it is released, or refuses it. */
+  void admit(ModelAdmissionLimiter limiter, String model) {
+    admission.set(limiter.admit(model, Math.max(0, held.get()), used.get()));
+    if (isReleased()) {
+      endAdmission();
+    }
+  }
+
+  private void endAdmission() {
+    Runnable end = admission.getAndSet(null);
+    if (end != null) {
+      end.run();
+    }
+  }
+
   void cancelOnRelease(Future<?> work) {
     this.work = work;
     if (isReleased()) {
@@ -84,6 +103,7 @@ public final class InferenceCall {
     if (bytes > 0) {
       budget.addAndGet(bytes);
     }
+    endAdmission();
     work.cancel(false);
   }
 }

@@ -41,7 +41,8 @@ public final class InferenceServer implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(InferenceServer.class);
 
   /** Further connections are closed at once. Each may hold a few KiB outside the memory budget. */
-  private static final int MAX_CONNECTIONS = 4096;
+  private static final int MAX_CONNECTIONS =
+      ModelAdmissionLimiter.SHARED_CONNECTIONS + ModelAdmissionLimiter.SPARE_CONNECTIONS;
 
   private final InferenceOptions options;
   private final ModelInferenceService<?, ?> service;
@@ -154,7 +155,9 @@ public final class InferenceServer implements AutoCloseable {
             });
     channel
         .pipeline()
-        .addLast(new HttpServerCodec(), new HttpConnectionHandler(endpoints, service));
+        .addLast(
+            new HttpServerCodec(),
+            new HttpConnectionHandler(endpoints, service, connections::size));
   }
 
   /**

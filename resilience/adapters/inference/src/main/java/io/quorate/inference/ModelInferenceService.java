@@ -35,6 +35,7 @@ final class ModelInferenceService<I, O> implements InferenceService {
 
   final ModelSource<I, O> source;
   final InferenceMetrics outcomes;
+  final ModelAdmissionLimiter admissions;
 
   private final ModelServer<I, O> models;
   private final Function<Tensors, I> toInput;
@@ -55,6 +56,10 @@ final class ModelInferenceService<I, O> implements InferenceService {
     this.toOutputs = Objects.requireNonNull(toOutputs, "toOutputs");
     this.options = Objects.requireNonNull(options, "options");
     this.budget = new AtomicLong(4L * options.maxRequestBytes());
+    this.admissions =
+        new ModelAdmissionLimiter(
+            budget.get(),
+            model -> models.loaded().stream().anyMatch(each -> !each.name().equals(model)));
     this.outcomes =
         new InferenceMetrics(
             options.metrics().orElseGet(MetricsRegistry::new), models, RealTime.clock());
@@ -176,10 +181,10 @@ final class ModelInferenceService<I, O> implements InferenceService {
     I input;
     try {
       request = decoder.get();
+      call.admit(admissions, name.model());
       input = toInput.apply(request.inputs());
     } catch (RuntimeException e) {
-      // Labels the refusal if the version is known at once.
-      version(call, name).cancel(false);
+      labelRefusal(call, name);
       throw e;
     }
     return answer(call, name, input, deadline(request.timeoutMicros(), receivedNanos))
@@ -196,6 +201,12 @@ final class ModelInferenceService<I, O> implements InferenceService {
                   },
                   isLarge(outputs) ? workers : encoding);
             });
+  }
+
+  /** Lets the metrics count a refusal for its model, if the version is known at once. */
+  void labelRefusal(InferenceCall call, ModelName name) {
+    check(name);
+    version(call, name).cancel(false);
   }
 
   private Deadline deadline(long timeoutMicros, long receivedNanos) {
