@@ -1,5 +1,7 @@
 package io.quorate.examples.inference;
 
+import com.google.common.util.concurrent.Futures;
+import com.google.common.util.concurrent.ListenableFuture;
 import io.grpc.CallOptions;
 import io.grpc.ManagedChannel;
 import io.grpc.MethodDescriptor;
@@ -11,6 +13,9 @@ import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 
 /** Sends encoded inference requests over one connection, which ends with the server. */
 final class GrpcClient {
@@ -42,6 +47,17 @@ final class GrpcClient {
     InetSocketAddress address =
         new InetSocketAddress(InetAddress.getLoopbackAddress(), server.port());
     channel = NettyChannelBuilder.forAddress(address).usePlaintext().build();
+  }
+
+  /** Sends a request with a deadline. The future fails for any status except OK. */
+  CompletableFuture<byte[]> inferAsync(byte[] request, Duration timeout) {
+    CallOptions options =
+        CallOptions.DEFAULT.withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS);
+    ListenableFuture<byte[]> call =
+        ClientCalls.futureUnaryCall(channel.newCall(INFER, options), request);
+    CompletableFuture<Void> ended = new CompletableFuture<>();
+    call.addListener(() -> ended.complete(null), Runnable::run);
+    return ended.thenApply(none -> Futures.getUnchecked(call));
   }
 
   /** Returns the response, or throws for any status except OK. */

@@ -7,6 +7,7 @@ import ai.onnxruntime.OrtSession;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.FloatBuffer;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.springframework.beans.factory.annotation.Value;
@@ -55,15 +56,21 @@ public class SpringServer {
 
   /** Takes the model's file, and prints the port once it listens. */
   public static void main(String[] arguments) throws IOException {
-    try (ConfigurableApplicationContext context =
-        SpringApplication.run(
-            SpringServer.class,
-            "--model=" + arguments[0],
+    serve(SpringServer.class, "--model=" + arguments[0]);
+  }
+
+  /** Prints the port of a controller, and serves it until the standard input ends. */
+  static void serve(Class<?> controller, String... properties) throws IOException {
+    List<String> all = new ArrayList<>(List.of(properties));
+    all.addAll(
+        List.of(
             "--server.address=127.0.0.1",
             "--server.port=0",
             "--server.tomcat.max-keep-alive-requests=-1",
             "--spring.main.banner-mode=off",
-            "--logging.level.root=error")) {
+            "--logging.level.root=error"));
+    try (ConfigurableApplicationContext context =
+        SpringApplication.run(controller, all.toArray(String[]::new))) {
       System.out.println(context.getEnvironment().getProperty("local.server.port"));
       System.in.transferTo(OutputStream.nullOutputStream());
     }
