@@ -8,6 +8,7 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.AbstractFutureStub;
 import io.grpc.stub.ClientCalls;
+import io.quorate.resilience.CircuitBreakerOptions;
 import io.quorate.resilience.Guard;
 import io.quorate.resilience.Outcome;
 import io.quorate.resilience.Retry;
@@ -48,7 +49,10 @@ final class GrpcRecipe {
       Guard.named("ranker")
           .deadline(Duration.ofSeconds(5))
           .retry(Retry.idempotent(3))
-          .breaker()
+          .breaker(
+              CircuitBreakerOptions.defaults()
+                  .withTimeWindow(Duration.ofSeconds(10), 5)
+                  .withFailurePercent(95))
           .classify(GrpcRecipe::classify)
           .build();
 

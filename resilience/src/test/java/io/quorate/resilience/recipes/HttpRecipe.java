@@ -1,5 +1,6 @@
 package io.quorate.resilience.recipes;
 
+import io.quorate.resilience.CircuitBreakerOptions;
 import io.quorate.resilience.Guard;
 import io.quorate.resilience.Outcome;
 import io.quorate.resilience.Retry;
@@ -25,12 +26,18 @@ final class HttpRecipe {
           .followRedirects(HttpClient.Redirect.NEVER)
           .build();
 
+  /** Stays closed while an overloaded server still answers a part of the calls. */
+  private static final CircuitBreakerOptions OUTAGES_ONLY =
+      CircuitBreakerOptions.defaults()
+          .withTimeWindow(Duration.ofSeconds(10), 5)
+          .withFailurePercent(95);
+
   private final Guard catalog =
       Guard.named("catalog")
           .deadline(Duration.ofSeconds(20))
           .timeout(Duration.ofSeconds(5))
           .retry(Retry.idempotent(3).withRetryAfterResult(HttpResponse.class, HttpRecipe::pause))
-          .breaker()
+          .breaker(OUTAGES_ONLY)
           .classify(HttpRecipe::classify)
           .build();
 
@@ -58,14 +65,18 @@ final class HttpRecipe {
 
   CompletableFuture<HttpResponse<String>> read(URI uri) {
     return catalog.callAsync(
-        attempt -> client.sendAsync(HttpRequest.newBuilder(uri).build(), BodyHandlers.ofString()));
+        attempt -> {
+          String millis = Long.toString(attempt.remaining().toMillis());
+          HttpRequest get = HttpRequest.newBuilder(uri).header("X-Timeout-Millis", millis).build();
+          return client.sendAsync(get, BodyHandlers.ofString());
+        });
   }
 
   private final Guard orders =
       Guard.named("orders")
           .deadline(Duration.ofSeconds(20))
           .retry(Retry.ifNotSent(3))
-          .breaker()
+          .breaker(OUTAGES_ONLY)
           .classify(HttpRecipe::classify)
           .build();
 

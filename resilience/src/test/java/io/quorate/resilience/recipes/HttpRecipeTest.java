@@ -89,6 +89,31 @@ class HttpRecipeTest {
   }
 
   @Test
+  void a_server_that_sheds_four_calls_in_five_is_still_called() throws Exception {
+    server.createContext(
+        "/orders", exchange -> answer(exchange, seen.size() % 5 == 0 ? 201 : 503, Map.of()));
+    HttpRequest order =
+        HttpRequest.newBuilder(uri("/orders")).POST(BodyPublishers.noBody()).build();
+
+    for (int i = 0; i < 40; i++) {
+      assertThat(recipe.order(order).statusCode()).isEqualTo(i % 5 == 0 ? 201 : 503);
+    }
+  }
+
+  @Test
+  void the_server_learns_how_long_the_caller_waits() {
+    server.createContext(
+        "/items",
+        exchange -> {
+          String millis = exchange.getRequestHeaders().getFirst("X-Timeout-Millis");
+          answer(exchange, 200, Map.of("Echo", millis));
+        });
+
+    assertThat(recipe.read(uri("/items")).join().headers().firstValueAsLong("Echo").orElseThrow())
+        .isBetween(0L, 5_000L);
+  }
+
+  @Test
   void an_order_is_sent_once_whatever_the_answer() throws Exception {
     server.createContext("/orders", exchange -> answer(exchange, 503, Map.of()));
 
