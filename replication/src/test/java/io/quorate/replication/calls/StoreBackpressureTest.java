@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.LongSummaryStatistics;
 import java.util.Queue;
+import java.util.function.Supplier;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -92,6 +93,7 @@ class StoreBackpressureTest {
               (proxy, method, arguments) ->
                   switch (method.getName()) {
                     case "clock" -> this;
+                    case "shared" -> ((Supplier<?>) arguments[1]).get();
                     case "inEventLoop" -> inEventLoop;
                     default -> throw new UnsupportedOperationException(method.getName());
                   });
