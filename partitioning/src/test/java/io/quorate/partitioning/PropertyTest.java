@@ -10,9 +10,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Properties that hold after any sequence of changes, over seeded random memberships. */
+@Tag("slow")
 class PropertyTest {
   private static int[] copies(SlotTable<String> table) {
     int[] copies = new int[table.members().size()];

@@ -20,6 +20,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Ranges without gap and overlap, split, merged and moved by load. */
+@Tag("slow")
 class RangePartitionerTest {
   private static ByteRangePartitioner<String> bytes() {
     return ByteRangePartitioner.of("a", Function.identity());

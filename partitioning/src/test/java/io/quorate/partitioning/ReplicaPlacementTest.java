@@ -15,6 +15,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Where the copies of a key are: distinct nodes and zones, evenly. */
+@Tag("slow")
 class ReplicaPlacementTest {
   private static final long[] HASHES = Samples.hashes(3_000, 19);
 

@@ -16,6 +16,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The ring, and the moves of every strategy. */
+@Tag("slow")
 class RingAndMovesTest {
   private static ConsistentHashRing<String> narrow(List<Member<String>> members, int replicas) {
     return ConsistentHashRing.of(members,

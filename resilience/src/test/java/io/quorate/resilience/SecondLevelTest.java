@@ -18,6 +18,7 @@ import org.junit.jupiter.api.Test;
  * A cache with a second level. Fresh for 60 s, revalidated until 120 s, stale until 600 s; the
  * cache waits up to 50 ms for the second level.
  */
+@Tag("slow")
 class SecondLevelTest {
   private final VirtualTime time = new VirtualTime();
   private final MapLevel level = new MapLevel(new ConcurrentHashMap<>(), time);
@@ -222,7 +223,6 @@ class SecondLevelTest {
     assertThat(after).isCompletedWithValue("new");
   }
 
-  @Tag("slow")
   @Test
   void too_many_failed_changes_are_bounded_and_the_level_is_not_believed_meanwhile() {
     StaleCache<String, String> small = cache(10);

@@ -27,6 +27,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests the moves of shards while nodes are absent or fail. */
+@Tag("slow")
 class ShardHostTest {
   private static final Duration LIMIT = ShardCluster.LIMIT;
 
@@ -413,7 +414,6 @@ class ShardHostTest {
     }
   }
 
-  @Tag("slow")
   @Test
   void a_node_with_a_full_disk_is_offered_no_shards_to_lead_until_it_has_room() {
     try (ShardCluster three = new ShardCluster(2, 3).form(3, ShardOptions.forNodes(4))) {

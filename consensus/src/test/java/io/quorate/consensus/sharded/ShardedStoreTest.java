@@ -29,9 +29,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests a store that is spread over simulated nodes. */
+@Tag("slow")
 class ShardedStoreTest {
   private static final Duration LIMIT = ShardCluster.LIMIT;
   private static final ShardOptions OPTIONS = ShardOptions.forNodes(8).groupedBy('/');

@@ -32,6 +32,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
+@Tag("slow")
 class StoreOnDiskTest {
   private static final List<NodeId> IDS = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
   private static final Duration LIMIT = Duration.ofMinutes(2);
@@ -107,7 +108,6 @@ class StoreOnDiskTest {
     assertHasAll(1, 10_000);
   }
 
-  @Tag("slow")
   @ParameterizedTest
   @CsvSource({"0, 8", "1, 16"})
   void large_values_wait_for_memory(int node, int inFlight) {
@@ -130,7 +130,6 @@ class StoreOnDiskTest {
     assertThat(await(store(2).get(key(39)))).isPresent();
   }
 
-  @Tag("slow")
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void reads_wait_for_the_disk_in_parallel_and_return_the_value_of_their_moment(boolean remote) {

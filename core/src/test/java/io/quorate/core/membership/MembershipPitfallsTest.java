@@ -15,6 +15,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests for defects known from other implementations, including P22 to P24, and for bad input. */
+@Tag("slow")
 class MembershipPitfallsTest {
   @Test
   void p22_a_starved_member_is_not_dead_and_kills_nobody() {

@@ -19,9 +19,11 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The driver, over real datagrams of bytes, on virtual time. */
+@Tag("slow")
 class MembershipSimulationTest {
   private static final int PORT = 7_946;
 

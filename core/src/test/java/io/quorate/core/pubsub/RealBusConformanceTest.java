@@ -6,8 +6,10 @@ import io.quorate.core.NodeId;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 
 /** Runs the conformance tests in real time: one bus beside its broker, the others over TCP. */
+@Tag("slow")
 class RealBusConformanceTest extends RealBusConformance {
   private static final NodeId HOST = NodeId.of("host");
 

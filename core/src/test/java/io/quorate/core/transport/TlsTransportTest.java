@@ -9,11 +9,13 @@ import java.nio.file.Path;
 import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** TCP with TLS, on two event loops, so that handlers and connections are on different threads. */
 @ExtendWith(LeakCheck.class)
+@Tag("slow")
 class TlsTransportTest extends RealTransportConformance {
   @TempDir static Path directory;
 

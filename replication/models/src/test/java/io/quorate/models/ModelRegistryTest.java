@@ -21,8 +21,10 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("slow")
 class ModelRegistryTest {
   private static final ReleaseOptions AT_ONCE = ReleaseOptions.defaults().withSteps();
 

@@ -18,6 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+@Tag("slow")
 class ProbationTest {
   private static final ReleaseOptions AT_ONCE = ReleaseOptions.defaults().withSteps();
 
@@ -65,7 +66,6 @@ class ProbationTest {
   }
 
   @Test
-  @Tag("slow")
   void a_fatal_first_version_is_withdrawn_and_another_model_keeps_serving() {
     try (Replicas all = Replicas.fleet(1, 4)) {
       all.release("one");
@@ -113,7 +113,6 @@ class ProbationTest {
   }
 
   @Test
-  @Tag("slow")
   void a_first_version_that_answers_stays_while_its_replicas_are_killed_one_by_one() {
     try (Replicas all = Replicas.fleet(1, 4).withoutCallsToMembers()) {
       all.release("one");
@@ -333,7 +332,6 @@ class ProbationTest {
   }
 
   @Test
-  @Tag("slow")
   void a_version_that_tests_each_larger_batch_at_a_high_cost_stays() {
     try (Replicas all = Replicas.fleet(1, 6).withoutCallsToMembers()) {
       all.release("one");

@@ -10,8 +10,10 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.transport.Address;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("slow")
 class RemoteReplicaTest {
   @Test
   void a_remote_replica_cannot_change_models() {

@@ -15,11 +15,13 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Items P25 to P30 of the engine that keeps its data in a log. */
+@Tag("slow")
 class LogStructuredStoreTest extends LocalStoreConformance {
   private static final LocalOptions SMALL =
       LocalOptions.in("data").withSegmentBytes(16 << 10).withCacheBytes(2_000)

@@ -11,9 +11,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests that the work of a node follows its own keys and not the size of the cluster. */
+@Tag("slow")
 class GrowingPlacementTest {
   private static Placement slots(int nodes) {
     return slots(nodes, SlotOptions.defaults());

@@ -18,9 +18,11 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests a quorum store whose keys are on disk, on some of the nodes or on all. */
+@Tag("slow")
 class KeysOnDiskTest {
   private static final int KEYS = 600;
 

@@ -36,6 +36,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Balancers in daily operation: growth, dead replicas, invalid requests, outages. */
+@Tag("slow")
 class DailyOperationTest {
   private static final long MILLI = 1_000_000;
   private static final long SECOND = 1_000_000_000;
@@ -175,7 +176,6 @@ class DailyOperationTest {
     assertThat(callsToFirst(balancer, 10_000)).isPositive();
   }
 
-  @Tag("slow")
   @ParameterizedTest
   @ValueSource(ints = {1, 20, 1_000})
   void calls_that_are_retried_find_a_recovered_replica_within_10_s(int pauseMillis)

@@ -15,9 +15,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Guarantees of the router about leaving regions and returning to them. */
+@Tag("slow")
 class RegionRouterTest {
   private static final long MILLI = 1_000_000;
   private static final long SECOND = 1_000_000_000;

@@ -8,9 +8,11 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Compares the answer with the effect of stopping the node, in seeded states. */
+@Tag("slow")
 class CanStopTest {
   @Test
   void the_answer_is_yes_exactly_if_all_data_stays_available() {

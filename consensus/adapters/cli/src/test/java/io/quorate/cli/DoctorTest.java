@@ -11,9 +11,11 @@ import java.time.ZoneOffset;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Injects a fault, reads the diagnosis, applies the remedy, and expects a clean diagnosis. */
+@Tag("slow")
 class DoctorTest {
   private static String diagnosis(Simulated cluster) {
     cluster.run(15);

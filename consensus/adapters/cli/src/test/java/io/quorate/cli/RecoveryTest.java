@@ -17,9 +17,11 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Recovers simulated clusters that have lost disks or nodes. */
+@Tag("slow")
 class RecoveryTest {
   private static long token(Simulated cluster, int node) {
     DistributedLock lock = cluster.on(node).cluster().coordination().lock("billing");

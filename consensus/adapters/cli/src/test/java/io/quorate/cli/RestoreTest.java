@@ -30,10 +30,12 @@ import java.util.Base64;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Backs up and restores simulated clusters. */
+@Tag("slow")
 class RestoreTest {
   private static final TopicOptions ONE_PARTITION =
       TopicOptions.of(TopicKind.DURABLE).withPartitions(1);

@@ -37,6 +37,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -45,6 +46,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * the list of bad inputs. After each test a good peer must still be served, and nothing may leak.
  */
 @ExtendWith(LeakCheck.class)
+@Tag("slow")
 class BadInputTest {
   private static final NodeId A = NodeId.of("a");
   private static final NodeId GOOD = NodeId.of("good");
