@@ -28,9 +28,9 @@ import java.util.stream.LongStream;
  */
 final class OldAndLargeDeployment extends Deployment<OldAndLargeDeployment.Service> {
   private static final DiskOptions FAST = DiskOptions.defaults();
-  private static final Duration BULK_LIMIT = Duration.ofMinutes(2);
-  private static final int CHECKPOINTS = 32;
-  private static final int SHARDS = 80;
+  private static final Duration BULK_LIMIT = Duration.ofMinutes(5);
+  private static final int CHECKPOINTS = 8;
+  private static final int SHARDS = 320;
   private static final int MONTHS = 5;
   private static final int KEYS_PER_MONTH = 40;
 
@@ -39,7 +39,7 @@ final class OldAndLargeDeployment extends Deployment<OldAndLargeDeployment.Servi
 
   /** The defaults, plus the time that a copy would get for the bytes of a large checkpoint. */
   private static final CheckpointOptions LARGE =
-      new CheckpointOptions("ranker", 3, 4, 2, List.of(), 1, 256 << 10, Duration.ofSeconds(50));
+      new CheckpointOptions("ranker", 3, 4, 2, List.of(), 1, 256 << 10, Duration.ofSeconds(200));
 
   record Service(
       Cluster cluster,

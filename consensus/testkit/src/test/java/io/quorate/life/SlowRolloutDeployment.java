@@ -188,7 +188,8 @@ final class SlowRolloutDeployment extends Deployment<Cluster> {
     Map<String, String> stored =
         call("reading the invoices", name, cluster -> StoresWorkload.contents(invoices(cluster)));
     assertThat(stored.keySet()).as("stored invoices").containsAll(owed);
-    within(CALL_LIMIT, () -> delivered.containsAll(owed));
+    // A message that went to a destroyed node is delivered again only after a timeout.
+    within(Duration.ofMinutes(1), () -> delivered.containsAll(owed));
     assertThat(delivered).as("delivered invoices").containsAll(owed);
   }
 }
