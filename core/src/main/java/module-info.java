@@ -28,7 +28,8 @@ module io.quorate.core {
       io.quorate.consensus,
       io.quorate.kafka,
       io.quorate.models,
-      io.quorate.replication;
+      io.quorate.replication,
+      io.quorate.spring;
   exports io.quorate.core.catalog;
   exports io.quorate.core.checksum to
       io.quorate.consensus,
