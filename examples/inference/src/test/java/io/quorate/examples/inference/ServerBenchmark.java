@@ -19,7 +19,10 @@ import java.util.Locale;
 import java.util.Random;
 import java.util.stream.IntStream;
 
-/** Measures {@link InferenceServer} beside {@link SpringServer}, and prints a table. */
+/**
+ * Measures {@link InferenceServer} beside {@link SpringServer}, {@link BatchingSpringServer} and
+ * {@link BareRuntime}, and prints a table.
+ */
 public final class ServerBenchmark {
   private static final List<String> FLAGS = List.of("-Xms512m", "-Xmx512m");
   private static final int INPUTS = 16;
@@ -27,7 +30,7 @@ public final class ServerBenchmark {
   /** The warm-up counts requests, since the compiler needs longer on a busy machine. */
   private static final int WARM_UP = Integer.getInteger("warmUp", 100_000);
 
-  private static final Duration TURN = Duration.ofSeconds(3);
+  private static final Duration TURN = Duration.ofSeconds(Integer.getInteger("turnSeconds", 3));
 
   private ServerBenchmark() {}
 
@@ -49,7 +52,7 @@ public final class ServerBenchmark {
   }
 
   /** Takes a folder for the model files. */
-  public static void main(String[] arguments) throws IOException {
+  public static void main(String[] arguments) throws Exception {
     Random random = new Random(1);
     float[] x = new float[INPUTS];
     IntStream.range(0, INPUTS).forEach(i -> x[i] = random.nextFloat());
@@ -67,8 +70,7 @@ public final class ServerBenchmark {
           best(List.of(echo), json, 10 * WARM_UP).get(0).cpuMicros());
     }
     System.out.println(
-        "| parameters | Quorate, requests/s | Spring MVC, requests/s | ratio | Quorate, µs of CPU |"
-            + " Spring MVC, µs of CPU |");
+        "| parameters | contender | requests/s | ratio of Quorate to it | µs of CPU |");
     for (int width : new int[] {1024, 32}) {
       List<Layer> layers =
           List.of(
@@ -79,20 +81,31 @@ public final class ServerBenchmark {
       IntStream.range(0, parameters.length)
           .forEach(i -> parameters[i] = (float) (random.nextGaussian() / Math.sqrt(width)));
       Path file = Files.write(folder.resolve("ranker.onnx"), OnnxExport.dense(parameters, layers));
-      try (ServerProcess ours =
-              ServerProcess.start(FLAGS, FolderServer.class, folder.toString(), "0");
-          ServerProcess peer = ServerProcess.start(FLAGS, SpringServer.class, file.toString())) {
-        List<ClosedLoad.Result> best = best(List.of(ours, peer), json, WARM_UP);
-        System.out.printf(
-            Locale.ROOT,
-            "| %,d | %,.0f | %,.0f | %.1f | %.0f | %.0f |%n",
-            parameters.length,
-            best.get(0).perSecond(),
-            best.get(1).perSecond(),
-            best.get(0).perSecond() / best.get(1).perSecond(),
-            best.get(0).cpuMicros(),
-            best.get(1).cpuMicros());
-      }
+      compare(file, parameters.length, json, x);
+    }
+  }
+
+  private static void compare(Path file, int parameters, String json, float[] x) throws Exception {
+    List<String> names = List.of("Quorate", "Spring MVC", "Spring MVC with batches");
+    String row = "| %,d | %s | %,.0f | %.2f | %s |%n";
+    List<ClosedLoad.Result> best;
+    try (ServerProcess ours =
+            ServerProcess.start(FLAGS, FolderServer.class, file.getParent().toString(), "0");
+        ServerProcess plain = ServerProcess.start(FLAGS, SpringServer.class, file.toString());
+        ServerProcess batching =
+            ServerProcess.start(FLAGS, BatchingSpringServer.class, file.toString())) {
+      best = best(List.of(ours, plain, batching), json, WARM_UP);
+    }
+    double ourRate = best.get(0).perSecond();
+    for (int i = 0; i < names.size(); i++) {
+      double rate = best.get(i).perSecond();
+      long cpu = Math.round(best.get(i).cpuMicros());
+      System.out.printf(Locale.ROOT, row, parameters, names.get(i), rate, ourRate / rate, cpu);
+    }
+    try (BareRuntime runtime = new BareRuntime(file.toString())) {
+      double rate = Math.max(runtime.rowsPerSecond(x, TURN), runtime.rowsPerSecond(x, TURN));
+      System.out.printf(
+          Locale.ROOT, row, parameters, "ONNX Runtime alone", rate, ourRate / rate, "");
     }
   }
 
