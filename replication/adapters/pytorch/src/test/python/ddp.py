@@ -1,6 +1,6 @@
 """PyTorch's side of DdpComparison: ddp.py script FILE WIDTH, or ddp.py train FILE WIDTH RANK BATCH.
 
-For each line of input, "train" takes that many steps, and prints their CPU time.
+For each input line "STEPS default" or "STEPS fused", "train" takes the steps with that AdamW, and prints their CPU time.
 """
 import os
 import sys
@@ -21,12 +21,17 @@ rank, batch = map(int, sys.argv[4:])
 os.environ["GLOO_SOCKET_IFNAME"] = "lo"
 torch.distributed.init_process_group("gloo", init_method=f"file://{file}.group", rank=rank, world_size=WORKERS)
 network = torch.nn.parallel.DistributedDataParallel(torch.jit.load(file))
-optimizer = torch.optim.AdamW(network.parameters(), 1e-4, weight_decay=0.01)
+optimizers = {
+    "default": torch.optim.AdamW(network.parameters(), 1e-4, weight_decay=0.01),
+    "fused": torch.optim.AdamW(network.parameters(), 1e-4, weight_decay=0.01, fused=True),
+}
 inputs = (((torch.arange(batch * width) * 7919 + rank) % 1009) / 1009 - 0.5).reshape(batch, width)
 labels = (torch.arange(batch) + rank) % CLASSES
 for line in sys.stdin:
+    steps, kind = line.split()
+    optimizer = optimizers[kind]
     cpu = time.process_time()
-    for step in range(int(line)):
+    for step in range(int(steps)):
         optimizer.zero_grad()
         torch.nn.functional.cross_entropy(network(inputs), labels).backward()
         optimizer.step()

@@ -31,8 +31,9 @@ import java.util.stream.Stream;
 
 /**
  * Trains one TorchScript network with two worker processes, here and with PyTorch's
- * DistributedDataParallel on gloo. The two take turns, so both see the same machine. After the last
- * round, one worker is killed. A second job without a kill must have the same digest.
+ * DistributedDataParallel on gloo, with its default and its fused AdamW. They take turns, so all
+ * see the same machine. After the last round, one worker is killed. A second job without a kill
+ * must have the same digest.
  *
  * <p>Arguments: a Python that has PyTorch, the width of the network, the examples of a shard, the
  * steps of a round, and the steps that warm up the JIT compiler. PyTorch warms up for one round.
@@ -95,13 +96,15 @@ public final class DdpComparison {
       for (int rank = 0; rank < WORKERS; rank++) {
         ranks.add(start(python, PYTHON_SIDE, "train", script, width, rank, batch));
       }
-      ddp(steps);
+      ddp(steps, "default");
+      ddp(steps, "fused");
       digest = train(total, rounds);
     } finally {
       ranks.forEach(Process::destroyForcibly);
     }
     System.out.println("examples a second, relative to DDP: " + summary(rounds.ratios));
     System.out.println("for each CPU second: " + summary(rounds.cpuRatios));
+    System.out.println("examples a second, relative to fused DDP: " + summary(rounds.fusedRatios));
     System.out.println("seconds of a step after the kill: " + summary(rounds.afterKill));
     System.out.println("digest after " + total + " steps: " + digest);
     System.out.println("same bits without a kill: " + digest.equals(train(total, step -> {})));
@@ -122,6 +125,7 @@ public final class DdpComparison {
    */
   private final class Rounds implements LongConsumer {
     private final List<Double> ratios = new ArrayList<>();
+    private final List<Double> fusedRatios = new ArrayList<>();
     private final List<Double> cpuRatios = new ArrayList<>();
     private final List<Double> afterKill = new ArrayList<>();
     private final int steps;
@@ -144,16 +148,19 @@ public final class DdpComparison {
       if (killed) {
         afterKill.add(seconds);
       } else if (step > warmUp) {
-        Times theirs = ddp(steps);
+        Times theirs = ddp(steps, "default");
+        Times fused = ddp(steps, "fused");
+        fusedRatios.add(fused.seconds / seconds);
         ratios.add(theirs.seconds / seconds);
         cpuRatios.add(theirs.cpuSeconds / (ended.cpuSeconds - began.cpuSeconds));
         // A JIT compiler that is still busy would slow PyTorch down.
         double stolen = now().cpuSeconds - ended.cpuSeconds;
         System.out.printf(
             Locale.ROOT,
-            "round: %.2f s; DDP %.2f s, beside %.2f s of our CPU time%n",
+            "round: %.2f s; DDP %.2f s, fused %.2f s, beside %.2f s of our CPU time%n",
             seconds,
             theirs.seconds,
+            fused.seconds,
             stolen);
       }
       began = now();
@@ -167,12 +174,12 @@ public final class DdpComparison {
     return new Times(System.nanoTime() / 1e9, cpuSeconds(workers));
   }
 
-  private Times ddp(int steps) {
+  private Times ddp(int steps, String optimizer) {
     long beganNanos = System.nanoTime();
     double cpuSeconds = 0;
     try {
       for (Process rank : ranks) {
-        rank.outputWriter().append(steps + "\n").flush();
+        rank.outputWriter().append(steps + " " + optimizer + "\n").flush();
       }
       for (Process rank : ranks) {
         // Some versions of gloo print a line when they connect.
