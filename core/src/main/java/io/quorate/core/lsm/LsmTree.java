@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiConsumer;
 
 /**
  * A sorted map that may be larger than memory: a log-structured merge tree. Changes are kept in
@@ -283,6 +284,8 @@ public final class LsmTree<V> implements AutoCloseable {
    * been closed.
    */
   public static final class View<V> implements AutoCloseable {
+    private static final int BATCH_BYTES = 256 << 10;
+
     private final LsmTree<V> tree;
     private final ByteTree<V> memory;
     private final List<ByteTree<V>> full;
@@ -311,6 +314,23 @@ public final class LsmTree<V> implements AutoCloseable {
     public void visit(byte[] from, byte[] to, ByteTree.Visitor<? super V> visitor) {
       try {
         tree.visit(cursor(memory, full, runs, from, to), visitor);
+      } catch (CorruptionException e) {
+        throw tree.folder.damaged(e);
+      }
+    }
+
+    /** Visits all keys of {@code [from, to)}, with fewer and larger reads than {@link #visit}. */
+    public void forEach(byte[] from, byte[] to, BiConsumer<byte[], ? super V> action) {
+      List<SortedEntryCursor<V>> sources = new ArrayList<>();
+      try {
+        sources.add(cursor(memory, full, List.of(), from, to));
+        runs.forEach(run -> sources.add(run.cursor(from, to, BATCH_BYTES)));
+        tree.visit(
+            new MergeCursor<>(sources),
+            (key, value) -> {
+              action.accept(key, value);
+              return true;
+            });
       } catch (CorruptionException e) {
         throw tree.folder.damaged(e);
       }

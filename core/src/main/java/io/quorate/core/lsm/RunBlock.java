@@ -19,26 +19,40 @@ final class RunBlock {
   private byte[] key = new byte[64];
   private int keyBytes;
   private int valueFrom;
+  private long readOffset;
+  private int readBytes;
 
   /** The length of the value; -1 if the key was deleted. */
   private int valueBytes;
 
   /** Reads and checks the block at {@code offset}, and moves before its first entry. */
   void load(StorageFile file, long offset, int length) {
+    read(file, offset, length);
+    select(file, offset, length);
+  }
+
+  /** Reads consecutive blocks with one call, for {@link #select}. */
+  void read(StorageFile file, long offset, int length) {
     if (bytes.length < length) {
       bytes = new byte[length];
     }
-    int read = file.read(offset, ByteBuffer.wrap(bytes, 0, length));
+    readOffset = offset;
+    readBytes = file.read(offset, ByteBuffer.wrap(bytes, 0, length));
+  }
+
+  /** Checks one block of the last {@link #read}, and moves before its first entry. */
+  void select(StorageFile file, long offset, int length) {
+    int from = (int) (offset - readOffset);
     int contents = length - CRC_BYTES;
-    int found = Crc.of(bytes, 0, contents);
-    int expected = new ByteReader(bytes, contents, CRC_BYTES).int32();
-    if (read < length || expected != found) {
+    int found = Crc.of(bytes, from, contents);
+    int expected = new ByteReader(bytes, from + contents, CRC_BYTES).int32();
+    if (readBytes < from + length || expected != found) {
       throw new CorruptionException(
           file.path(),
           offset,
           String.format(Locale.ROOT, "CRC32C %08x expected, the block has %08x", expected, found));
     }
-    in = new ByteReader(bytes, 0, contents);
+    in = new ByteReader(bytes, from, contents);
     keyBytes = 0;
   }
 

@@ -186,7 +186,12 @@ final class SortedRun<V> {
 
   /** Reads the keys of {@code [from, to)}; {@code to} may be null for no end. */
   SortedEntryCursor<V> cursor(byte[] from, byte[] to) {
-    return new RunCursor(from, to);
+    return cursor(from, to, 0);
+  }
+
+  /** As {@link #cursor(byte[], byte[])}, but reads blocks of up to {@code batchBytes} together. */
+  SortedEntryCursor<V> cursor(byte[] from, byte[] to, int batchBytes) {
+    return new RunCursor(from, to, batchBytes);
   }
 
   /** Adds a user. Call this only while there is another one. */
@@ -204,6 +209,7 @@ final class SortedRun<V> {
   private final class RunCursor implements SortedEntryCursor<V> {
     private final byte[] from;
     private final byte[] to;
+    private final int batchBytes;
     private final RunBlock block = new RunBlock();
 
     /** The number of the next block. */
@@ -211,7 +217,11 @@ final class SortedRun<V> {
 
     private byte[] key;
 
-    RunCursor(byte[] from, byte[] to) {
+    /** The number of the block after the last one that was read from the file. */
+    private int unread;
+
+    RunCursor(byte[] from, byte[] to, int batchBytes) {
+      this.batchBytes = batchBytes;
       this.from = from;
       this.to = to;
       this.next = Math.max(0, index.find(from));
@@ -238,10 +248,26 @@ final class SortedRun<V> {
         if (next == index.blocks()) {
           return false;
         }
-        block.load(file, index.offset(next), index.length(next));
+        if (next >= unread) {
+          readBatch();
+        }
+        block.select(file, index.offset(next), index.length(next));
         next++;
       }
       return true;
+    }
+
+    private void readBatch() {
+      long offset = index.offset(next);
+      int end = next + 1;
+      if (batchBytes > 0) {
+        int last = to == null ? index.blocks() - 1 : index.find(to);
+        while (end <= last && index.offset(end + 1) - offset <= batchBytes) {
+          end++;
+        }
+      }
+      block.read(file, offset, (int) (index.offset(end) - offset));
+      unread = end;
     }
 
     @Override

@@ -62,6 +62,8 @@ final class DiskIndex implements LogKeyIndex, LogIndexPersistence {
 
   private boolean hasUnsavedChanges;
 
+  private ListedKeyCache lastListing = new ListedKeyCache(0);
+
   /** The entry of the empty key, which its user writes without looking it up. */
   private Optional<Entry> ofEmptyKey = Optional.empty();
 
@@ -241,7 +243,11 @@ final class DiskIndex implements LogKeyIndex, LogIndexPersistence {
     byte[] treeKey = treeKey(key);
     LogRecordLocation recent = places.getRecent(treeKey);
     if (recent == null && places.mayBeInFiles(treeKey)) {
-      return false;
+      Optional<LogRecordLocation> listed = lastListing.find(treeKey, places.flushes());
+      if (listed.isPresent()) {
+        found(key, listed);
+      }
+      return listed.isPresent();
     }
     found(
         key, Optional.ofNullable(recent).filter(its -> its != LogRecordLocation.FORMAT.deleted()));
@@ -357,21 +363,34 @@ final class DiskIndex implements LogKeyIndex, LogIndexPersistence {
       return result;
     }
     LsmTree.View<LogRecordLocation> view = places.freeze(boundOf(from), boundOf(to));
+    ListedKeyCache listing = new ListedKeyCache(places.flushes());
     reads.execute(
         () -> {
           List<Stored> listed = new ArrayList<>();
           try (view) {
-            view.visit(
+            view.forEach(
                 boundOf(from),
                 boundOf(to),
-                (treeKey, place) -> listed.add(place.entryOf(keyOf(treeKey))));
+                (treeKey, place) -> {
+                  listed.add(place.entryOf(keyOf(treeKey)));
+                  listing.add(treeKey, place);
+                });
           } catch (StorageException e) {
             loop.execute(() -> result.completeExceptionally(e));
             return;
           }
-          loop.execute(() -> result.complete(listed));
+          loop.execute(
+              () -> {
+                lastListing = listing;
+                result.complete(listed);
+              });
         });
     return result;
+  }
+
+  /** Frees the last listing, unless it was used since the previous call. */
+  void releaseIdleListing() {
+    lastListing.clearIfIdle();
   }
 
   /** Returns whether a snapshot would move changes from the heap to a file. */

@@ -476,6 +476,9 @@ final class LogStructuredStore implements LocalStore {
 
   @Override
   public void releaseIdleMemory() {
+    if (index instanceof DiskIndex onDisk) {
+      onDisk.releaseIdleListing();
+    }
     boolean isIdle = idleSequence < 0 || idleSequence == lastSequence();
     idleSequence = lastSequence();
     if (isIdle && !isClosing() && !hasFailed()) {

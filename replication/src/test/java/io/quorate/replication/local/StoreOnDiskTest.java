@@ -74,6 +74,31 @@ class StoreOnDiskTest extends LocalStoreConformance {
   }
 
   @Test
+  void a_listing_hides_no_later_change_before_or_after_a_flush() {
+    try (Machine machine = new Machine(1)) {
+      LocalStore store = machine.store();
+      for (int i = 0; i < 100; i++) {
+        machine.putDurably(key(i), cell(1, 100));
+      }
+      machine.onLoop(() -> store.snapshot().thenCompose(saved -> store.list(0, 1 << 16)));
+      machine.simulation.run(Duration.ofSeconds(1));
+      machine.forget(key(0));
+      for (int i = 1; i < 50; i++) {
+        machine.putDurably(key(i), cell(2, 100));
+      }
+
+      for (int flushes = 0; flushes < 2; flushes++) {
+        assertThat(machine.read(key(0))).isEmpty();
+        for (int i = 1; i < 100; i++) {
+          assertThat(machine.read(key(i))).contains(cell(i < 50 ? 2 : 1, 100));
+        }
+        machine.onLoop(store::snapshot);
+        machine.simulation.run(Duration.ofSeconds(1));
+      }
+    }
+  }
+
+  @Test
   void damage_of_the_index_costs_time_and_nothing_else() {
     for (String file : List.of("data/places", "data/run-")) {
       try (Machine machine = new Machine(1)) {
