@@ -271,7 +271,7 @@ class StoreOnDiskTest extends LocalStoreConformance {
   void no_read_returns_an_older_value_than_was_there_when_it_began() {
     options = SMALL.withSnapshotEveryBytes(200).withCacheBytes(700);
     int compared = 0;
-    for (int seed = 0; seed < 15; seed++) {
+    for (int seed = 0; seed < 40; seed++) {
       try (Machine machine = new Machine(seed)) {
         LocalStore store = machine.store();
         RandomGenerator random = machine.simulation.random("workload");
