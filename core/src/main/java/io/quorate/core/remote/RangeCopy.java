@@ -34,7 +34,10 @@ public final class RangeCopy {
   private static final long FILE_PAUSE_NANOS = 200_000_000;
   private static final long ARRAY_PAUSE_NANOS = 50_000_000;
 
-  /** A queue of this length harms no other message. */
+  /** 200 Mbit/s. On a slower link, the delay of a piece is a real queue. */
+  private static final long MAX_FAST_NANOS_PER_BYTE = 40;
+
+  /** The longest round trip for which arrays may exceed the window. */
   private static final long QUICK_NANOS = 8_000_000;
 
   /** The time for which a quick answer shows the link's speed. */
@@ -221,7 +224,8 @@ public final class RangeCopy {
     roundTripNanos = scope.nowNanos() - answered.sentNanos();
     long bytes = answered.flyingBytes() * QUICK_NANOS / Math.max(QUICK_NANOS / 2, roundTripNanos);
     bytes = Math.min(2L * MAX_PIECE_BYTES, Long.highestOneBit(bytes));
-    if (ofArrays && roundTripNanos <= QUICK_NANOS && bytes >= quickBytes()) {
+    boolean isFast = roundTripNanos <= answered.flyingBytes() * MAX_FAST_NANOS_PER_BYTE;
+    if (ofArrays && isFast && roundTripNanos <= QUICK_NANOS && bytes >= quickBytes()) {
       quickBytes = bytes;
       quickSinceNanos = scope.nowNanos();
     }
