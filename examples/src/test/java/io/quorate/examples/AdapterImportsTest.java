@@ -109,7 +109,7 @@ class AdapterImportsTest {
         import io.quorate.replication.quorum.node.AgreedPlacementRegister;
         """;
 
-    assertThat(hidden(imports, "io.quorate.spring"))
+    assertThat(hidden(imports, "io.quorate.redis"))
         .containsExactly("io.quorate.core.callback", "io.quorate.replication.quorum.node");
     assertThat(hidden(imports, "io.quorate.kafka"))
         .containsExactly("io.quorate.replication.quorum.node");
