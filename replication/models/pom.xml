@@ -41,5 +41,12 @@
       <groupId>io.quorate</groupId>
       <artifactId>quorate-testkit</artifactId>
     </dependency>
+    <!-- Nullness annotations, at compile time only. Applications do not need them. -->
+    <dependency>
+      <groupId>org.jspecify</groupId>
+      <artifactId>jspecify</artifactId>
+      <version>1.0.1</version>
+      <scope>provided</scope>
+    </dependency>
   </dependencies>
 </project>

@@ -4,6 +4,7 @@ module io.quorate.models {
   requires transitive io.quorate.replication;
   requires transitive io.quorate.resilience;
   requires org.slf4j;
+  requires static org.jspecify;
 
   exports io.quorate.models;
 }

@@ -417,7 +417,7 @@ class ArchitectureTest {
           + "|org\\.slf4j\\..*|java\\.util\\.concurrent\\..*";
 
   private static List<String> waysToAct(String deciding) {
-    return LIBRARIES.stream()
+    return LIBRARIES_AND_MODELS.stream()
         .filter(each -> each.getName().matches(deciding))
         .flatMap(each -> each.getDirectDependenciesFromSelf().stream())
         .filter(dependency -> dependency.getTargetClass().getName().matches(ACTING))
@@ -453,7 +453,7 @@ class ArchitectureTest {
           "core.transport.tcp", "core.transport.InMemory.*");
 
   private static List<String> uses(String layer, String others) {
-    return LIBRARIES.stream()
+    return LIBRARIES_AND_MODELS.stream()
         .filter(each -> each.getPackageName().equals("io.quorate." + layer))
         .flatMap(each -> each.getDirectDependenciesFromSelf().stream())
         .filter(dependency -> dependency.getTargetClass().getName().matches("io.quorate." + others))
@@ -511,6 +511,20 @@ class ArchitectureTest {
     assertThat(waysToAct("io.quorate.core.status.*")).isEmpty();
     assertThat(waysToAct("io.quorate.consensus.catalog.(NodeListReconciler|CatalogTransitions).*")).isEmpty();
     assertThat(waysToAct("io.quorate.consensus.coordination.ReconcilerDriver")).isNotEmpty();
+  }
+
+  @Test
+  void the_decisions_of_the_model_registry_are_pure() {
+    // An address is a plain value, although it lies in the package of the transport.
+    assertThat(waysToAct("io.quorate.models.core.*"))
+        .isNotEmpty()
+        .allMatch(use -> use.contains("<io.quorate.core.transport.Address"));
+    assertThat(uses("models.core", "models.(?!core|ReleaseOptions).*")).isEmpty();
+    assertThat(worldCalls(new ClassFileImporter()
+            .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
+            .importPackages("io.quorate.models.core")))
+        .isEmpty();
+    assertThat(waysToAct("io.quorate.models.ReleaseDriver")).anyMatch(use -> use.contains("slf4j"));
   }
 
   @Test

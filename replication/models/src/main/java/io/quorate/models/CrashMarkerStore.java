@@ -1,6 +1,7 @@
 package io.quorate.models;
 
 import io.quorate.core.storage.Storage;
+import io.quorate.models.core.ReplicaLeaseTable;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;

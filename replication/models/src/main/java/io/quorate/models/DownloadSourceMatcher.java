@@ -1,6 +1,8 @@
 package io.quorate.models;
 
 import io.quorate.core.NodeId;
+import io.quorate.models.core.RegistryReplicaState;
+import io.quorate.models.core.ReplicaLeaseTable;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;

@@ -4,6 +4,9 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.transport.Address;
+import io.quorate.models.core.RegistryReplicaState;
+import io.quorate.models.core.ReplicaLeaseTable;
+import io.quorate.models.core.RolloutWave;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -20,9 +23,6 @@ import java.util.stream.Collectors;
  * by the scope.
  */
 final class FleetRequestHandler {
-  /** The longest time for which a heartbeat is held. */
-  static final long HOLD_NANOS = 2_000_000_000L;
-
   /** Limits the heartbeats during a release to 500 a second. */
   private static final long NANOS_PER_REPLICA = 2_000_000L;
 
@@ -108,7 +108,9 @@ final class FleetRequestHandler {
   void tick(long nowNanos, boolean isReleasing) {
     roster.tick(nowNanos);
     long holdNanos =
-        isReleasing ? Math.min(HOLD_NANOS, held.size() * NANOS_PER_REPLICA) : HOLD_NANOS;
+        isReleasing
+            ? Math.min(ReplicaLeaseTable.HOLD_NANOS, held.size() * NANOS_PER_REPLICA)
+            : ReplicaLeaseTable.HOLD_NANOS;
     sources.match(roster).forEach(lease -> release(lease, List.of()));
     releaseIf(lease -> nowNanos - lease.heardNanos >= holdNanos);
   }

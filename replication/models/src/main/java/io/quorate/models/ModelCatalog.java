@@ -11,6 +11,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.models.core.ModelEntry;
 import io.quorate.replication.checkpoint.CheckpointId;
 import java.util.ArrayList;
 import java.util.List;

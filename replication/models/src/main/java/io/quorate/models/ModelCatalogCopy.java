@@ -1,6 +1,7 @@
 package io.quorate.models;
 
 import io.quorate.core.RefusedException;
+import io.quorate.models.core.ModelEntry;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;

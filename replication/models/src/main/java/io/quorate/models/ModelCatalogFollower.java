@@ -12,6 +12,8 @@ import io.quorate.core.checksum.ChecksummedFile;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.storage.Storage;
+import io.quorate.models.core.ModelEntry;
+import io.quorate.models.core.RegistryListCodec;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -6,6 +6,7 @@ import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Transport;
+import io.quorate.models.core.RegistryReplicaState;
 import io.quorate.replication.checkpoint.CheckpointId;
 import java.util.ArrayDeque;
 import java.util.Deque;

@@ -2,6 +2,8 @@ package io.quorate.models;
 
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.models.core.ModelEntry;
+import io.quorate.models.core.RegistryListCodec;
 import java.util.Map;
 import java.util.TreeMap;
 

@@ -14,6 +14,7 @@ import io.quorate.core.callback.Scope;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
+import io.quorate.models.core.ModelEntry;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.checkpoint.ShardSource;
@@ -390,7 +391,8 @@ public final class ModelRegistry<I, O> implements Lifecycle {
                     begun ->
                         replica.when(
                             () ->
-                                replica.entry(name).hasReached(begun.releases(), version, stays)
+                                ReleaseGoal.isReached(
+                                        replica.entry(name), begun.releases(), version, stays)
                                     && replica.hasTriedMain(name)),
                     scope));
   }

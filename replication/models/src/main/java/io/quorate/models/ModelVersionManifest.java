@@ -3,6 +3,7 @@ package io.quorate.models;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
+import io.quorate.models.core.RegistryListCodec;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;

@@ -2,6 +2,7 @@ package io.quorate.models;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.transport.Address;
+import io.quorate.models.core.RegistryReplicaState;
 import java.util.List;
 import java.util.Optional;
 

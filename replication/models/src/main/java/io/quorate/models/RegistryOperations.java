@@ -3,6 +3,8 @@ package io.quorate.models;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Scope;
+import io.quorate.models.core.ModelEntry;
+import io.quorate.models.core.VersionRollout;
 import java.io.InputStream;
 import java.time.Duration;
 import java.util.List;
@@ -112,8 +114,11 @@ final class RegistryOperations implements Operable {
     try {
       return Report.of(
           "reached",
-          entry.hasReached(
-              arguments.number("release"), arguments.text("version"), arguments.flag("stays")));
+          ReleaseGoal.isReached(
+              entry,
+              arguments.number("release"),
+              arguments.text("version"),
+              arguments.flag("stays")));
     } catch (RolledBackException e) {
       return Report.of("rolledBack", e.getMessage());
     }

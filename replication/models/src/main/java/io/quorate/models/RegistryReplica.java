@@ -3,6 +3,8 @@ package io.quorate.models;
 import io.quorate.core.Environment;
 import io.quorate.core.Metrics;
 import io.quorate.core.transport.Address;
+import io.quorate.models.core.ModelEntry;
+import io.quorate.models.core.RegistryReplicaState;
 import io.quorate.resilience.serving.ModelServer;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -5,6 +5,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.transport.Address;
+import io.quorate.models.core.ReplicaLeaseTable;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -15,7 +16,7 @@ import java.util.stream.Stream;
 /** Finds the driver through any member, and sends it requests. Owned by the scope. */
 final class ReleaseDriverClient {
   /** Covers a held heartbeat and a slow link. */
-  static final Duration TIMEOUT = Duration.ofNanos(FleetRequestHandler.HOLD_NANOS).plusSeconds(4);
+  static final Duration TIMEOUT = Duration.ofNanos(ReplicaLeaseTable.HOLD_NANOS).plusSeconds(4);
 
   private static final long FIRST_PAUSE_NANOS = 100_000_000L;
 

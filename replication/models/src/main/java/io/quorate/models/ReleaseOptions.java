@@ -159,8 +159,4 @@ public record ReleaseOptions(
     return new ReleaseOptions(
         steps, stepTime, minCalls, maxSlowdown, patience, probationCalls, probationTime, allowed);
   }
-
-  boolean hasProbation() {
-    return probationCalls > 0 || !probationTime.isZero();
-  }
 }

@@ -2,6 +2,7 @@ package io.quorate.models;
 
 import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.FutureCombinators;
+import io.quorate.models.core.RegistryReplicaState;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;

@@ -2,7 +2,11 @@ package io.quorate.models;
 
 import io.quorate.core.Text;
 import io.quorate.core.callback.FailureInspector;
-import io.quorate.models.TrialTally.Count;
+import io.quorate.models.core.CanaryJudge;
+import io.quorate.models.core.Probation;
+import io.quorate.models.core.TrialId;
+import io.quorate.models.core.TrialTally;
+import io.quorate.models.core.TrialTally.Count;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.Verdict;
 import io.quorate.resilience.serving.Split;

@@ -3,6 +3,11 @@ package io.quorate.models;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.models.core.ModelEntry;
+import io.quorate.models.core.Probation;
+import io.quorate.models.core.RegistryListCodec;
+import io.quorate.models.core.RolloutWave;
+import io.quorate.models.core.TrialId;
 import java.time.Duration;
 
 /**

@@ -1,7 +1,13 @@
 package io.quorate.models;
 
 import io.quorate.core.Metrics;
-import io.quorate.models.RegistryReplicaState.Stage;
+import io.quorate.models.core.CanaryJudge;
+import io.quorate.models.core.CrashJudge;
+import io.quorate.models.core.ModelEntry;
+import io.quorate.models.core.RegistryReplicaState;
+import io.quorate.models.core.RegistryReplicaState.Stage;
+import io.quorate.models.core.TrialId;
+import io.quorate.models.core.VersionRollout;
 import io.quorate.resilience.serving.Signature;
 import java.util.Collection;
 import java.util.Comparator;

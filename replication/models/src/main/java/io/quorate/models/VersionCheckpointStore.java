@@ -6,6 +6,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.storage.Storage;
+import io.quorate.models.core.ModelEntry;
 import io.quorate.replication.checkpoint.CheckpointId;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;

@@ -2,6 +2,9 @@ package io.quorate.models;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.models.core.CanaryJudge;
+import io.quorate.models.core.TrialId;
+import io.quorate.models.core.TrialTally;
 import io.quorate.resilience.Verdict;
 import io.quorate.resilience.serving.Signature;
 import io.quorate.resilience.serving.Tensor;

@@ -4,6 +4,7 @@ import static io.quorate.models.Replicas.MODEL;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.scale.Scale;
+import io.quorate.models.core.VersionRollout;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.serving.Split;
 import java.time.Duration;

@@ -1,7 +1,8 @@
-package io.quorate.models;
+package io.quorate.models.core;
 
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
+import io.quorate.models.ReleaseOptions;
 import io.quorate.replication.checkpoint.CheckpointId;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -22,7 +23,7 @@ import java.util.stream.Stream;
  * @param history the latest events, the oldest first
  * @param probation present while the main version has to prove itself
  */
-record ModelEntry(
+public record ModelEntry(
     String name,
     Map<String, CheckpointId> versions,
     Optional<String> main,
@@ -35,14 +36,14 @@ record ModelEntry(
   private static final int MAX_REASON_LENGTH = 300;
 
   /** The order is stored. */
-  enum Kind {
+  public enum Kind {
     PUBLISHED,
     SPLIT,
     RELEASED,
     ROLLED_BACK
   }
 
-  record Event(long wallMillis, Kind kind, String version, String detail) {
+  public record Event(long wallMillis, Kind kind, String version, String detail) {
     /**
      * Begins the detail of a release that timed out before any replica tried the version. This text
      * is part of the stored format, since format 1 has no room for another kind of event.
@@ -54,7 +55,7 @@ record ModelEntry(
     }
   }
 
-  ModelEntry {
+  public ModelEntry {
     versions = Collections.unmodifiableMap(new LinkedHashMap<>(versions));
     history =
         List.copyOf(history.subList(Math.max(0, history.size() - MAX_EVENTS), history.size()));
@@ -64,7 +65,7 @@ record ModelEntry(
     }
   }
 
-  static ModelEntry empty(String name) {
+  public static ModelEntry empty(String name) {
     return new ModelEntry(
         name,
         Map.of(),
@@ -76,19 +77,19 @@ record ModelEntry(
         Optional.empty());
   }
 
-  Optional<String> candidate() {
+  public Optional<String> candidate() {
     return release.map(VersionRollout::version);
   }
 
   /** The version that returns if the main one fails its probation. */
-  Optional<String> fallback() {
+  public Optional<String> fallback() {
     return probation.map(now -> now.trial().stable()).filter(stable -> !stable.isEmpty());
   }
 
   /**
    * The fallback of the next version. A main version that has never answered cannot be a fallback.
    */
-  Optional<String> nextFallback() {
+  public Optional<String> nextFallback() {
     return fallback().filter(any -> !probation.orElseThrow().tried()).or(() -> main);
   }
 
@@ -102,19 +103,19 @@ record ModelEntry(
   }
 
   /** The versions that a replica may have to load. */
-  List<String> inUse() {
+  public List<String> inUse() {
     return Stream.of(main, candidate(), fallback(), previous)
         .flatMap(Optional::stream)
         .distinct()
         .toList();
   }
 
-  Optional<TrialId> candidateTrial() {
+  public Optional<TrialId> candidateTrial() {
     return release.map(now -> new TrialId(now.id(), now.version(), main.orElse("")));
   }
 
   /** The trials of the main version and of the candidate, with their plans. */
-  Map<TrialId, ReleaseOptions> trials() {
+  public Map<TrialId, ReleaseOptions> trials() {
     Map<TrialId, ReleaseOptions> trials = new LinkedHashMap<>();
     probation.ifPresent(now -> trials.put(now.trial(), now.options()));
     candidateTrial().ifPresent(id -> trials.put(id, release.orElseThrow().options()));
@@ -122,16 +123,16 @@ record ModelEntry(
   }
 
   /** The entry of a deleted model stays, so that absent replicas learn of the deletion. */
-  boolean isDeleted() {
+  public boolean isDeleted() {
     return versions.isEmpty();
   }
 
-  boolean isMain(String version) {
+  public boolean isMain(String version) {
     return main.equals(Optional.of(version));
   }
 
   /** Adds a version, and drops those that are neither in use nor among the newest {@code keep}. */
-  ModelEntry published(String version, CheckpointId files, int keep, long wallMillis) {
+  public ModelEntry published(String version, CheckpointId files, int keep, long wallMillis) {
     Map<String, CheckpointId> next = new LinkedHashMap<>(versions);
     next.remove(version);
     next.put(version, files);
@@ -147,7 +148,7 @@ record ModelEntry(
   }
 
   /** The rollback that has left the model without a main version, while that version is kept. */
-  Optional<Event> withdrawal() {
+  public Optional<Event> withdrawal() {
     Optional<Event> found = Optional.empty();
     Set<String> released = new HashSet<>();
     for (Event event : history) {
@@ -164,7 +165,7 @@ record ModelEntry(
    * Returns whether the history has the outcome of a release of {@code version}. A timeout without
    * replicas is not an outcome, unless another version has taken its place.
    */
-  boolean hasOutcome(String version) {
+  public boolean hasOutcome(String version) {
     boolean isReplaced = main.isPresent() || !candidate().orElse(version).equals(version);
     return history.stream()
         .filter(event -> isReplaced || !event.isUntried())
@@ -178,7 +179,7 @@ record ModelEntry(
    * Begins a release, unless the same one is running or the version has all users. In that case, a
    * plan without a probation ends the running one.
    */
-  ModelEntry releasing(String version, ReleaseOptions options, boolean stays) {
+  public ModelEntry releasing(String version, ReleaseOptions options, boolean stays) {
     requireKept(version);
     if (candidate().filter(other -> !other.equals(version)).isPresent()) {
       throw new RefusedException(
@@ -192,7 +193,7 @@ record ModelEntry(
       throw new RefusedException("a split of " + name + " needs another version as the main one");
     }
     if (isMain(version)) {
-      return options.hasProbation() ? this : withProbation(Optional.empty());
+      return Probation.isRequiredBy(options) ? this : withProbation(Optional.empty());
     }
     if (release.filter(now -> now.stays() == stays && now.options().equals(options)).isPresent()) {
       return this;
@@ -206,7 +207,7 @@ record ModelEntry(
   }
 
   /** Takes the next step of the release. The first version of a model gets all users at once. */
-  ModelEntry advanced(long wallMillis) {
+  public ModelEntry advanced(long wallMillis) {
     VersionRollout now = release.orElseThrow();
     Optional<Double> step = main.flatMap(any -> now.nextStep());
     if (step.isEmpty()) {
@@ -230,18 +231,18 @@ record ModelEntry(
                 done.options(),
                 false,
                 probation.map(Probation::proven).filter(own -> !own.isEmpty()).orElse(stable)))
-        .filter(any -> done.options().hasProbation());
+        .filter(any -> Probation.isRequiredBy(done.options()));
   }
 
-  ModelEntry withRelease(VersionRollout next) {
+  public ModelEntry withRelease(VersionRollout next) {
     return with(main, previous, Optional.of(next));
   }
 
-  ModelEntry withProbation(Optional<Probation> next) {
+  public ModelEntry withProbation(Optional<Probation> next) {
     return new ModelEntry(name, versions, main, previous, release, releases, history, next);
   }
 
-  ModelEntry withoutHistory() {
+  public ModelEntry withoutHistory() {
     return new ModelEntry(name, versions, main, previous, release, releases, List.of(), probation);
   }
 
@@ -249,14 +250,14 @@ record ModelEntry(
    * Ends a trial that has failed: the users of its version go to its stable version. A first
    * version is withdrawn, which leaves the model without a main version.
    */
-  ModelEntry failed(TrialId trial, String reason, long wallMillis) {
+  public ModelEntry failed(TrialId trial, String reason, long wallMillis) {
     return isMain(trial.version())
         ? mainReplacedBy(fallback(), reason, wallMillis)
         : rolledBack(trial.version(), reason, wallMillis);
   }
 
   /** Drops a version without users; changes nothing if there is no such version. */
-  ModelEntry without(String version) {
+  public ModelEntry without(String version) {
     if (isMain(version) || candidate().equals(Optional.of(version))) {
       throw new RefusedException(
           "version " + version + " of " + name + " is in use; roll it back, or delete the model");
@@ -285,7 +286,7 @@ record ModelEntry(
   }
 
   /** Drops all versions. The ids of releases are never used again. */
-  ModelEntry deleted() {
+  public ModelEntry deleted() {
     return new ModelEntry(
         name,
         Map.of(),
@@ -298,7 +299,7 @@ record ModelEntry(
   }
 
   /** Takes all users away from {@code version}; changes nothing if it has none. */
-  ModelEntry rolledBack(String version, String reason, long wallMillis) {
+  public ModelEntry rolledBack(String version, String reason, long wallMillis) {
     requireKept(version);
     if (candidate().equals(Optional.of(version))) {
       return with(main, previous, Optional.empty()).noting(rollback(version, reason, wallMillis));
@@ -326,34 +327,6 @@ record ModelEntry(
   private static Event rollback(String version, String reason, long wallMillis) {
     return new Event(
         wallMillis, Kind.ROLLED_BACK, version, Text.excerpt(reason, MAX_REASON_LENGTH));
-  }
-
-  /**
-   * Returns whether the release {@code id} of {@code version} has reached its goal.
-   *
-   * @throws RolledBackException if it never will
-   */
-  boolean hasReached(long id, String version, boolean stays) {
-    if (releases < id) {
-      return false;
-    }
-    Optional<VersionRollout> own = release.filter(now -> now.version().equals(version));
-    if (own.isPresent() && own.get().isSettled() && !stays) {
-      throw new RolledBackException(name, version, "it was given a share that stays");
-    } else if (own.isPresent()) {
-      return own.get().isSettled();
-    }
-    Optional<Event> last =
-        history.stream()
-            .filter(event -> event.version().equals(version) && event.kind() != Kind.PUBLISHED)
-            .reduce((a, b) -> b);
-    if (isMain(version) || last.filter(event -> event.kind() == Kind.RELEASED).isPresent()) {
-      return true;
-    }
-    throw new RolledBackException(
-        name,
-        version,
-        last.map(Event::detail).orElse(isDeleted() ? "the model was deleted" : "it was replaced"));
   }
 
   private void requireKept(String version) {

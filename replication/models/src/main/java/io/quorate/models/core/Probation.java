@@ -1,5 +1,6 @@
-package io.quorate.models;
+package io.quorate.models.core;
 
+import io.quorate.models.ReleaseOptions;
 import java.util.Optional;
 import java.util.Set;
 
@@ -11,8 +12,12 @@ import java.util.Set;
  * @param proven the last main version that was not on probation when it was replaced; empty if
  *     there is none
  */
-record Probation(TrialId trial, ReleaseOptions options, boolean tried, String proven) {
-  static final int FIRST_ANSWERS = 20;
+public record Probation(TrialId trial, ReleaseOptions options, boolean tried, String proven) {
+  public static final int FIRST_ANSWERS = 20;
+
+  static boolean isRequiredBy(ReleaseOptions options) {
+    return options.probationCalls() > 0 || !options.probationTime().isZero();
+  }
 
   boolean appliesTo(Optional<String> main, Set<String> versions) {
     return main.equals(Optional.of(trial.version()))
@@ -20,7 +25,7 @@ record Probation(TrialId trial, ReleaseOptions options, boolean tried, String pr
         && (trial.stable().isEmpty() || versions.contains(trial.stable()));
   }
 
-  Probation asTried() {
+  public Probation asTried() {
     return new Probation(trial, options, true, proven);
   }
 

@@ -1,7 +1,7 @@
-package io.quorate.models;
+package io.quorate.models.core;
 
 /** The next action in the trial of a model version. */
-sealed interface TrialDecision {
+public sealed interface TrialDecision {
   /** Changes nothing. */
   record Wait(String progress) implements TrialDecision {}
 

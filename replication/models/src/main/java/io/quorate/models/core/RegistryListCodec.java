@@ -1,4 +1,4 @@
-package io.quorate.models;
+package io.quorate.models.core;
 
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
@@ -10,19 +10,19 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /** Encodes a list as {@code varint count} and its elements. An optional value is a short list. */
-final class RegistryListCodec {
+public final class RegistryListCodec {
   private RegistryListCodec() {}
 
-  static <T> void write(ByteWriter out, Collection<T> elements, Consumer<T> writer) {
+  public static <T> void write(ByteWriter out, Collection<T> elements, Consumer<T> writer) {
     out.varint(elements.size());
     elements.forEach(writer);
   }
 
-  static <T> void write(ByteWriter out, Optional<T> value, Consumer<T> writer) {
+  public static <T> void write(ByteWriter out, Optional<T> value, Consumer<T> writer) {
     write(out, value.stream().toList(), writer);
   }
 
-  static <T> List<T> read(ByteReader in, Supplier<T> reader) {
+  public static <T> List<T> read(ByteReader in, Supplier<T> reader) {
     List<T> elements = new ArrayList<>();
     for (int left = in.count(1, "elements"); left > 0; left--) {
       elements.add(reader.get());
@@ -30,7 +30,7 @@ final class RegistryListCodec {
     return elements;
   }
 
-  static <T> Optional<T> readOptional(ByteReader in, Supplier<T> reader) {
+  public static <T> Optional<T> readOptional(ByteReader in, Supplier<T> reader) {
     return in.bool() ? Optional.of(reader.get()) : Optional.empty();
   }
 }

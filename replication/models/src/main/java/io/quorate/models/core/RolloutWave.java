@@ -1,4 +1,4 @@
-package io.quorate.models;
+package io.quorate.models.core;
 
 import io.quorate.core.NodeId;
 import java.util.List;
@@ -10,18 +10,18 @@ import java.util.List;
  *     stops in order leaves the list, so an absent one has crashed
  * @param reach admits each other replica whose {@link #rank} is lower; 0 to 1
  */
-record RolloutWave(List<Pilot> pilots, double reach) {
-  static final RolloutWave NONE = new RolloutWave(List.of(), 0);
-  static final RolloutWave ALL = new RolloutWave(List.of(), 1);
+public record RolloutWave(List<Pilot> pilots, double reach) {
+  public static final RolloutWave NONE = new RolloutWave(List.of(), 0);
+  public static final RolloutWave ALL = new RolloutWave(List.of(), 1);
 
-  record Pilot(NodeId node, long process) {}
+  public record Pilot(NodeId node, long process) {}
 
-  boolean admits(NodeId node, long process, String version) {
+  public boolean admits(NodeId node, long process, String version) {
     return rank(node, version) < reach || pilots.contains(new Pilot(node, process));
   }
 
   /** Orders the replicas differently for each {@code salt}, across zones; 0 inclusive to 1. */
-  static double rank(NodeId node, String salt) {
+  public static double rank(NodeId node, String salt) {
     long hash = salt.hashCode();
     String name = node.value();
     for (int i = 0; i < name.length() + 2; i++) {

@@ -1,4 +1,4 @@
-package io.quorate.models;
+package io.quorate.models.core;
 
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
@@ -10,9 +10,9 @@ import java.util.function.IntToLongFunction;
  * The evidence of one trial. A <i>pair</i> is one input that both versions have computed at the
  * same time on one replica. Tallies of several replicas add up. Immutable.
  */
-final class TrialTally {
+public final class TrialTally {
   /** The order is sent; add new counts at the end. */
-  enum Count {
+  public enum Count {
     /** Calls of the users that the version has. */
     CALLS,
     /** All pairs. */
@@ -46,7 +46,7 @@ final class TrialTally {
   }
 
   private static final int SIZE = Count.values().length;
-  static final TrialTally NONE = new TrialTally(new long[SIZE]);
+  public static final TrialTally NONE = new TrialTally(new long[SIZE]);
 
   private final long[] counts;
 
@@ -60,17 +60,17 @@ final class TrialTally {
     return new TrialTally(counts);
   }
 
-  long get(Count count) {
+  public long get(Count count) {
     return counts[count.ordinal()];
   }
 
-  TrialTally plus(Count count, long amount) {
+  public TrialTally plus(Count count, long amount) {
     long[] next = counts.clone();
     next[count.ordinal()] += amount;
     return new TrialTally(next);
   }
 
-  TrialTally plus(TrialTally other) {
+  public TrialTally plus(TrialTally other) {
     return of(i -> counts[i] + other.counts[i]);
   }
 
@@ -79,19 +79,19 @@ final class TrialTally {
   }
 
   /** The answers that prove the version: those of pairs, and those that had no stable version. */
-  long answers() {
+  public long answers() {
     return get(Count.PAIRS)
         - get(Count.FAILED_ALONE)
         - get(Count.FAILED_BOTH)
         + get(Count.UNPAIRED_ANSWERS);
   }
 
-  void write(ByteWriter out) {
+  public void write(ByteWriter out) {
     out.varint(SIZE);
     Arrays.stream(counts).forEach(out::varint);
   }
 
-  static TrialTally read(ByteReader in) {
+  public static TrialTally read(ByteReader in) {
     List<Long> sent = RegistryListCodec.read(in, in::varint);
     return of(i -> i < sent.size() ? sent.get(i) : 0);
   }

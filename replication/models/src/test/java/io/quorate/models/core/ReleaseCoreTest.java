@@ -1,11 +1,12 @@
-package io.quorate.models;
+package io.quorate.models.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.transport.Address;
-import io.quorate.models.RegistryReplicaState.Stage;
-import io.quorate.models.TrialTally.Count;
+import io.quorate.models.ReleaseOptions;
+import io.quorate.models.core.RegistryReplicaState.Stage;
+import io.quorate.models.core.TrialTally.Count;
 import io.quorate.replication.checkpoint.CheckpointId;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,4 +1,4 @@
-package io.quorate.models;
+package io.quorate.models.core;
 
 import io.quorate.core.NodeId;
 import java.util.ArrayList;
@@ -7,6 +7,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -17,9 +18,9 @@ import java.util.function.Predicate;
  * to at most one trial. Processes that end together share a cause, such as a lost machine. Pure,
  * and not thread-safe.
  */
-final class CrashLog {
+public final class CrashLog {
   /** The last heartbeats of processes that end together differ by less than this time. */
-  private static final long TOGETHER_NANOS = FleetRequestHandler.HOLD_NANOS + 1_000_000_000L;
+  private static final long TOGETHER_NANOS = ReplicaLeaseTable.HOLD_NANOS + 1_000_000_000L;
 
   /**
    * A process that has ended.
@@ -36,7 +37,7 @@ final class CrashLog {
   private record Age(long beganMillis, long seenNanos) {}
 
   /** Ends that share a moment. */
-  static final class Event {
+  public static final class Event {
     final List<End> ends = new ArrayList<>();
 
     /** The first of the last heartbeats; empty for ends that this driver has not seen. */
@@ -87,7 +88,7 @@ final class CrashLog {
   }
 
   /** Records new ends, and drops old ones. */
-  void update(ReplicaLeaseTable roster, List<ModelEntry> entries) {
+  public void update(ReplicaLeaseTable roster, List<ModelEntry> entries) {
     updateSuspects(entries, roster.nowNanos());
     Set<Long> reported = new HashSet<>();
     for (ReplicaLeaseTable.Lease lease : roster.all()) {
@@ -197,7 +198,9 @@ final class CrashLog {
                 each ->
                     event.isChargedTo(each)
                         || lease.state.trial(each.name, each.trial).filter(wasRunning).isPresent())
-            .max(Comparator.comparingLong(each -> suspects.get(each).beganMillis));
+            .max(
+                Comparator.comparingLong(
+                    each -> Objects.requireNonNull(suspects.get(each)).beganMillis));
   }
 
   private static boolean isRunning(ReplicaLeaseTable roster, long process) {

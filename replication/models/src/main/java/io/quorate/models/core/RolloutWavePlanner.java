@@ -1,10 +1,11 @@
-package io.quorate.models;
+package io.quorate.models.core;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.Text;
-import io.quorate.models.RegistryReplicaState.Stage;
+import io.quorate.models.core.RegistryReplicaState.Stage;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -43,7 +44,11 @@ final class RolloutWavePlanner {
   }
 
   private RegistryReplicaState.Calls callsOf(ReplicaLeaseTable.Lease lease) {
-    return lease.state.models().get(name).calls();
+    return modelOf(lease).calls();
+  }
+
+  private RegistryReplicaState.OfModel modelOf(ReplicaLeaseTable.Lease lease) {
+    return Objects.requireNonNull(lease.state.models().get(name));
   }
 
   private List<ReplicaLeaseTable.Lease> at(Stage stage) {
@@ -159,8 +164,7 @@ final class RolloutWavePlanner {
             Comparator.comparing((ReplicaLeaseTable.Lease lease) -> roster.isMember(lease.node))
                 .thenComparing(lease -> !former.contains(lease.node))
                 .thenComparing(this::callsOf)
-                .thenComparing(
-                    lease -> !lease.state.models().get(name).serving().equals(id.stable()))
+                .thenComparing(lease -> !modelOf(lease).serving().equals(id.stable()))
                 .thenComparing(lease -> lease.node.equals(driver))
                 .thenComparingDouble(lease -> RolloutWave.rank(lease.node, id.version())))
         .map(

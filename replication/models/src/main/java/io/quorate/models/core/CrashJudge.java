@@ -1,8 +1,9 @@
-package io.quorate.models;
+package io.quorate.models.core;
 
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -12,7 +13,7 @@ import java.util.stream.Collectors;
  * test. Two outages of most replicas suffice if a stable version can take over. Pure, and not
  * thread-safe.
  */
-final class CrashJudge {
+public final class CrashJudge {
   /** The events per nanosecond of a healthy fleet, as on spot instances: four in an hour. */
   private static final double FLEET_RATE = 4 / 3_600e9;
 
@@ -54,7 +55,7 @@ final class CrashJudge {
   }
 
   /** The fewest events that are a reason. Without a stable version, a mistake is an outage. */
-  static int fewestEvents(TrialId trial) {
+  public static int fewestEvents(TrialId trial) {
     return trial.stable().isEmpty() ? 3 : 2;
   }
 
@@ -63,7 +64,7 @@ final class CrashJudge {
    *
    * @param isInWaves true while only chosen replicas may load the version
    */
-  Optional<String> objection(ReplicaLeaseTable roster, CrashLog log, boolean isInWaves) {
+  public Optional<String> objection(ReplicaLeaseTable roster, CrashLog log, boolean isInWaves) {
     measure(roster, log);
     List<CrashLog.Event> events = log.eventsOf(Optional.of(suspect));
     List<CrashLog.Event> outages = outages(events, roster);
@@ -116,7 +117,7 @@ final class CrashJudge {
   /** An outage counts for a day, during which the replicas of other machines may stop. */
   private boolean servedElsewhere(List<CrashLog.Event> outages, String machine) {
     return outages.stream()
-        .flatMap(outage -> fleets.get(outage).stream())
+        .flatMap(outage -> Objects.requireNonNull(fleets.get(outage)).stream())
         .anyMatch(other -> !other.equals(machine));
   }
 

@@ -1,4 +1,4 @@
-package io.quorate.models;
+package io.quorate.models.core;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.transport.Address;
@@ -14,7 +14,7 @@ import java.util.stream.Stream;
  * @param target its address for callers, while it is ready for them
  * @param holds the versions whose files it has, as {@code NAME/VERSION}
  */
-record RegistryReplicaState(
+public record RegistryReplicaState(
     String zone,
     Address address,
     String target,
@@ -27,29 +27,29 @@ record RegistryReplicaState(
    * @param ticket is new for each attempt
    * @param failed the sources that have failed lately
    */
-  record Want(long ticket, String files, List<NodeId> failed) {}
+  public record Want(long ticket, String files, List<NodeId> failed) {}
 
   /**
    * The calls with which a replica can try a candidate. The order is sent, and the best is first.
    */
-  enum Calls {
+  public enum Calls {
     RECENT,
     EARLIER,
     NONE
   }
 
   /** One model on the replica. */
-  record OfModel(
+  public record OfModel(
       boolean served, String serving, Calls calls, String problem, List<OfTrial> trials) {}
 
   /** The progress of a version on trial. The order is sent. */
-  enum Stage {
+  public enum Stage {
     PENDING,
     LOADED,
     FAILED,
     INCOMPATIBLE;
 
-    boolean isFailure() {
+    public boolean isFailure() {
       return this == FAILED || this == INCOMPATIBLE;
     }
   }
@@ -61,7 +61,7 @@ record RegistryReplicaState(
    * @param active true if the version's code has run in the last seconds
    * @param crashes the earlier processes of this node that ended while that code ran
    */
-  record OfTrial(
+  public record OfTrial(
       TrialId id,
       Stage stage,
       String reason,
@@ -69,11 +69,11 @@ record RegistryReplicaState(
       TrialTally tally,
       List<Long> crashes) {}
 
-  Optional<OfModel> model(String name) {
+  public Optional<OfModel> model(String name) {
     return Optional.ofNullable(models.get(name));
   }
 
-  Optional<OfTrial> trial(String name, TrialId id) {
+  public Optional<OfTrial> trial(String name, TrialId id) {
     for (OfTrial trial : model(name).map(OfModel::trials).orElse(List.of())) {
       if (trial.id().equals(id)) {
         return Optional.of(trial);
@@ -96,7 +96,7 @@ record RegistryReplicaState(
   }
 
   /** A replica that does not know the model yet may have to serve it. */
-  boolean mayServe(String name) {
+  public boolean mayServe(String name) {
     return model(name).map(OfModel::served).orElse(true);
   }
 }

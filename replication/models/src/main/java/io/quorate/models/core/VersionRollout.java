@@ -1,5 +1,6 @@
-package io.quorate.models;
+package io.quorate.models.core;
 
+import io.quorate.models.ReleaseOptions;
 import java.math.BigDecimal;
 import java.util.Optional;
 
@@ -12,7 +13,7 @@ import java.util.Optional;
  * @param percent the present share of the users
  * @param wave the replicas that may load the version
  */
-record VersionRollout(
+public record VersionRollout(
     long id,
     String version,
     ReleaseOptions options,
@@ -20,11 +21,11 @@ record VersionRollout(
     boolean loading,
     double percent,
     RolloutWave wave) {
-  VersionRollout at(double share) {
+  public VersionRollout at(double share) {
     return new VersionRollout(id, version, options, stays, false, share, RolloutWave.ALL);
   }
 
-  VersionRollout with(ReleaseOptions plan, RolloutWave next) {
+  public VersionRollout with(ReleaseOptions plan, RolloutWave next) {
     return new VersionRollout(id, version, plan, stays, loading, percent, next);
   }
 
@@ -38,11 +39,11 @@ record VersionRollout(
     return options.minCalls() * options.steps().stream().filter(step -> step <= percent).count();
   }
 
-  boolean isSettled() {
+  public boolean isSettled() {
     return stays && !loading;
   }
 
-  static String text(double percent) {
+  public static String text(double percent) {
     return BigDecimal.valueOf(percent).stripTrailingZeros().toPlainString();
   }
 }

@@ -1,7 +1,8 @@
-package io.quorate.models;
+package io.quorate.models.core;
 
 import io.quorate.core.NodeId;
-import io.quorate.models.TrialTally.Count;
+import io.quorate.models.ReleaseOptions;
+import io.quorate.models.core.TrialTally.Count;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -10,7 +11,7 @@ import java.util.Optional;
  * Decides one trial from the roster: its waves, its steps and its probation. A new driver begins
  * with a new core, and repeats the wait of the present phase. Pure, and not thread-safe.
  */
-final class ReleaseCore {
+public final class ReleaseCore {
   /** The recent evidence has between one and two times this number of pairs. */
   private static final int RECENT_PAIRS = 2_000;
 
@@ -42,7 +43,7 @@ final class ReleaseCore {
   private long loadingNanos;
   private long calledNanos;
 
-  ReleaseCore(String name, TrialId id, NodeId driver, ReplicaLeaseTable roster) {
+  public ReleaseCore(String name, TrialId id, NodeId driver, ReplicaLeaseTable roster) {
     this.name = name;
     this.id = id;
     this.driver = driver;
@@ -51,7 +52,7 @@ final class ReleaseCore {
   }
 
   /** Decides for an entry that has this trial. */
-  TrialDecision decide(ModelEntry entry, ReplicaLeaseTable roster, CrashLog log) {
+  public TrialDecision decide(ModelEntry entry, ReplicaLeaseTable roster, CrashLog log) {
     long nowNanos = roster.nowNanos();
     Optional<VersionRollout> release =
         entry.release().filter(now -> now.version().equals(id.version()));

@@ -1,4 +1,4 @@
-package io.quorate.models;
+package io.quorate.models.core;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
@@ -15,14 +15,17 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * The processes that hold a lease with the driver, and those that have ended lately. The roster is
+ * The processes that hold a lease with the driver, and those that have ended lately. The table is
  * not stored: heartbeats rebuild it for a new driver. Pure, and not thread-safe.
  */
-final class ReplicaLeaseTable {
+public final class ReplicaLeaseTable {
   static final long LEASE_NANOS = 15_000_000_000L;
 
+  /** The longest time for which the driver holds a heartbeat. */
+  public static final long HOLD_NANOS = 2_000_000_000L;
+
   /** The time for which a crash counts. */
-  static final long MEMORY_NANOS = 600_000_000_000L;
+  public static final long MEMORY_NANOS = 600_000_000_000L;
 
   /** The rest of the lease of a process whose connection has closed. */
   private static final long RECONNECT_NANOS = 4_000_000_000L;
@@ -40,35 +43,36 @@ final class ReplicaLeaseTable {
   }
 
   /** One process of a replica. */
-  static final class Lease {
-    final NodeId node;
-    final long process;
-    RegistryReplicaState state;
+  public static final class Lease {
+    public final NodeId node;
+    public final long process;
+    public RegistryReplicaState state;
     Fate fate = Fate.RUNNING;
-    boolean isConnected;
+    public boolean isConnected;
 
     /** The time of the first heartbeat. */
-    final long beganNanos;
+    public final long beganNanos;
 
     /** True if the connection closed while heartbeats were due. A cut link is silent first. */
     private boolean isClosedAbruptly;
 
     /** The time of the last heartbeat. */
-    long heardNanos;
+    public long heardNanos;
 
     private long expiryNanos;
 
-    private Lease(NodeId node, long process, long beganNanos) {
+    private Lease(NodeId node, long process, RegistryReplicaState state, long beganNanos) {
+      this.state = state;
       this.beganNanos = beganNanos;
       this.node = node;
       this.process = process;
     }
 
-    boolean isRunning() {
+    public boolean isRunning() {
       return fate == Fate.RUNNING;
     }
 
-    boolean isLost() {
+    public boolean isLost() {
       return fate == Fate.UNREACHABLE || fate == Fate.REPLACED;
     }
 
@@ -89,20 +93,20 @@ final class ReplicaLeaseTable {
 
   private long nowNanos;
 
-  ReplicaLeaseTable(long nowNanos) {
+  public ReplicaLeaseTable(long nowNanos) {
     this.beganNanos = nowNanos;
     this.nowNanos = nowNanos;
   }
 
-  void useMembers(Set<NodeId> listed) {
+  public void useMembers(Set<NodeId> listed) {
     members = listed;
   }
 
-  boolean hasAllMembers() {
+  public boolean hasAllMembers() {
     return byName.keySet().containsAll(members);
   }
 
-  boolean isMember(NodeId node) {
+  public boolean isMember(NodeId node) {
     return members.contains(node);
   }
 
@@ -111,17 +115,17 @@ final class ReplicaLeaseTable {
    *
    * @throws RefusedException if the first heartbeat of a process has no state
    */
-  Lease renew(NodeId node, long process, Optional<RegistryReplicaState> state) {
+  public Lease renew(NodeId node, long process, Optional<RegistryReplicaState> state) {
     Lease lease = leases.get(process);
     if (lease == null) {
-      Address address =
-          state.orElseThrow(() -> new RefusedException("the driver is new")).address();
-      lease = new Lease(node, process, nowNanos);
+      RegistryReplicaState first =
+          state.orElseThrow(() -> new RefusedException("the driver is new"));
+      lease = new Lease(node, process, first, nowNanos);
       leases.put(process, lease);
       if (ageNanos() < RECONNECT_NANOS) {
         early.add(node);
       }
-      Stream.of(byName.put(node, lease), byAddress.put(address, lease))
+      Stream.of(byName.put(node, lease), byAddress.put(first.address(), lease))
           .filter(former -> former != null && former.fate != Fate.LEFT)
           // Replicas that listen on loopback have equal addresses on different machines.
           .filter(former -> former.node.equals(node) || !former.isConnected || former.isLost())
@@ -138,24 +142,23 @@ final class ReplicaLeaseTable {
     return lease;
   }
 
-  void leave(NodeId node, long process) {
+  public void leave(NodeId node, long process) {
     find(process)
         .filter(lease -> lease.node.equals(node))
         .ifPresent(lease -> lease.fate = Fate.LEFT);
   }
 
-  void disconnect(NodeId node) {
+  public void disconnect(NodeId node) {
     Lease lease = byName.get(node);
     if (lease != null && lease.isConnected) {
       lease.isConnected = false;
-      lease.isClosedAbruptly =
-          nowNanos - lease.heardNanos < FleetRequestHandler.HOLD_NANOS + MOMENT_NANOS * 2;
+      lease.isClosedAbruptly = nowNanos - lease.heardNanos < HOLD_NANOS + MOMENT_NANOS * 2;
       lease.expiryNanos = nowNanos + Math.min(RECONNECT_NANOS, lease.expiryNanos - nowNanos);
     }
   }
 
   /** Advances the time, and ends the leases that have expired. */
-  void tick(long nextNanos) {
+  public void tick(long nextNanos) {
     // A driver that was paused has heard no heartbeats, through no fault of the replicas.
     long pausedNanos = nextNanos - nowNanos > RECONNECT_NANOS / 2 ? nextNanos - nowNanos : 0;
     nowNanos = nextNanos;
@@ -173,7 +176,7 @@ final class ReplicaLeaseTable {
     }
   }
 
-  long nowNanos() {
+  public long nowNanos() {
     return nowNanos;
   }
 
@@ -185,22 +188,22 @@ final class ReplicaLeaseTable {
    * Returns whether the replicas have had time to find this driver. Members learn of it at once. A
    * fleet of clients needs longer, but its first client arrives within a moment.
    */
-  boolean isComplete() {
+  public boolean isComplete() {
     if (!members.containsAll(early)) {
       return ageNanos() >= LEASE_NANOS;
     }
     return ageNanos() >= (early.containsAll(members) ? MOMENT_NANOS : RECONNECT_NANOS);
   }
 
-  Optional<Lease> find(long process) {
+  public Optional<Lease> find(long process) {
     return Optional.ofNullable(leases.get(process));
   }
 
-  Collection<Lease> all() {
+  public Collection<Lease> all() {
     return leases.values();
   }
 
-  List<Lease> running() {
+  public List<Lease> running() {
     return leases.values().stream().filter(Lease::isRunning).toList();
   }
 }

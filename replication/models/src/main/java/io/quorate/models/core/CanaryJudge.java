@@ -1,6 +1,6 @@
-package io.quorate.models;
+package io.quorate.models.core;
 
-import io.quorate.models.TrialTally.Count;
+import io.quorate.models.core.TrialTally.Count;
 import io.quorate.resilience.serving.Signature;
 import java.util.List;
 import java.util.Optional;
@@ -15,9 +15,9 @@ import java.util.stream.IntStream;
  * ever reaches {@code n} for an equally good version is at most {@code 1/n}, however often the
  * statistic is computed.
  */
-final class CanaryJudge {
+public final class CanaryJudge {
   /** The odds for all evidence of a trial, which 16 lost pairs in a row reach. */
-  static final double ODDS = 1e4;
+  public static final double ODDS = 1e4;
 
   /** The odds for recent evidence, which is tested again and again during a long split. */
   static final double RECENT_ODDS = 1e9;
@@ -39,7 +39,7 @@ final class CanaryJudge {
   private CanaryJudge() {}
 
   /** The reason to roll the version back; empty if {@code tally} does not reach the odds. */
-  static Optional<String> objection(TrialTally tally, double odds) {
+  public static Optional<String> objection(TrialTally tally, double odds) {
     return failureObjection(tally, odds).or(() -> latencyObjection(tally, odds));
   }
 
@@ -110,7 +110,7 @@ final class CanaryJudge {
   }
 
   /** The first difference that could break a caller of {@code stable}; further outputs cannot. */
-  static Optional<String> difference(Signature stable, Signature next) {
+  public static Optional<String> difference(Signature stable, Signature next) {
     List<String> before = names(stable.inputs());
     if (!names(next.inputs()).equals(before)) {
       return Optional.of("it has the inputs " + names(next.inputs()) + " instead of " + before);

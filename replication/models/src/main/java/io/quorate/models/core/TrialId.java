@@ -1,4 +1,4 @@
-package io.quorate.models;
+package io.quorate.models.core;
 
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
@@ -10,12 +10,12 @@ import io.quorate.core.codec.ByteWriter;
  * @param version the version on trial
  * @param stable the version that it is compared with; empty for the first version of a model
  */
-record TrialId(long release, String version, String stable) {
-  void write(ByteWriter out) {
+public record TrialId(long release, String version, String stable) {
+  public void write(ByteWriter out) {
     out.varint(release).text(version).text(stable);
   }
 
-  static TrialId read(ByteReader in) {
+  public static TrialId read(ByteReader in) {
     return new TrialId(in.varint(), in.text(), in.text());
   }
 }
