@@ -47,4 +47,17 @@ class BatchLingerPolicyTest {
     assertThat(run(10, 100_000, 1_000)).isZero();
     assertThat(run(10, 1_000 * TRIP_NANOS, 1_000)).isEqualTo(2_000_000);
   }
+
+  @Test
+  void batches_that_overlap_share_one_wait_for_all_their_callers() {
+    run(3, TRIP_NANOS, 1_000);
+    now += TRIP_NANOS;
+    gathering.answered(1, now - TRIP_NANOS, now);
+    gathering.answered(1, now - TRIP_NANOS, now + 1_000);
+
+    gathering.arrived(now + 2_000);
+    assertThat(gathering.waitNanos(now + 2_000)).isEqualTo(TRIP_NANOS / 2 - 2_000);
+    gathering.arrived(now + 3_000);
+    assertThat(gathering.waitNanos(now + 3_000)).isZero();
+  }
 }

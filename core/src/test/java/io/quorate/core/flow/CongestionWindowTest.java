@@ -186,4 +186,11 @@ class CongestionWindowTest {
     assertThat(window.limitBytes()).isEqualTo(before / 2);
     assertThat(window.flyingBytes()).isZero();
   }
+
+  @Test
+  void a_full_window_has_no_room_even_if_the_queue_is_not_crowded() {
+    CongestionWindow window = new CongestionWindow(1 << 20);
+    window.sent((int) window.limitBytes(), 0);
+    assertThat(window.hasRoom(false)).isFalse();
+  }
 }

@@ -134,6 +134,68 @@ class LinkBudgetTest {
     assertThat(woken).containsExactly("next");
   }
 
+  @Test
+  void a_batch_returns_its_bytes_once_and_not_after_a_restart() {
+    LinkBudget.Share share = budget.share(() -> true);
+    LinkBudget.Batch former = share.sent(1);
+    share.restart();
+    LinkBudget.Batch batch = share.sent(10);
+    share.sent(100);
+
+    former.ended(true);
+    batch.ended(true);
+    batch.ended(false);
+    assertThat(share.flyingBytes()).isEqualTo(100);
+  }
+
+  @Test
+  void only_a_large_batch_that_fails_raises_the_expected_latency() {
+    LinkBudget.Share share = budget.share(() -> true);
+    LinkBudget.Batch small = share.sent(100);
+    LinkBudget.Batch large = share.sent(100_000);
+    nowNanos += 500 * MILLI;
+
+    small.ended(false);
+    assertThat(share.expectedNanos()).isZero();
+    large.ended(false);
+    assertThat(share.expectedNanos()).isEqualTo(1_000 * MILLI);
+  }
+
+  @Test
+  void a_silent_destination_gets_room_again_after_an_answer_but_not_after_a_failure() {
+    LinkBudget.Share share = budget.share(() -> true);
+    LinkBudget.Batch failed = share.sent(100);
+    LinkBudget.Batch answered = share.sent(100);
+    share.sent(40_000);
+    nowNanos += 2_000 * MILLI;
+    assertThat(share.roomBytes(ITEM_BYTES)).isNotPositive();
+    assertThat(share.isStarting()).isFalse();
+
+    failed.ended(false);
+    assertThat(share.roomBytes(ITEM_BYTES)).isNotPositive();
+    answered.ended(true);
+    assertThat(share.roomBytes(ITEM_BYTES)).isPositive();
+  }
+
+  @Test
+  void no_share_is_starting_once_the_link_is_full() {
+    Sender sender = new Sender(budget, 20);
+    assertThat(sender.share.isStarting()).isTrue();
+    run(3_000);
+    assertThat(sender.share.isStarting()).isFalse();
+    assertThat(budget.share(() -> true).isStarting()).isFalse();
+  }
+
+  @Test
+  void the_size_of_a_batch_is_limited_only_while_the_link_is_busy() {
+    new Sender(budget, 20);
+    assertThat(budget.turnBytes()).isEqualTo(Long.MAX_VALUE);
+    run(3_000);
+    assertThat(budget.turnBytes()).isLessThan(200L * ITEM_BYTES);
+    nowNanos += 1_000 * MILLI;
+    assertThat(budget.turnBytes()).isEqualTo(Long.MAX_VALUE);
+  }
+
   /** Returns the items that were answered within {@code millis}. */
   private int run(int millis) {
     longestQueueNanos = 0;

@@ -128,6 +128,41 @@ class TransferBudgetTest {
     assertThat(longestQueueNanos).isBetween(pieceNanos, 60 * MILLI);
   }
 
+  @Test
+  void a_reservation_keeps_other_lanes_out_until_it_expires() {
+    TransferLane first = TransferBudget.of(node).lane(NodeId.of("a"), scope, () -> {});
+    TransferLane second = TransferBudget.of(node).lane(NodeId.of("b"), scope, () -> {});
+    assertThat(first.admits(pieceBytes)).isTrue();
+    assertThat(second.admits(pieceBytes)).isFalse();
+    assertThat(first.admits(pieceBytes)).isTrue();
+
+    sim.run(Duration.ofMillis(60));
+    assertThat(second.admits(pieceBytes)).isTrue();
+  }
+
+  @Test
+  void a_waiting_transfer_that_is_closed_loses_its_turn() {
+    Transfer running = new Transfer("a");
+    sim.run(Duration.ofMillis(1));
+    Scope closing = new Scope(scope, node.clock(), "closing");
+    assertThat(TransferBudget.of(node).lane(NodeId.of("b"), closing, () -> {}).admits()).isFalse();
+    closing.close();
+
+    sim.run(Duration.ofSeconds(1));
+    assertThat(running.answered).isEqualTo(8);
+  }
+
+  @Test
+  void a_transfer_that_outranks_calls_keeps_a_longer_queue_than_they_do() {
+    pieceNanos = 3 * MILLI;
+    Transfer transfer = new Transfer("a");
+    transfer.lane.outrankCalls();
+
+    sim.run(Duration.ofSeconds(3));
+    assertThat(longestQueueNanos).isBetween(AdaptiveByteLimit.QUEUE_NANOS, 200 * MILLI);
+    assertThat(transfer.lane.pieceBytes()).isGreaterThan(LaneLimit.FIRST_BYTES);
+  }
+
   private void takeFourFifthsOfTheLink() {
     sim.every(
         Duration.ofMillis(5), () -> freeNanos = Math.max(freeNanos, sim.nowNanos()) + 4 * MILLI);

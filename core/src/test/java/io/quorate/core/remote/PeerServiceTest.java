@@ -1,6 +1,7 @@
 package io.quorate.core.remote;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.core.Environment;
 import io.quorate.core.IndeterminateException;
@@ -262,6 +263,31 @@ class PeerServiceTest {
     flood.close();
     assertThat(sim.await(patient, SECOND)).isInstanceOf(RefusedException.class);
     assertThat(sim.await(first, SECOND)).isInstanceOf(IndeterminateException.class);
+  }
+
+  @Test
+  void a_request_that_exceeds_a_fixed_timeout_has_no_answer_and_does_not_count_as_slow() {
+    open(b, "echo", ECHO);
+    ask(B, "connect").orThrow();
+    Result<String> result = sim.await(onA.askAdmitted(B, "hang", SECOND), LONG);
+
+    assertThat(result.mayBeSlow()).isFalse();
+    assertThat(result.answer()).isEmpty();
+    assertThatThrownBy(result.map(String::length)::orThrow).isSameAs(failureOf(result));
+  }
+
+  @Test
+  void an_oversized_answer_fails_its_request_with_the_size() {
+    int bytes =
+        PeerChannel.open(b, "size", b.eventLoop("test"), Handler.NONE).maxPayloadBytes() + 1;
+    open(
+        b,
+        "echo",
+        Protocol.control(TEXT, new WireFormat<>(text -> new byte[bytes], TEXT.decoder()), SECOND));
+
+    assertThat(failureOf(ask(B, "hi")))
+        .isInstanceOf(IndeterminateException.class)
+        .hasMessageContaining("the answer has " + bytes + " bytes");
   }
 
   private void narrowLink() {

@@ -1,6 +1,7 @@
 package io.quorate.core.remote;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import io.quorate.core.Environment;
 import io.quorate.core.IndeterminateException;
@@ -198,6 +199,103 @@ class RangeCopyTest {
         .allMatch(piece -> piece.bytes() <= PIECE);
   }
 
+  @Test
+  void a_range_must_not_end_before_it_begins() {
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> new Range(5, 4))
+        .withMessage("to must be at least 5, was 4");
+  }
+
+  @Test
+  void pieces_are_read_one_at_a_time_and_a_failed_read_ends_the_copy() {
+    CompletableFuture<byte[]> reading = new CompletableFuture<>();
+    List<Piece> reads = new ArrayList<>();
+    Download download =
+        new Download() {
+          @Override
+          public CompletableFuture<byte[]> read(Piece piece) {
+            reads.add(piece);
+            return reading;
+          }
+        };
+    RuntimeException damaged = new IllegalStateException("the file is damaged");
+    sim.at(Duration.ofSeconds(1), () -> reading.completeExceptionally(damaged));
+
+    assertThat(download.outcome(pieces(10))).isSameAs(damaged);
+    assertThat(reads).isEqualTo(firstPieces(1));
+    assertThat(download.requested).isEmpty();
+  }
+
+  @Test
+  void a_copy_reports_the_first_of_several_failed_writes() {
+    writeNanos = 100 * MILLI;
+    Download download =
+        new Download() {
+          @Override
+          public CompletableFuture<Void> write(Piece piece, byte[] received) {
+            writeFailure = new IllegalStateException("write " + written.size());
+            return super.write(piece, received);
+          }
+        };
+
+    assertThat(download.outcome(pieces(3))).hasMessage("write 0");
+    assertThat(download.written).hasSize(3);
+  }
+
+  @Test
+  void an_array_resumes_after_a_request_that_was_refused_at_once() {
+    Download download =
+        new Download() {
+          @Override
+          public CompletableFuture<byte[]> request(Piece piece, byte[] read) {
+            if (gaps.isEmpty()) {
+              throw new RefusedException("the send queue is full");
+            }
+            return super.request(piece, read);
+          }
+        };
+    RangeCopy copy = RangeCopy.ofArrays(node, scope, NodeId.of("peer"), () -> false);
+
+    sim.await(copy.run(List.of(pieces(1)), download), Duration.ofMillis(100));
+    assertThat(download.written).isEqualTo(firstPieces(1));
+  }
+
+  @Test
+  void a_copy_does_not_resume_after_its_scope_has_closed() {
+    Download download =
+        new Download() {
+          @Override
+          public CompletableFuture<byte[]> request(Piece piece, byte[] read) {
+            scope.close();
+            throw new RefusedException("closed");
+          }
+        };
+
+    assertThat(download.outcome(pieces(3))).hasMessage("closed");
+    assertThat(download.gaps).isEmpty();
+  }
+
+  @Test
+  void a_crowded_send_queue_gets_one_piece_at_a_time() {
+    Download download = new Download();
+    RangeCopy copy = RangeCopy.ofFiles(node, scope, NodeId.of("peer"), () -> true);
+
+    sim.await(copy.run(List.of(pieces(20)), download), LIMIT);
+    assertThat(download.written).isEqualTo(firstPieces(20));
+    assertThat(longestQueueNanos).isEqualTo(pieceNanos);
+  }
+
+  @Test
+  void an_array_fills_a_fast_link_that_is_long() {
+    pieceNanos = MILLI / 10;
+    RangeCopy copy = RangeCopy.ofArrays(node, scope, NodeId.of("peer"), () -> false);
+    long beganNanos = sim.nowNanos();
+
+    sim.await(copy.run(List.of(pieces(3_000)), new Download()), LIMIT);
+    // The bytes alone take 300 ms.
+    assertThat(sim.nowNanos() - beganNanos).isLessThan(600 * MILLI);
+  }
+
   @AfterEach
   void close() {
     sim.close();
@@ -211,7 +309,7 @@ class RangeCopyTest {
     return IntStream.range(0, count).mapToObj(i -> new Piece(0, (long) i * PIECE, PIECE)).toList();
   }
 
-  private final class Download implements RangeCopy.Mover {
+  private class Download implements RangeCopy.Mover {
     final List<Piece> requested = new ArrayList<>();
     final List<Piece> written = new ArrayList<>();
     final List<Gap> gaps = new ArrayList<>();

@@ -76,4 +76,14 @@ class RequestTimeoutsTest {
     assertThat(timeouts.timeoutNanos(PEER)).isGreaterThan(3_000_000_000L);
     assertThat(timeouts.mayBeSlow(PEER)).isFalse();
   }
+
+  @Test
+  void the_shortest_round_trip_is_kept_until_the_connection_breaks() {
+    fail(1, 1, new PeerRefusedException("busy"));
+    fail(1, 2, new PeerRefusedException("busy"));
+    assertThat(timeouts.shortestNanos(PEER)).isEqualTo(1_000_000_000L);
+
+    fail(1, 0, LOST);
+    assertThat(timeouts.shortestNanos(PEER)).isZero();
+  }
 }

@@ -35,4 +35,18 @@ class SegmentWindowTest {
       sim.await(checked, Duration.ofSeconds(1));
     }
   }
+
+  @Test
+  void a_lost_round_halves_the_rounds_in_flight() {
+    try (Simulation sim = Simulation.seeded(1)) {
+      Environment node = sim.environment(NodeId.of("self"));
+      Scope scope = new Scope(node.eventLoop("test"), node.clock(), "test");
+      SegmentWindow sums = new SegmentWindow(node, scope, "sums", 1);
+      assertThat(sums.admits(7, ROUND_BYTES)).isTrue();
+
+      sums.ended(sums.sent(ROUND_BYTES), false);
+      assertThat(sums.admits(4, ROUND_BYTES)).isFalse();
+      assertThat(sums.admits(3, ROUND_BYTES)).isTrue();
+    }
+  }
 }

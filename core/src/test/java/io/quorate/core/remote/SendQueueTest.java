@@ -27,9 +27,11 @@ class SendQueueTest {
   private final class Owner implements SendQueue.Sender<Item> {
     final SendQueue<Item> queue = SendQueue.forWrites(node, scope, this);
     final List<String> sent = new ArrayList<>();
+    final List<Integer> batchSizes = new ArrayList<>();
     final List<String> refused = new ArrayList<>();
     final List<BudgetClaim> claims = new ArrayList<>();
     boolean isReady = true;
+    long maxBatchBytes = Long.MAX_VALUE;
 
     void offer(int bytes, String... names) {
       scope.execute(
@@ -52,10 +54,16 @@ class SendQueueTest {
 
     @Override
     public void send(List<Item> batch) {
+      batchSizes.add(batch.size());
       for (Item item : batch) {
         sent.add(item.name);
         claims.add(queue.sent(item.bytes));
       }
+    }
+
+    @Override
+    public long maxBatchBytes() {
+      return maxBatchBytes;
     }
 
     @Override
@@ -130,5 +138,43 @@ class SendQueueTest {
 
     assertThat(owner.sent).isEmpty();
     assertThat(last.sent).containsExactly("d");
+  }
+
+  @Test
+  void an_item_without_bytes_needs_no_room_but_overtakes_no_other() {
+    assertThat(owner.queue.admits(LARGE)).isTrue();
+    owner.offer(LARGE, "a", "b");
+    assertThat(owner.queue.admits(LARGE)).isFalse();
+    assertThat(owner.queue.admits(0)).isTrue();
+    owner.offer(0, "empty");
+    owner.offer(LARGE, "c");
+
+    assertThat(owner.sent).containsExactly("a", "b", "empty");
+    assertThat(owner.queue.admits(0)).isFalse();
+  }
+
+  @Test
+  void items_that_have_ended_cause_no_batch() {
+    owner.offer(LARGE, "ended", "ended");
+    assertThat(owner.batchSizes).isEmpty();
+    assertThat(owner.queue.bytes()).isZero();
+  }
+
+  @Test
+  void only_a_single_item_may_exceed_the_limit_of_a_batch() {
+    owner.maxBatchBytes = 2_000;
+    owner.offer(1_000, "a", "b", "c");
+    owner.offer(3_000, "d", "e");
+    sim.run(Duration.ofSeconds(1));
+    assertThat(owner.batchSizes).containsExactly(2, 1, 1, 1);
+  }
+
+  @Test
+  void a_queue_does_not_resume_after_its_scope_has_closed() {
+    owner.offer(LARGE, "a", "b", "c");
+    scope.close();
+    owner.answer();
+    sim.run(Duration.ofSeconds(1));
+    assertThat(owner.sent).containsExactly("a", "b");
   }
 }
