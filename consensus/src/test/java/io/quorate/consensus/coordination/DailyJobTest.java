@@ -406,4 +406,20 @@ class DailyJobTest {
     pass("2026-12-22T02:58");
     assertThat(metrics()).contains("daily_job_overruns_total{job=\"reindex\"} 1");
   }
+
+  @Test
+  void a_run_that_ends_during_an_outage_is_recorded_afterwards() {
+    job =
+        run -> {
+          runs.add("begun");
+          simulation.takeTime(Duration.ofMinutes(1));
+        };
+    startAt("2026-12-21T02:59:10");
+    IDS.forEach(simulation.network()::isolate);
+    simulation.run(Duration.ofSeconds(90));
+    simulation.network().heal();
+    simulation.run(Duration.ofMinutes(1));
+
+    assertThat(runs).hasSize(1);
+  }
 }

@@ -1,8 +1,12 @@
 package io.quorate.consensus.coordination;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.consensus.catalog.NodeListReconciler;
+import io.quorate.consensus.catalog.NodeListVersion;
+import io.quorate.consensus.catalog.NodeObserver;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.store.ConsistentStore;
@@ -10,6 +14,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.admin.Admin;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
@@ -673,5 +678,196 @@ class NodeListTest {
     assertThatThrownBy(() -> await(list(0).replace(ids.get(2), ids.get(3), Duration.ofSeconds(20))))
         .hasMessageContaining("n2 stays until [n3] runs or is removed");
     assertThat(voters(0)).contains(ids.get(2));
+  }
+
+  @Test
+  void a_component_needs_a_name_and_a_group_needs_a_voter() {
+    start(1);
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> list(0).follow("", this::use))
+        .withMessage("name must not be empty");
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> list(0).follow("events", -1, nodes.get(0).service().events().node()))
+        .withMessage("voters must be an odd number, was -1");
+  }
+
+  @Test
+  void a_component_can_stop_following_but_the_group_of_the_list_cannot() {
+    founders = 1;
+    start(2);
+    for (int node = 0; node < 2; node++) {
+      list(node).unfollow("recorded");
+      list(node).unfollow("");
+    }
+    await(list(0).add(ids.get(1), LIMIT));
+
+    assertThat(calls).isEmpty();
+    assertThat(voters(0)).hasSize(2);
+  }
+
+  @Test
+  void two_concurrent_changes_both_take_effect() {
+    start(3);
+    await(list(0).current());
+    await(
+        CompletableFuture.allOf(
+            list(0).remove(ids.get(1), LIMIT), list(0).remove(ids.get(2), LIMIT)));
+
+    assertThat(await(list(0).current())).containsExactly(ids.get(0));
+  }
+
+  @Test
+  void the_only_voter_stays_while_no_listed_node_runs() {
+    founders = 1;
+    followsEvents = false;
+    start(1);
+
+    assertThatThrownBy(() -> await(list(0).set(List.of(ids.get(1)), Duration.ofMinutes(1))))
+        .hasCauseInstanceOf(IndeterminateException.class)
+        .hasMessageContaining("n0 stays until [n1] runs");
+    assertThat(voters(0)).containsExactly(ids.get(0));
+  }
+
+  @Test
+  void a_change_is_indeterminate_if_the_list_closes_after_writing_it() {
+    founders = 1;
+    failing = true;
+    start(2);
+    CompletableFuture<Void> added = list(0).add(ids.get(1), LIMIT);
+    simulation.runUntil(() -> calls.stream().anyMatch(now -> now.size() == 2), LIMIT);
+    list(0).close();
+
+    assertThatThrownBy(() -> await(added))
+        .hasCauseInstanceOf(IndeterminateException.class)
+        .hasMessageContaining("the components do not use the new nodes yet");
+  }
+
+  @Test
+  void a_list_that_no_leader_creates_is_refused_in_time() {
+    founders = 1;
+    start(1);
+    list(0).close();
+    NodeList outside =
+        Coordination.remote(simulation.environment(ids.get(1)), ids.subList(0, 1)).nodes();
+
+    assertThatThrownBy(() -> await(outside.current()))
+        .hasRootCauseMessage("the leader did not create the node list in time");
+  }
+
+  @Test
+  void a_node_refuses_a_change_of_an_unknown_component_or_to_other_nodes_than_the_listed_ones() {
+    start(3);
+    SortedSet<NodeId> listed = await(list(0).current());
+    NodeListComponents components =
+        new NodeListComponents(
+            nodes
+                .get(0)
+                .service()
+                .shared()
+                .all()
+                .view(Codec.STRING.encode(NodeList.PREFIX), Codec.STRING, NodeListVersion.CODEC));
+    components.add("known", CompletableFuture::completedFuture);
+    components.add(NodeListReconciler.OWN, CompletableFuture::completedFuture);
+
+    assertThat(await(components.useIfListed("known", listed))).isEqualTo(listed);
+    for (CompletableFuture<?> change :
+        List.of(
+            components.useIfListed("unknown", listed),
+            components.useIfListed(NodeListReconciler.OWN, listed),
+            components.useIfListed("known", listed.headSet(ids.get(2))),
+            components.useIfListed("known", new TreeSet<>(ids)))) {
+      assertThatThrownBy(() -> await(change))
+          .hasRootCauseMessage("the list or the components have changed");
+    }
+  }
+
+  /** Begins a change, and returns the unfinished step of its first component. */
+  private CompletableFuture<Void> holdFirstStep(Runnable change) {
+    await(list(0).add(ids.get(0), LIMIT));
+    CompletableFuture<Void> step = new CompletableFuture<>();
+    AtomicBoolean called = new AtomicBoolean();
+    firstComponent = now -> called.getAndSet(true) ? CompletableFuture.completedFuture(null) : step;
+    change.run();
+    simulation.runUntil(called::get, LIMIT);
+    calls.clear();
+    return step;
+  }
+
+  @Test
+  void a_list_that_closes_during_a_step_changes_no_further_component() {
+    start(4);
+    CompletableFuture<Void> step = holdFirstStep(() -> list(0).add(ids.get(3), LIMIT));
+    list(leader()).close();
+    step.complete(null);
+
+    simulation.run(Duration.ofSeconds(5));
+    assertThat(calls).isEmpty();
+  }
+
+  @Test
+  void a_node_that_loses_the_leadership_during_a_step_changes_no_further_component() {
+    start(4);
+    CompletableFuture<Void> step = holdFirstStep(() -> list(0).add(ids.get(3), LIMIT));
+    // The next leader makes no progress, so the stored state stays as it is.
+    firstComponent = now -> new CompletableFuture<>();
+    await(nodes.get(leader()).service().shared().node().transferTo(ids.get((leader() + 1) % 3)));
+    step.complete(null);
+
+    simulation.run(Duration.ofSeconds(5));
+    assertThat(calls).isEmpty();
+  }
+
+  @Test
+  void a_step_that_ends_after_its_change_was_undone_does_not_continue_that_change() {
+    start(4);
+    CompletableFuture<Void> step = holdFirstStep(() -> list(0).add(ids.get(3), LIMIT));
+    await(list(0).remove(ids.get(3), LIMIT));
+    step.complete(null);
+
+    simulation.run(Duration.ofSeconds(5));
+    assertThat(calls).isNotEmpty().noneMatch(now -> now.contains(ids.get(3)));
+  }
+
+  @Test
+  void a_change_whose_write_gets_no_answer_is_indeterminate() {
+    start(3);
+    await(list(0).add(ids.get(0), LIMIT));
+    nodes.forEach(node -> node.disk().stall(Duration.ofMinutes(1)));
+    NodeId follower = ids.get((leader() + 1) % 3);
+
+    assertThatThrownBy(() -> await(list(leader()).remove(follower, Duration.ofSeconds(20))))
+        .hasCauseInstanceOf(IndeterminateException.class);
+  }
+
+  @Test
+  void a_node_that_dies_while_it_is_being_replaced_is_still_replaced() {
+    start(4);
+    await(list(0).current());
+    int leader = leader();
+    int old = (leader + 1) % 3;
+    firstComponent =
+        now -> {
+          if (now.size() == 4) {
+            simulation.at(Duration.ofMillis(1), nodes.get(old)::crash);
+          }
+          return CompletableFuture.completedFuture(null);
+        };
+
+    await(list(leader).replace(ids.get(old), ids.get(3), LIMIT));
+    assertThat(voters(leader)).hasSize(3).contains(ids.get(3)).doesNotContain(ids.get(old));
+  }
+
+  @Test
+  void a_group_refuses_to_move_to_nodes_of_which_none_runs() {
+    start(3);
+    await(list(0).current());
+    Environment environment = nodes.get(0).environment();
+    NodeObserver observer = new NodeObserver(environment, Admin.of(environment));
+    NodeList.Component events =
+        new RaftGroupComponent(
+            nodes.get(0).service().events().node(), listed -> 3, observer, Coordination.GROUP);
+
+    assertThatThrownBy(() -> await(events.use(new TreeSet<>(ids.subList(3, 6)))))
+        .hasMessageContaining("none of the listed nodes answers");
   }
 }
