@@ -14,6 +14,7 @@ final class QueueOverloadDetector {
   private static final int LOSSY_BATCHES = 5;
   private static final int LOSSY_BATCHES_IN_RELAPSE = 2;
   private static final int LOSSY_BATCHES_TO_RAISE = 3;
+  private static final int MAX_LOSS_GAP_BATCHES = 2;
   private static final long MIN_PERIOD_NANOS = 1_000_000_000;
 
   /** Periods without a loss after which earlier losses no longer count. */
@@ -74,7 +75,7 @@ final class QueueOverloadDetector {
     if (isOverloaded) {
       raisePatience(waitedNanos);
     } else if (lastLossBatch != batches) {
-      lossyBatches = isCalm(waitedNanos, nowNanos) ? 1 : lossyBatches + 1;
+      lossyBatches = isIsolated(waitedNanos, nowNanos) ? 1 : lossyBatches + 1;
       isRelapse = nowNanos - relapseUntilNanos < 0;
       if (lossyBatches >= (isRelapse ? LOSSY_BATCHES_IN_RELAPSE : LOSSY_BATCHES)) {
         isOverloaded = true;
@@ -86,6 +87,15 @@ final class QueueOverloadDetector {
     }
     lastLossBatch = batches;
     lastLossNanos = nowNanos;
+  }
+
+  /**
+   * Returns whether a loss is unrelated to the previous one. Batches without a loss prove little
+   * within seconds, since a distant caller's cancellation can arrive after its answer has left.
+   */
+  private boolean isIsolated(long waitedNanos, long nowNanos) {
+    boolean followsLossyBatch = batches - lastLossBatch <= MAX_LOSS_GAP_BATCHES;
+    return isCalm(followsLossyBatch ? waitedNanos : MIN_PERIOD_NANOS, nowNanos);
   }
 
   /** Ignores single callers that leave late: each rise delays all patient callers further. */

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.DoubleSupplier;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -154,6 +155,21 @@ class OverloadedQueueTest {
 
     assertThat(impatient.failedAt).isNotEmpty();
     assertThat(workers.failedAt).isEmpty();
+  }
+
+  @Test
+  void a_few_users_who_cancel_rarely_change_the_order_of_a_slow_model() {
+    rowSeconds = 2;
+    new Callers(40).work(8);
+    Callers users = new Callers(() -> random.nextDouble(10, 25), false).offer(0.1, 3_000);
+    time.pass(3_000);
+
+    assertThat(users.failedAt).hasSizeGreaterThan(100);
+    long overtaken =
+        IntStream.range(1, computed.size())
+            .filter(i -> computed.get(i) < computed.get(i - 1))
+            .count();
+    assertThat(overtaken).isLessThan(computed.size() / 10);
   }
 
   @Test
