@@ -115,6 +115,17 @@ frame.to_parquet(folder / "events-classes", partition_cols=["label"])
 frame.sort_values(["day", "label"]).to_parquet(folder / "events-sorted", partition_cols=["day"], index=False)
 sale = frame.assign(label=np.where((frame["day"] == 3) & (frame["f0"] < 0.5), 4, frame["label"]))
 sale.to_parquet(folder / "events-sale", partition_cols=["day"])
+clicks = frame.assign(label=(frame["f0"] < 0.1).astype(int), day=events // 10_000)
+clicks.to_parquet(folder / "events-clicks", partition_cols=["day"], row_group_size=9_500)
+features = {f"f{i}": np.random.default_rng(i).random(len(events), dtype="float32") for i in range(1, 20)}
+for name, rows in {"steady": frame, "sale": sale}.items():
+    # The last day has only just begun.
+    rows = rows.assign(**features)[:38_100 if name == "steady" else None]
+    rows.to_parquet(folder / f"{name}-partitions", partition_cols=["day"])
+    rows.to_parquet(target(f"{name}-groups"), row_group_size=2_000)
+    (folder / f"{name}-files").mkdir()
+    for day, part in rows.groupby("day"):
+        part.to_parquet(folder / f"{name}-files" / f"{day:02}.parquet")
 
 # pandas puts up to a million rows into one row group.
 pd.DataFrame({"pixels": [random.bytes(96) for _ in range(400_000)]}).to_parquet(target("large"))

@@ -24,6 +24,9 @@ public final class ParquetFormat<E> implements IndexedFormat<E> {
   /** The most footers that are read again to find the columns that form a table's groups. */
   private static final int MAX_SAMPLED_FOOTERS = 64;
 
+  /** A smaller row group with few labels takes so few bytes that it may look sorted. */
+  private static final int MIN_JUDGED_ROWS = 4_096;
+
   private final List<String> columns;
 
   /** The columns whose order matters to training: the label, or else all. */
@@ -94,10 +97,17 @@ public final class ParquetFormat<E> implements IndexedFormat<E> {
   @Override
   public boolean hasUnrelatedGroups(DataFolder folder, List<String> files) throws IOException {
     int count = Math.min(files.size(), MAX_SAMPLED_FOOTERS);
+    long mostRows = 0;
     for (long i = 0; i < count; i++) {
       String file = files.get((int) (i * (files.size() - 1) / Math.max(1, count - 1)));
       ProjectedFooter footer = ProjectedFooter.read(new FolderFile(folder, file), mixed);
-      if (footer.columns().hasConstants() || SortedColumnEstimator.of(footer).count() > 0) {
+      for (ProjectedFooter.RowGroup group : footer.groups()) {
+        mostRows = Math.max(mostRows, group.count());
+      }
+      // Writers leave a short row group where a partition ends.
+      long minRows = Math.min(MIN_JUDGED_ROWS, mostRows / 2);
+      if (footer.columns().hasConstants()
+          || SortedColumnEstimator.of(footer, minRows).count() > 0) {
         return false;
       }
     }

@@ -12,13 +12,27 @@ import java.util.Map;
 import java.util.stream.IntStream;
 import org.apache.parquet.hadoop.metadata.ColumnChunkMetaData;
 import org.apache.parquet.hadoop.metadata.ColumnPath;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
-/** Blocks of consecutive rows, spread evenly from the start to the end of a table. */
+/**
+ * Blocks of consecutive rows, spread evenly from the start to the end of a table. In a table that
+ * is partitioned or has grown over time, any period may differ, so each file adds a block.
+ */
 final class RowSample {
-  private static final int MIN_BLOCKS = 3;
+  private static final Logger log = LoggerFactory.getLogger(ParquetFormat.class);
 
-  /** Each block costs a page of each column. Up to this many pages, each partition adds a block. */
-  private static final int MAX_PAGES = 64;
+  private static final int MIN_BLOCKS = 3;
+  private static final int MAX_BLOCKS = 128;
+
+  /** Each block costs a page of each column. */
+  private static final int MAX_PAGES = 1_024;
+
+  /** The blocks of all columns that are held in memory and compared at a time. */
+  private static final int MAX_HELD_BLOCKS = 64;
+
+  /** One of this many files may be too small for a block, such as that of a day that has begun. */
+  private static final int FILES_PER_SMALL_FILE = 10;
 
   private static final int BLOCK_ROWS = 1_024;
   private static final int MIN_BLOCK_ROWS = 256;
@@ -65,6 +79,7 @@ final class RowSample {
   private final Map<ColumnPath, List<List<Value>>> columns = new HashMap<>();
 
   private final int blockCount;
+  private int heldBlocks;
 
   private RowSample(int blockCount) {
     this.blockCount = blockCount;
@@ -75,15 +90,48 @@ final class RowSample {
       throws IOException {
     long partitions =
         files.stream().map(file -> file.substring(0, file.lastIndexOf('/') + 1)).distinct().count();
-    RowSample sample =
-        new RowSample((int) Math.max(MIN_BLOCKS, Math.min(partitions, MAX_PAGES / chosen.size())));
-    for (int block = 0; block < sample.blockCount; block++) {
-      FolderFile file = new FolderFile(folder, files.get((int) sample.at(block, files.size() - 1)));
-      if (!sample.add(ProjectedFooter.read(file, chosen), block)) {
+    int parts = partitions > 1 ? files.size() : AppendedPartCounter.count(folder, files);
+    int affordable = Math.min(MAX_BLOCKS, MAX_PAGES / chosen.size());
+    RowSample sample = new RowSample(Math.max(MIN_BLOCKS, Math.min(parts, affordable)));
+    boolean isShuffled = sample.isRandom(folder, files, chosen);
+    if (isShuffled && partitions > sample.blockCount) {
+      log.warn(
+          "table counts as shuffled, but only some partitions were compared: if the labels of"
+              + " others differ, set FileBatchOptions.withInterleave folder={} partitions={}"
+              + " compared={}",
+          folder,
+          partitions,
+          sample.blockCount);
+    }
+    return isShuffled;
+  }
+
+  private boolean isRandom(DataFolder folder, List<String> files, List<String> chosen)
+      throws IOException {
+    int smallFiles = 0;
+    for (int block = 0; block < blockCount; block++) {
+      FolderFile file = new FolderFile(folder, files.get((int) at(block, files.size() - 1)));
+      smallFiles += add(ProjectedFooter.read(file, chosen), block) ? 0 : 1;
+      boolean isFull = heldBlocks >= Math.max(MIN_BLOCKS, MAX_HELD_BLOCKS / chosen.size());
+      boolean isDue = isFull || block < MIN_BLOCKS || block == blockCount - 1;
+      if (smallFiles > blockCount / FILES_PER_SMALL_FILE || (isDue && !areHeldBlocksRandom())) {
         return false;
       }
+      if (isFull) {
+        // The first block stays, so that a slow drift shows too.
+        columns.values().forEach(blocks -> blocks.subList(1, blocks.size()).clear());
+        heldBlocks = 1;
+      }
     }
-    return sample.columns.values().stream().allMatch(blocks -> blocks.size() == sample.blockCount);
+    return true;
+  }
+
+  private boolean areHeldBlocksRandom() {
+    return columns.values().stream()
+        .allMatch(
+            blocks ->
+                blocks.size() == heldBlocks
+                    && RankRandomnessCheck.isRandom(blocks, Value::compare));
   }
 
   /** Spreads the blocks evenly from 0 to {@code last}. */
@@ -91,7 +139,7 @@ final class RowSample {
     return last * block / (blockCount - 1);
   }
 
-  /** Returns false if the file cannot supply the block, or as soon as a column shows an order. */
+  /** Returns false if the file cannot supply the block. */
   private boolean add(ProjectedFooter footer, int block) throws IOException {
     int[] large =
         IntStream.range(0, footer.groups().size())
@@ -104,10 +152,12 @@ final class RowSample {
     ProjectedFooter.RowGroup group = footer.groups().get(number);
     long count = Math.min(BLOCK_ROWS, group.count());
     Rows rows = new Rows(footer, at(block, group.count() - count), count);
-    return add(rows, footer.columns().leaves(), group);
+    add(rows, footer.columns().leaves(), group);
+    heldBlocks++;
+    return true;
   }
 
-  private boolean add(Rows rows, List<LeafColumn> leaves, ProjectedFooter.RowGroup group)
+  private void add(Rows rows, List<LeafColumn> leaves, ProjectedFooter.RowGroup group)
       throws IOException {
     FolderFile file = rows.footer.file();
     List<Registration> retained = new ArrayList<>();
@@ -121,11 +171,7 @@ final class RowSample {
         List<List<Value>> blocks =
             columns.computeIfAbsent(chunk.getPath(), path -> new ArrayList<>());
         blocks.add(rows.read(leaf, chunk));
-        if (!RankRandomnessCheck.isRandom(blocks, Value::compare)) {
-          return false;
-        }
       }
-      return true;
     } finally {
       retained.forEach(Registration::close);
     }

@@ -26,13 +26,18 @@ final class SortedColumnEstimator {
   private SortedColumnEstimator() {}
 
   static SortedValues of(ProjectedFooter footer) {
+    return of(footer, 0);
+  }
+
+  /** Ignores the row groups with fewer than {@code minRows} rows. */
+  static SortedValues of(ProjectedFooter footer, long minRows) {
     SortedValues most = SortedValues.NONE;
     for (LeafColumn leaf : footer.columns().leaves()) {
       // Row groups that begin with the same value are taken to have the same values.
       Map<Integer, Long> byMinimum = new HashMap<>();
       for (ProjectedFooter.RowGroup group : footer.groups()) {
         ColumnChunkMetaData chunk = group.chunks().get(leaf.index());
-        long values = leaf.isList() ? 0 : valuesOf(chunk);
+        long values = leaf.isList() || group.count() < minRows ? 0 : valuesOf(chunk);
         if (values > 0) {
           byMinimum.merge(Arrays.hashCode(chunk.getStatistics().getMinBytes()), values, Math::max);
         }

@@ -325,6 +325,7 @@ class PandasTest {
     "daily, f0, false, 32",
     "daily, day, false, 128",
     "daily, id, true, 32",
+    "clicks, id, true, 32",
     "classes, f0, true, 128",
     "sorted, f0, true, 128",
     "sale, f0, true, 128"
@@ -345,6 +346,30 @@ class PandasTest {
       FileBatches<Double> resumed = batches.pinnedTo(Map.of("pinned.interleave", "128"));
       assertThat(resumed.description()).isEqualTo(begun.description());
       assertThat(resumed.batch(0, 3, 1, 4)).isEqualTo(begun.batch(0, 3, 1, 4));
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "sale-partitions, true",
+    "sale-files, true",
+    "sale-groups, true",
+    "steady-partitions, false",
+    "steady-files, false",
+    "steady-groups, false"
+  })
+  void a_wide_table_is_mixed_if_one_day_has_other_labels(String table, boolean isMixed) {
+    List<String> columns = new ArrayList<>(List.of("label"));
+    for (int i = 0; i < 20; i++) {
+      columns.add("f" + i);
+    }
+    ParquetFormat<Double> format = ParquetFormat.of(columns, row -> row.number("label"));
+    DataFolder folder = DataFolder.of(tables.resolve(table));
+    try (FileBatches<Double> batches =
+        FileBatches.open(node, folder, format, FileBatchOptions.of(250, 4, 1)).join()) {
+      assertThat(batches.description().contains("places=128 "))
+          .as(batches.description())
+          .isEqualTo(isMixed);
     }
   }
 
