@@ -47,8 +47,10 @@ public record DecayingAdam(AdamOptions options, boolean decoupled, long firstSte
   @Override
   public void apply(Update update, int from, int to) {
     SubnormalFlush.apply(update, from, to);
-    if (options.weightDecay() > 0) {
+    if (options.weightDecay() > 0 && decoupled) {
       SubnormalFlush.applyToDecayed(update, from, to);
+    } else if (options.weightDecay() > 0) {
+      SubnormalFlush.applyToPenalized(update, options.weightDecay(), from, to);
     }
     float[] parameters = update.parameters();
     float[] mean = update.state()[0];
