@@ -398,6 +398,64 @@ class ClusterTrainingTest {
 
   @Test
   @Tag("slow")
+  void health_names_the_loading_of_rows_from_a_slow_disk() {
+    try (var fleet = new Fleet<>(5, "a b c d e", cluster -> withTables(cluster, true))) {
+      reportOf(fleet, Node::job);
+      fleet.run(2);
+      String leader = fleet.report("a", "tables").text("leader");
+      List<String> others = fleet.running().stream().filter(name -> !name.equals(leader)).toList();
+      List<String> away = others.subList(1, 4);
+      away.forEach(name -> fleet.on(name).tables.close());
+      fleet.run(35);
+
+      fleet.node(others.get(0)).disk().stall(Duration.ofSeconds(8));
+      away.forEach(name -> ParameterStore.open(fleet.cluster(name), OPTIONS, TABLES));
+      fleet.run(4);
+      assertThat(fleet.await(Admin.of(fleet.cluster(leader).environment()).page("/health")).body())
+          .contains("its rows are still being loaded from");
+
+      rowsOn(fleet, leader);
+      fleet.run(5);
+      assertThat(probe(fleet, leader, "/health")).isEqualTo(200);
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void tables_outside_the_cluster_answer_lookups_after_their_finished_job_restarts() {
+    AtomicReference<Optional<NodeId>> leader = new AtomicReference<>(Optional.empty());
+    Function<Cluster, Node> open =
+        cluster -> {
+          var node = cluster.environment();
+          CheckpointStore checkpoints = CheckpointStore.open(cluster, "ranker");
+          ParameterStore tables = ParameterStore.open(node, OPTIONS, TABLES, leader::get);
+          WorkerBuilder<Long> worker =
+              TrainingWorker.staged(node, OPTIONS, tables.gradients(ROWS), BATCHES).parameters(1);
+          TrainingJob job =
+              TrainingJob.open(
+                  cluster,
+                  OPTIONS,
+                  master(cluster),
+                  worker,
+                  term -> {
+                    leader.set(Optional.of(node.self()));
+                    return tables.lead(term, checkpoints);
+                  });
+          return new Node(job, tables, checkpoints);
+        };
+    try (var fleet = new Fleet<>(5, "a b c", open)) {
+      reportOf(fleet, Node::job);
+      fleet.run(2);
+      float[] expected = rowsOn(fleet, "a");
+
+      fleet.restartAll();
+      fleet.await(fleet.on("a").job.model());
+      assertThat(rowsOn(fleet, "a")).containsExactly(expected);
+    }
+  }
+
+  @Test
+  @Tag("slow")
   void health_fails_while_rows_are_missing_and_readiness_does_not() {
     try (var fleet = new Fleet<>(5, "a b c d e", cluster -> withTables(cluster, true))) {
       reportOf(fleet, Node::job);
@@ -407,7 +465,8 @@ class ClusterTrainingTest {
       lost.forEach(name -> fleet.on(name).tables.close());
       fleet.run(40);
       assertThat(fleet.await(Admin.of(fleet.cluster("a").environment()).page("/health")).body())
-          .contains("the newest checkpoint is not served");
+          .contains("the newest checkpoint is not served")
+          .doesNotContain("being loaded");
       assertThat(probe(fleet, "a", "/ready")).isEqualTo(200);
 
       lost.forEach(name -> ParameterStore.open(fleet.cluster(name), OPTIONS, TABLES));

@@ -14,6 +14,7 @@ import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
 import io.quorate.replication.cluster.JobStoreRegistry;
 import io.quorate.replication.parameters.core.CutId;
+import io.quorate.replication.parameters.core.SlotRoutingTable;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.core.JobState;
 import io.quorate.replication.training.core.JobStateCodec;
@@ -71,6 +72,7 @@ final class TableLeaderStandby {
   private final long silenceNanos;
   private long plansSeen;
   private long plannedNanos;
+  private long ledNanos;
   private long servedNanos;
   private long tookOverNanos;
 
@@ -105,11 +107,23 @@ final class TableLeaderStandby {
 
   /** The reason why lookups have not worked for some time, although there is a checkpoint. */
   Optional<String> outage() {
-    String cause = obstacle.isEmpty() ? "start the nodes that hold its rows" : obstacle;
     return hasCheckpoint && scope.nowNanos() - servedNanos > OUTAGE_NANOS
         ? Optional.of(
-            "the newest checkpoint is not served: " + tables.plans.refusal().orElse(cause))
+            "the newest checkpoint is not served: " + tables.plans.refusal().orElseGet(this::cause))
         : Optional.empty();
+  }
+
+  private String cause() {
+    if (!obstacle.isEmpty()) {
+      return obstacle;
+    }
+    // A leader places the slots only once the running nodes have all rows on their disks.
+    SlotRoutingTable routes = tables.plans.routes();
+    return scope.nowNanos() - ledNanos < silenceNanos
+            && !routes.isOpen()
+            && !routes.sources().isEmpty()
+        ? "its rows are still being loaded from " + routes.sources()
+        : "start the nodes that hold its rows";
   }
 
   /** Reads the record of the job; empty if no {@code TrainingJob} has run it. */
@@ -130,6 +144,7 @@ final class TableLeaderStandby {
     boolean isLed = plans.plansReceived() != plansSeen;
     plansSeen = plans.plansReceived();
     if (isLed) {
+      ledNanos = scope.nowNanos();
       missedVersion = -1;
       obstacle = "";
       hasCheckpoint = !plans.routes().plan.published().equals(CutId.BEGIN);
