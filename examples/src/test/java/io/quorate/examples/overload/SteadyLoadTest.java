@@ -50,7 +50,7 @@ class SteadyLoadTest {
   @ParameterizedTest
   @MethodSource("settings")
   void load_of_four_fifths_of_a_link_succeeds(Setting setting) {
-    // With the usual seed, one of these 4,561 reads fails. consensus/FIGURES.md states that limit.
+    // With the usual seed, the sudden start costs one read. consensus/FIGURES.md states that limit.
     long seed = setting.equals(new Setting(Call.QUORUM_GET, 100_000, 220)) ? 1 : SEED;
     try (SteadyLoad load = new SteadyLoad(setting, seed)) {
       assertAllSucceed(load);
