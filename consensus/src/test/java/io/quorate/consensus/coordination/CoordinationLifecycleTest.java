@@ -209,6 +209,21 @@ class CoordinationLifecycleTest {
     ConsistentStore<String, Long> limits =
         shared.all().view(Codec.STRING.encode("limit/"), Codec.STRING, Codec.LONG);
     assertThat(await(limits.scanAll(10, Read.LINEARIZABLE)).items()).isEmpty();
+
+    shared.limit("mail", 10, MINUTE);
+    simulation.run(SECOND);
+    assertThat(await(limits.scanAll(10, Read.LINEARIZABLE)).items()).isNotEmpty();
+  }
+
+  @Test
+  void a_group_without_a_node_list_adds_a_member_and_creates_no_list() {
+    NodeId b = NodeId.of("b");
+    Coordination.open(Raft.open(simulation.environment(b)), List.of());
+    await(shared.ready());
+    await(shared.node().addMember(b, MINUTE));
+
+    assertThat(shared.node().status().configuration().members()).containsExactly(A, b);
+    assertThat(await(shared.all().get(Codec.STRING.encode("nodes/list")))).isEmpty();
   }
 
   private Registration startRun(Consumer<DailyRun> job) {

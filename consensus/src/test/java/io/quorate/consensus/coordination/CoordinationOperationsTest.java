@@ -3,6 +3,7 @@ package io.quorate.consensus.coordination;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.consensus.catalog.NodeObserver;
 import io.quorate.consensus.election.DistributedLock;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.store.ConsistentStore;
@@ -13,10 +14,12 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
+import io.quorate.core.status.ClusterSurvey;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.time.Duration;
@@ -178,6 +181,19 @@ class CoordinationOperationsTest {
     Report table = act("coordination", "jobs", Report.EMPTY);
     assertThat(table.reports("rows")).hasSize(5_000);
     assertThat(table.flag("more")).isTrue();
+  }
+
+  @Test
+  void only_the_first_thousand_stores_are_shown_but_later_ones_work() {
+    IntStream.range(0, 1_000).forEach(i -> shared.store("s" + i, Codec.STRING, Codec.STRING));
+    ConsistentStore<String, String> hidden = shared.store("hidden", Codec.STRING, Codec.STRING);
+    await(hidden.put("key", "value"));
+    NodeObserver observer = new NodeObserver(environment, Admin.of(environment));
+    ClusterSurvey survey = await(observer.survey(List.of(A), "view"));
+
+    assertThat(survey.node("a").part(new ComponentId("view", "s999"))).isPresent();
+    assertThat(survey.node("a").part(new ComponentId("view", "hidden"))).isEmpty();
+    assertThat(await(hidden.get("key"))).isPresent();
   }
 
   @ParameterizedTest

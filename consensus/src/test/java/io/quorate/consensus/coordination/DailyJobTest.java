@@ -7,6 +7,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
+import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.io.ByteArrayInputStream;
@@ -421,5 +422,16 @@ class DailyJobTest {
     simulation.run(Duration.ofMinutes(1));
 
     assertThat(runs).hasSize(1);
+    DailyHistory history =
+        new DailyHistory(
+            nodes
+                .get(0)
+                .service()
+                .all()
+                .view(Codec.STRING.encode("daily/"), Codec.STRING, Codec.STRING),
+            "reindex",
+            BERLIN);
+    LocalDateTime due = LocalDateTime.parse("2026-12-21T03:00");
+    assertThat(simulation.await(history.last(due), Duration.ofMinutes(1))).contains(due);
   }
 }

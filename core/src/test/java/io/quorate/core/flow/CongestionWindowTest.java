@@ -190,6 +190,7 @@ class CongestionWindowTest {
   @Test
   void a_full_window_has_no_room_even_if_the_queue_is_not_crowded() {
     CongestionWindow window = new CongestionWindow(1 << 20);
+    assertThat(window.hasRoom(false)).isTrue();
     window.sent((int) window.limitBytes(), 0);
     assertThat(window.hasRoom(false)).isFalse();
   }

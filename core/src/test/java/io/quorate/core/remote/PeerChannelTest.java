@@ -223,6 +223,7 @@ class PeerChannelTest {
     assertThat(failureOf(channel.request(B, LARGE, MINUTE)))
         .isInstanceOf(RefusedException.class)
         .hasMessage("this node has closed");
+    assertThat(failureOf(channel.request(A, SMALL, MINUTE))).isInstanceOf(RefusedException.class);
   }
 
   @ParameterizedTest

@@ -296,6 +296,27 @@ class RangeCopyTest {
     assertThat(sim.nowNanos() - beganNanos).isLessThan(600 * MILLI);
   }
 
+  @Test
+  void a_wide_window_is_filled_in_bursts_of_4_mib_without_waiting_for_an_answer() {
+    MemoryBudget.limit(node, 256 << 20);
+    pieceNanos = MILLI / 100;
+    distanceNanos = 100 * MILLI;
+    RangeCopy copy = RangeCopy.ofFiles(node, scope, NodeId.of("peer"), () -> false);
+    BulkTraffic.measured(node, NodeId.of("peer"), distanceNanos);
+    // The first copy widens the window.
+    sim.await(copy.run(List.of(pieces(4_000)), new Download()), LIMIT);
+    int burst = (4 << 20) / PIECE;
+    Download download = new Download();
+    CompletableFuture<Void> done = copy.run(List.of(pieces(2 * burst)), download);
+
+    sim.runUntil(() -> !download.requested.isEmpty(), LIMIT);
+    assertThat(download.requested.size()).isEqualTo(burst);
+    sim.runUntil(() -> download.requested.size() > burst, LIMIT);
+    assertThat(download.written).isEmpty();
+    sim.await(done, LIMIT);
+    assertThat(download.written).isEqualTo(firstPieces(2 * burst));
+  }
+
   @AfterEach
   void close() {
     sim.close();
