@@ -110,7 +110,8 @@ final class CheckpointCopyMaintainer {
   }
 
   /** Fetches or repairs the newest and the pinned checkpoints, and fails if some may be unknown. */
-  CompletableFuture<Void> fetchAll() {
+  CompletableFuture<Void> fetchAll(
+      Function<CheckpointHolderSurvey, CompletableFuture<Void>> surveyCheck) {
     return round(
         holders -> {
           spread.requireWitnesses(holders.answered());
@@ -121,7 +122,8 @@ final class CheckpointCopyMaintainer {
                     damaged.forEach(id -> holders.discount(self, id));
                     return fetchCurrent(holders, holders.byId().keySet());
                   })
-              .thenRun(() -> spread.requireHolders(holders.answered(), jobs.values()));
+              .thenRun(() -> spread.requireHolders(holders.answered(), jobs.values()))
+              .thenCompose(fetched -> surveyCheck.apply(holders));
         });
   }
 

@@ -47,6 +47,11 @@ final class CheckpointHolderRoles {
     this.generation = claims.openingForMaintenance(id);
   }
 
+  /** Empty for a store with fixed peers. */
+  Optional<ClusterNode> cluster() {
+    return cluster;
+  }
+
   boolean isStandby(NodeId node) {
     if (catalog.isEmpty()) {
       return false;
@@ -115,8 +120,12 @@ final class CheckpointHolderRoles {
     if (holders.size() > 1
         && holders.size() < listed.size()
         && missing.size() >= CheckpointPeerSet.among(holders, self, wantedCopies).copies()) {
-      throw new RefusedException(
-          missing + " do not answer, and may have all copies of the newest checkpoint");
+      throw absence(missing);
     }
+  }
+
+  static RefusedException absence(List<NodeId> holders) {
+    return new RefusedException(
+        holders + " do not answer, and may have all copies of the newest checkpoint");
   }
 }

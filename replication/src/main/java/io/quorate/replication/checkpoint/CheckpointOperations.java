@@ -108,7 +108,9 @@ final class CheckpointOperations implements Operable.Movable, WriteHandoff {
     Spec spec =
         Spec.of(Spec.Data.LOCAL)
             .withDirectories(options.directory())
-            .withValues(SharedOptions.valueName("checkpoint", options.name()));
+            .withValues(
+                SharedOptions.valueName("checkpoint", options.name()),
+                NewestCheckpointRecord.valueName(options));
     return new StoreComponent(
         store, spec, new StoreName(options.name()).service("checkpoint-nodes"), this) {
       @Override

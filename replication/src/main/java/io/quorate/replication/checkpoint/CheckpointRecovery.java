@@ -58,7 +58,7 @@ record CheckpointRecovery(
             () ->
                 copies
                     .upkeep()
-                    .map(CheckpointCopyMaintainer::fetchAll)
+                    .map(upkeep -> upkeep.fetchAll(copies::requireRecorded))
                     .orElse(CompletableFuture.allOf()))
         .thenCompose(fetched -> onLane(work));
   }

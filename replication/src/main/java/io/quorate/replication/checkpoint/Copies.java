@@ -8,8 +8,9 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.cluster.ListedNode;
-import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.calls.PeerZoneExchange;
+import io.quorate.replication.calls.StoreName;
+import io.quorate.replication.cluster.BackgroundFailureLogger;
 import io.quorate.replication.cluster.StoreNodeListCodec;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -46,6 +47,10 @@ final class Copies implements AutoCloseable {
   private final Scope loop;
   private final Busy busy;
   private final CheckpointHolderRoles roles;
+  private final CheckpointFiles files;
+
+  /** Empty for a store with fixed peers. */
+  private final Optional<NewestCheckpointRecord> newest;
 
   /** Null without peers, like the following two. */
   private final CheckpointPeers peers;
@@ -66,6 +71,7 @@ final class Copies implements AutoCloseable {
   private List<NodeId> listed = List.of();
 
   private Predicate<NodeId> mayKeep = node -> true;
+  private boolean hasJob;
 
   /** The nodes that completed the last save of each job. */
   private final Map<String, List<NodeId>> lastHolders = new TreeMap<>();
@@ -102,6 +108,12 @@ final class Copies implements AutoCloseable {
     this.wantedCopies = options.copies();
     this.loop = new Scope(loop, environment.clock(), "the checkpoint store");
     this.busy = files.busy();
+    this.files = files;
+    this.newest =
+        roles
+            .cluster()
+            .map(cluster -> cluster.agreed(NewestCheckpointRecord.valueName(options)))
+            .map(value -> new NewestCheckpointRecord(value, this.loop, heardOf));
     this.keepers =
         followsList
             ? new CheckpointPeerSet(List.of(), 1, true)
@@ -161,6 +173,52 @@ final class Copies implements AutoCloseable {
     spread.remember(StoreNodeListCodec.zonesOf(nodes));
     listed = StoreNodeListCodec.idsOf(nodes);
     place();
+    // A cluster that grows by standbys needs larger quorums, but makes no further copies.
+    if (!roles.isStandby(self) && escapesQuorum(Math.max(2, roles.holdersAmong(listed).size()))) {
+      BackgroundFailureLogger.watch(
+          loop,
+          "find the newest checkpoint",
+          peers
+              .onDisk(() -> files.committed().stream().findFirst().map(files::info))
+              .thenAccept(own -> own.ifPresent(newest.orElseThrow()::raise)));
+    }
+  }
+
+  /** Returns whether a quorum of the cluster may miss a checkpoint with so many copies. */
+  private boolean escapesQuorum(int copies) {
+    return copies < CheckpointPeerSet.among(listed, self, wantedCopies).copies();
+  }
+
+  private List<NodeId> absentHolders(CheckpointHolderSurvey survey) {
+    return roles.holdersAmong(keepers.peers()).stream()
+        .filter(peer -> !survey.answered().contains(peer))
+        .toList();
+  }
+
+  /** Reads the record if {@code survey} may have missed its checkpoint, which has two copies. */
+  private CompletableFuture<Optional<NewestCheckpointRecord.Entry>> recorded(
+      CheckpointHolderSurvey survey) {
+    return escapesQuorum(2) && absentHolders(survey).size() >= 2
+        ? newest.orElseThrow().read()
+        : CompletableFuture.completedFuture(Optional.empty());
+  }
+
+  /** Fails if absent holders may have a recorded checkpoint that is newer than all listed ones. */
+  CompletableFuture<Void> requireRecorded(CheckpointHolderSurvey survey) {
+    return requireRecorded(survey, survey.byId().keySet().stream().findFirst(), Optional.empty());
+  }
+
+  private CompletableFuture<Void> requireRecorded(
+      CheckpointHolderSurvey survey, Optional<CheckpointId> found, Optional<String> job) {
+    return recorded(survey)
+        .thenAccept(
+            entry -> {
+              if (entry.isPresent()
+                  && entry.get().isAfter(found)
+                  && job.stream().allMatch(entry.get().job()::equals)) {
+                throw CheckpointHolderRoles.absence(absentHolders(survey));
+              }
+            });
   }
 
   /** Replaces the options {@code keepLast} and {@code copies}. */
@@ -173,6 +231,7 @@ final class Copies implements AutoCloseable {
   /** Keeps the copies only on some of the listed nodes, provided that a peer is among them. */
   void narrow(Predicate<NodeId> wanted) {
     mayKeep = wanted;
+    hasJob = true;
     place();
   }
 
@@ -216,7 +275,20 @@ final class Copies implements AutoCloseable {
     }
     return surveyed
         .thenCompose(all -> CheckpointHolderSurvey.ask(peers, keepers.peers(), keepers.witnesses(), loop))
+        .thenCompose(this::learnRecorded)
         .thenApply(holders -> holders.answered().size() >= keepers.witnesses());
+  }
+
+  /**
+   * Learns the recorded id, of which standbys and new holders know nothing. A job has learned it
+   * when it resumed, and its last save must not wait for voters that are closing.
+   */
+  private CompletableFuture<CheckpointHolderSurvey> learnRecorded(CheckpointHolderSurvey survey) {
+    boolean isInformed =
+        hasJob || newest.orElseThrow().wasRead() && listed.stream().noneMatch(roles::isStandby);
+    return isInformed
+        ? CompletableFuture.completedFuture(survey)
+        : recorded(survey).thenApply(heard -> survey);
   }
 
   /** Fails if the peers have a checkpoint of another node that takes precedence over {@code id}. */
@@ -265,6 +337,9 @@ final class Copies implements AutoCloseable {
     }
     if (peers != null) {
       Replication replication = new Replication(info, progress, result, maxCopies);
+      if (escapesQuorum(replication.wanted())) {
+        newest.orElseThrow().raise(info);
+      }
       // If the holders suffice, a spare copy is no reason to involve a standby.
       boolean suffice = 1 + roles.holdersAmong(keepers.peers()).size() == replication.wanted();
       int pushes = replication.wanted() - (suffice ? 1 : 0);
@@ -485,13 +560,14 @@ final class Copies implements AutoCloseable {
                   .forEach((id, nodes) -> nodes.forEach(n -> sources.add(new Source(id, n))));
               sources.removeIf(s -> local.isPresent() && s.id.compareTo(local.get().id()) <= 0);
               return fetchFirst(sources, job)
-                  .thenApply(
+                  .thenCompose(
                       fetched -> {
                         Optional<CheckpointInfo> found = fetched.or(() -> local);
                         spread.requireHolders(
                             holders.answered(),
                             found.stream().map(info -> Retention.jobOf(info)).toList());
-                        return found;
+                        return requireRecorded(holders, found.map(CheckpointInfo::id), job)
+                            .thenApply(current -> found);
                       });
             });
   }

@@ -1,0 +1,98 @@
+package io.quorate.life;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.quorate.replication.checkpoint.CheckpointId;
+import io.quorate.replication.checkpoint.CheckpointStore;
+import io.quorate.replication.checkpoint.SaveProgress;
+import io.quorate.replication.checkpoint.ShardSource;
+import io.quorate.replication.cluster.JobStoreRegistry;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Checkpoints keep their order while a minority that has all copies of the newest one is down. */
+@Tag("slow")
+class AbsentHoldersTest {
+  private static final List<String> TRAINERS = List.of("n2", "n3");
+  private static final Map<String, String> JOB = Map.of("job", "ranker");
+
+  private OperatedStores shop;
+
+  @AfterEach
+  void close() {
+    shop.close();
+  }
+
+  private CheckpointStore store(String node) {
+    return (CheckpointStore) shop.store(node, "checkpoints/c").component();
+  }
+
+  private CheckpointId save(String node, Map<String, String> metadata) {
+    Map<String, ShardSource> shards = Map.of("weights", ShardSource.of(new byte[9]));
+    return shop.await(store(node).save(1, metadata, shards, SaveProgress.NONE)).id();
+  }
+
+  private void start(int nodes) {
+    shop = new OperatedStores(nodes);
+    TRAINERS.forEach(this::store);
+    shop.run(8);
+  }
+
+  private CheckpointId saveAsJob() {
+    var stores = JobStoreRegistry.of(shop.node("n2").environment());
+    shop.await(stores.named("c").orElseThrow().placement().narrow("ranker", List.of()));
+    return save("n2", JOB);
+  }
+
+  private void killTrainers() {
+    shop.run(1);
+    TRAINERS.forEach(node -> shop.node(node).kill());
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {3, 5})
+  void a_save_on_another_node_follows_the_unreachable_checkpoints(int founders) {
+    start(founders);
+    CheckpointId unreachable = saveAsJob();
+    for (int i = founders + 1; i <= 5; i++) {
+      shop.start("n" + i);
+      shop.run(2);
+      shop.succeed("add n" + i + " --execute");
+    }
+    shop.run(5);
+    killTrainers();
+
+    CheckpointId later = save("n1", Map.of());
+
+    assertThat(later).isGreaterThan(unreachable);
+    assertThat(shop.await(store("n1").latest()).orElseThrow().id()).isEqualTo(later);
+    assertThatThrownBy(() -> shop.await(store("n1").latestOf("ranker")))
+        .hasMessageContaining("[n2, n3] do not answer");
+  }
+
+  @Test
+  void an_older_checkpoint_without_a_job_is_not_the_latest() {
+    start(5);
+    shop.await(store("n1").ready());
+    save("n1", Map.of());
+    shop.node("n1").stop();
+    CheckpointId newest = saveAsJob();
+    killTrainers();
+    shop.node("n1").restart();
+    shop.run(10);
+
+    assertThatThrownBy(() -> shop.await(store("n1").latest()))
+        .hasMessageContaining("[n2, n3] do not answer");
+    assertThat(shop.quorate("backup -").text()).contains("[n2, n3] do not answer");
+
+    shop.restart("n3");
+    shop.run(5);
+    assertThat(shop.await(store("n1").latest()).orElseThrow().id()).isEqualTo(newest);
+  }
+}
