@@ -62,7 +62,7 @@ final class DiskIndex implements LogKeyIndex, LogIndexPersistence {
 
   private boolean hasUnsavedChanges;
 
-  private ListedKeyCache lastListing = new ListedKeyCache(0);
+  private ListedKeyCache lastListings = new ListedKeyCache(0);
 
   /** The entry of the empty key, which its user writes without looking it up. */
   private Optional<Entry> ofEmptyKey = Optional.empty();
@@ -243,7 +243,7 @@ final class DiskIndex implements LogKeyIndex, LogIndexPersistence {
     byte[] treeKey = treeKey(key);
     LogRecordLocation recent = places.getRecent(treeKey);
     if (recent == null && places.mayBeInFiles(treeKey)) {
-      Optional<LogRecordLocation> listed = lastListing.find(treeKey, places.flushes());
+      Optional<LogRecordLocation> listed = lastListings.find(key, places.flushes());
       if (listed.isPresent()) {
         found(key, listed);
       }
@@ -372,8 +372,9 @@ final class DiskIndex implements LogKeyIndex, LogIndexPersistence {
                 boundOf(from),
                 boundOf(to),
                 (treeKey, place) -> {
-                  listed.add(place.entryOf(keyOf(treeKey)));
-                  listing.add(treeKey, place);
+                  Key key = keyOf(treeKey);
+                  listed.add(place.entryOf(key));
+                  listing.add(key, place);
                 });
           } catch (StorageException e) {
             loop.execute(() -> result.completeExceptionally(e));
@@ -381,16 +382,16 @@ final class DiskIndex implements LogKeyIndex, LogIndexPersistence {
           }
           loop.execute(
               () -> {
-                lastListing = listing;
+                lastListings = lastListings.merge(listing);
                 result.complete(listed);
               });
         });
     return result;
   }
 
-  /** Frees the last listing, unless it was used since the previous call. */
+  /** Frees the last listings, unless they were used since the previous call. */
   void releaseIdleListing() {
-    lastListing.clearIfIdle();
+    lastListings.clearIfIdle();
   }
 
   /** Returns whether a snapshot would move changes from the heap to a file. */

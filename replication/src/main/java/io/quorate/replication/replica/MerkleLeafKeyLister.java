@@ -12,6 +12,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
@@ -19,9 +20,15 @@ import java.util.function.Supplier;
  * call. Belongs to the event loop of the store, on which all futures complete.
  */
 final class MerkleLeafKeyLister {
+  /** Listing this many unwanted keys costs less than another read of the disk. */
+  private static final int GAP_KEYS = 32;
+
   private final LocalStore store;
   private final NodeId self;
   private final Supplier<Topology> topology;
+
+  /** True if the last listing of chosen leaves had to wait, as it does for an index on disk. */
+  private boolean readsDisk;
 
   MerkleLeafKeyLister(LocalStore store, NodeId self, Supplier<Topology> topology) {
     this.store = store;
@@ -47,27 +54,38 @@ final class MerkleLeafKeyLister {
 
   /** The keys of {@code leaves} that are shared by {@code set}. */
   CompletableFuture<List<Stored>> sharedBy(List<NodeId> set, Collection<Integer> leaves) {
-    List<Stored> found = new ArrayList<>();
     BitSet wanted = new BitSet(MerkleTree.LEAVES);
     leaves.forEach(wanted::set);
-    return collect(wanted, 0, topology.get(), set, found);
+    Topology now = topology.get();
+    Predicate<Key> isWanted =
+        key -> wanted.get(MerkleTree.leafOf(key.hash())) && now.setOf(key.bytes()).equals(set);
+    return collect(wanted, 0, isWanted, new ArrayList<>());
   }
 
   private CompletableFuture<List<Stored>> collect(
-      BitSet leaves, int from, Topology now, List<NodeId> set, List<Stored> found) {
+      BitSet leaves, int from, Predicate<Key> isWanted, List<Stored> found) {
     int begin = leaves.nextSetBit(from);
     if (begin < 0) {
       return CompletableFuture.completedFuture(found);
     }
-    int end = leaves.nextClearBit(begin);
-    return all(begin, end)
-        .thenCompose(
-            all -> {
-              all.stream()
-                  .filter(its -> now.setOf(its.key().bytes()).equals(set))
-                  .forEach(found::add);
-              return collect(leaves, end, now, set, found);
-            });
+    int end = rangeEnd(leaves, begin);
+    CompletableFuture<List<Stored>> listed = all(begin, end);
+    readsDisk = !listed.isDone();
+    return listed.thenCompose(
+        all -> {
+          all.stream().filter(its -> isWanted.test(its.key())).forEach(found::add);
+          return collect(leaves, end, isWanted, found);
+        });
+  }
+
+  /** The end of the leaves that one listing covers. On disk, a listing spans small gaps. */
+  private int rangeEnd(BitSet leaves, int begin) {
+    int maxGap = readsDisk ? GAP_KEYS * MerkleTree.LEAVES / Math.max(1, store.size()) : 0;
+    int end = begin;
+    for (int next = begin; next >= 0 && next - end <= maxGap; next = leaves.nextSetBit(end)) {
+      end = leaves.nextClearBit(next);
+    }
+    return end;
   }
 
   /**
