@@ -36,17 +36,23 @@ public final class DiskWaitMonitor {
 
   /** Runs and observes a call that has to store {@code bytes}. */
   public void observe(long bytes, Runnable work) {
-    Call call = new Call(nowNanos.getAsLong(), OptionalLong.empty(), bytes);
-    synchronized (this) {
-      calls.add(call);
-    }
+    Runnable end = begin(bytes);
     try {
       work.run();
     } finally {
+      end.run();
+    }
+  }
+
+  /** Observes a call that has to store {@code bytes}, until the returned action runs. */
+  public synchronized Runnable begin(long bytes) {
+    Call call = new Call(nowNanos.getAsLong(), OptionalLong.empty(), bytes);
+    calls.add(call);
+    return () -> {
       synchronized (this) {
         calls.remove(call);
       }
-    }
+    };
   }
 
   /** Records a simulated call, whose end is known in advance. */

@@ -5,6 +5,7 @@ import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -56,7 +57,18 @@ record MonitoredStorage(Storage files, DiskWaitMonitor monitor) implements Stora
   @Override
   public void replace(String path, Consumer<StorageFile> writer) {
     // The storage may have its own way to replace a file. The writer's own time must not count.
-    files.replace(path, file -> writer.accept(new MonitoredFile(file, monitor, new AtomicLong())));
+    List<Runnable> syncEnds = new ArrayList<>();
+    try {
+      files.replace(
+          path,
+          file -> {
+            AtomicLong unsyncedBytes = new AtomicLong();
+            writer.accept(new MonitoredFile(file, monitor, unsyncedBytes));
+            syncEnds.add(monitor.begin(unsyncedBytes.get()));
+          });
+    } finally {
+      syncEnds.forEach(Runnable::run);
+    }
   }
 
   @Override

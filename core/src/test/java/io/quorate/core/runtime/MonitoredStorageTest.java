@@ -11,6 +11,7 @@ import io.quorate.core.storage.StorageFile;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -45,6 +46,22 @@ class MonitoredStorageTest {
       assertThatThrownBy(() -> file.force(false)).hasMessage("detached");
     }
     assertThat(overdueMillis).containsExactly(millis);
+    assertThat(monitor.overdueMillis()).isZero();
+  }
+
+  @Test
+  void the_sync_of_a_replaced_file_counts_but_the_time_of_its_writer_does_not() {
+    assertThatThrownBy(
+            () ->
+                storage.replace(
+                    "index",
+                    file -> {
+                      file.write(0, ByteBuffer.allocate(1_000_000));
+                      nowNanos += 60_000_000_000L;
+                    }))
+        .hasMessage("detached");
+
+    assertThat(overdueMillis).containsExactly(11_000L);
     assertThat(monitor.overdueMillis()).isZero();
   }
 }
