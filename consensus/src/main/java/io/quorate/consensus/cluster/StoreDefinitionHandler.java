@@ -1,5 +1,6 @@
 package io.quorate.consensus.cluster;
 
+import io.quorate.core.AgreedValue;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
 import io.quorate.core.catalog.Catalog;
@@ -8,6 +9,7 @@ import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.maintenance.StoreDefinition;
 import io.quorate.core.maintenance.StoreProvider;
+import java.util.Arrays;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -68,9 +70,7 @@ record StoreDefinitionHandler(
     String[] values =
         Stream.concat(spec.values().stream(), Stream.of(definition.optionsName()))
             .toArray(String[]::new);
-    return cluster
-        .agreed(definition.optionsName())
-        .compareAndSet(0, definition.options())
+    return storeOptions(id, definition)
         .thenCompose(
             stored -> context.catalog().declare(id, spec.withValues(values), generation -> {}))
         .thenCompose(
@@ -79,6 +79,24 @@ record StoreDefinitionHandler(
                 throw new RefusedException(refusal.get());
               }
               return context.catalog().activate(id);
+            });
+  }
+
+  /** Accepts the equal options of an earlier attempt. Others may belong to the application. */
+  private CompletableFuture<Void> storeOptions(ComponentId id, StoreDefinition definition) {
+    AgreedValue<byte[]> value = cluster.agreed(definition.optionsName());
+    return value
+        .compareAndSet(0, definition.options())
+        .thenCompose(attempted -> value.read())
+        .thenAccept(
+            found -> {
+              if (found.filter(its -> Arrays.equals(its.value(), definition.options())).isEmpty()) {
+                throw new RefusedException(
+                    "the cluster has other options for "
+                        + id
+                        + " than the archive; let the application open the store, and restore"
+                        + " again");
+              }
             });
   }
 }

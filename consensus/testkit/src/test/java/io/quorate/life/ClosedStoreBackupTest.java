@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.replication.cluster.SharedOptions;
 import io.quorate.replication.quorum.QuorumOptions;
 import io.quorate.replication.quorum.QuorumStore;
 import java.time.Duration;
@@ -120,5 +121,37 @@ class ClosedStoreBackupTest {
       }
       shop.node(wrong).clock().correctWall();
     }
+  }
+
+  @Test
+  void a_backup_names_the_options_that_it_could_not_read() {
+    shop = new OperatedStores(1, "quorum/q");
+    shop.fill("n1", "quorum/q", "k");
+    assertThat(shop.succeed("backup -").text()).doesNotContain("options of");
+    var options = shop.cluster("n1").agreed("quorum-options.q");
+    long version = shop.await(options.read()).orElseThrow().version();
+    shop.await(options.compareAndSet(version, new byte[] {99}));
+
+    assertThat(shop.succeed("backup -").text())
+        .containsPattern("n1 did not report the options of quorum/q: .*99");
+  }
+
+  @Test
+  void a_restore_that_finds_other_options_names_its_empty_stores_and_can_be_repeated() {
+    List<String> stores = List.of("eventual/e", "quorum/q");
+    shop = new OperatedStores(1, stores.toArray(String[]::new));
+    stores.forEach(store -> shop.fill("n1", store, "k"));
+    byte[] archive = shop.succeed("backup -").output();
+    startNewCluster();
+    byte[] left = SharedOptions.in("elsewhere/cells").with("restored", 1).encode();
+    shop.await(shop.cluster("n1").agreed("quorum-options.q").compareAndSet(0, left));
+
+    assertThat(shop.quorate("restore - --execute", archive).text())
+        .contains("has other options for quorum/q", "Created eventual/e");
+
+    shop.await(shop.store("n1", "quorum/q").component().ready());
+    shop.run(10);
+    shop.succeed("restore - --execute", archive);
+    stores.forEach(store -> assertThat(shop.count("n2", store, "k")).isEqualTo(KEYS));
   }
 }

@@ -17,6 +17,7 @@ import java.io.OutputStream;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -120,13 +121,14 @@ final class BackupRun implements AutoCloseable {
 
   /** Lets a new cluster create the stores that its application has not opened. */
   private void saveDefinitions() throws IOException {
-    Map<String, CompletableFuture<Report>> answers = new TreeMap<>();
+    Map<ReportedComponent, CompletableFuture<Report>> answers =
+        new TreeMap<>(Comparator.comparing(ReportedComponent::title));
     for (List<ReportedComponent> parts : inventory.saved()) {
       ReportedComponent store = survey.best(parts);
       NodeStatus node = survey.node(store.node());
       if (node.closed().kinds().contains(store.kind())) {
         answers.put(
-            store.title(),
+            store,
             session.begin(
                 node.part(ComponentKinds.CLUSTER).orElseThrow(),
                 "define",
@@ -135,17 +137,35 @@ final class BackupRun implements AutoCloseable {
       }
     }
     for (var each : answers.entrySet()) {
-      // Earlier releases refuse the action. A restore then says that it assumes default options.
-      Optional<Report> answer =
-          session.await(each.getValue().handle((defined, refused) -> Optional.ofNullable(defined)));
-      if (answer.isPresent()) {
-        archive.beginSection(each.getKey() + ArchiveFormat.DEFINITION);
-        if (answer.get().has("definition")) {
-          archive.chunk(answer.get().bytes("definition"));
-        }
-        archive.endSection(0);
-      }
+      saveDefinition(each.getKey(), each.getValue());
     }
+  }
+
+  /**
+   * Continues after a failure: earlier releases refuse the action, and the data is still useful.
+   */
+  private void saveDefinition(ReportedComponent store, CompletableFuture<Report> asked)
+      throws IOException {
+    Report answer;
+    try {
+      answer = session.await(asked);
+    } catch (OperationException e) {
+      trailer
+          .omissions()
+          .add(
+              store.node()
+                  + " did not report the options of "
+                  + store.title()
+                  + ": "
+                  + Text.excerpt(FailureInspector.reason(e), MAX_REASON_LENGTH)
+                  + ". Let the application open this store before a restore.");
+      return;
+    }
+    archive.beginSection(store.title() + ArchiveFormat.DEFINITION);
+    if (answer.has("definition")) {
+      archive.chunk(answer.bytes("definition"));
+    }
+    archive.endSection(0);
   }
 
   /** Prints the contents of the archive, and all that it lacks. */

@@ -122,7 +122,7 @@ final class RestoreCommand extends CliCommand.Planned {
             + Instant.ofEpochMilli(header.millis()).truncatedTo(ChronoUnit.SECONDS)
             + ". "
             + effects(targets, emptied))) {
-      RestoreTargets all = new RestoreTargets(missing.create(), archive.contents(), only);
+      RestoreTargets all = new RestoreTargets(missing.create(out), archive.contents(), only);
       all.requireOpen();
       RestoreRun run = new RestoreRun(session(), out, archive, all);
       if (!resetVersions) {
