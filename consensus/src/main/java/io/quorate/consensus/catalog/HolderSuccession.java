@@ -46,7 +46,7 @@ record HolderSuccession(ComponentId id, NodeListState list, ClusterSurvey survey
                 .min()
                 .orElse(0)
             / 2;
-    for (NodeId node : candidates(holders)) {
+    for (NodeId node : candidates(holders, roomBytes)) {
       if (holders.size()
           < (usableBytes(survey.node(node.value())) >= roomBytes ? wanted : MIN_HOLDERS)) {
         holders.add(node);
@@ -65,15 +65,19 @@ record HolderSuccession(ComponentId id, NodeListState list, ClusterSurvey survey
         || node.closed().kinds().contains(id.kind());
   }
 
-  /** Prefers a zone without a holder, and then the most free space. */
-  private List<NodeId> candidates(SortedSet<NodeId> holders) {
+  /**
+   * Prefers a node with {@code roomBytes}, then a zone without a holder, and then the most free
+   * space.
+   */
+  private List<NodeId> candidates(SortedSet<NodeId> holders, long roomBytes) {
     List<Optional<String>> zones =
         holders.stream().map(node -> survey.node(node.value()).zone()).toList();
     return NodeListState.without(list.wanted().nodes(), holders).stream()
         .map(node -> survey.node(node.value()))
         .filter(NodeStatus::isUp)
         .sorted(
-            Comparator.comparing((NodeStatus node) -> zones.contains(node.zone()))
+            Comparator.comparing((NodeStatus node) -> usableBytes(node) < roomBytes)
+                .thenComparing(node -> zones.contains(node.zone()))
                 .thenComparingLong(node -> -usableBytes(node)))
         .map(node -> NodeId.of(node.name()))
         .toList();
