@@ -3,13 +3,17 @@ package io.quorate.life;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.NodeId;
 import io.quorate.core.catalog.ComponentId;
+import io.quorate.core.sim.Simulation;
+import io.quorate.core.sim.SimulationOptions;
 import io.quorate.replication.checkpoint.CheckpointId;
 import io.quorate.replication.checkpoint.CheckpointOptions;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.checkpoint.SaveProgress;
 import io.quorate.replication.checkpoint.ShardSource;
+import io.quorate.replication.cluster.JobStoreRegistry;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -217,5 +221,51 @@ class CheckpointHoldersTest {
     shop.closeEverywhere("checkpoints/c");
 
     assertThat(shop.await(store("n1").latest()).orElseThrow().id()).isEqualTo(id);
+  }
+
+  @Test
+  void can_stop_needs_no_disk_call_for_each_shared_checkpoint() {
+    shop = new OperatedStores(3, "checkpoints/c");
+    List<CheckpointId> ids = IntStream.range(0, 60).mapToObj(i -> save(store("n1"), 1)).toList();
+    ids.subList(30, 60).forEach(id -> shop.await(store("n1").pin(id)));
+    shop.succeed("can-stop n1");
+    long calls = shop.node("n1").disk().callCount() + shop.node("n2").disk().callCount();
+    shop.succeed("can-stop n1");
+    assertThat(shop.node("n1").disk().callCount() + shop.node("n2").disk().callCount() - calls)
+        .isLessThan(ids.size());
+
+    CheckpointId sole = ids.get(20);
+    List.of("n2", "n3").forEach(node -> shop.await(store(node).delete(sole)));
+    shop.succeed("can-stop n1");
+    assertThat(files("n2", sole + "/manifest") + files("n3", sole + "/manifest")).isOne();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void a_voter_without_room_neither_blocks_a_removal_nor_displaces_a_large_successor(
+      boolean hasLargeSpare) {
+    Simulation simulation = Simulation.of(SimulationOptions.seeded(1).withBuggify(false));
+    simulation.network().zone("a", NodeId.of("n1"));
+    simulation.network().zone("b", NodeId.of("n2"), NodeId.of("n3"), NodeId.of("n4"));
+    shop = new OperatedStores(simulation, 4, Cluster::open);
+    List.of("n1", "n2", "n3", "n4").forEach(shop::start);
+    shop.run(5);
+    List.of("n2", "n3").forEach(this::store);
+    shop.run(5);
+    shop.node("n1").disk().freeBytes(7 << 20);
+    if (!hasLargeSpare) {
+      shop.node("n4").disk().freeBytes(7 << 20);
+    }
+    var stores = JobStoreRegistry.of(shop.node("n2").environment());
+    shop.await(stores.named("c").orElseThrow().placement().narrow("ranker", List.of()));
+    Map<String, ShardSource> shards = Map.of("weights", ShardSource.of(new byte[8 << 20]));
+    shop.await(store("n2").save(1, Map.of("job", "ranker"), shards, SaveProgress.NONE));
+
+    shop.node("n3").kill();
+    shop.succeed("remove n3 --patience=30s --execute");
+    shop.run(65);
+
+    assertThat(files("n2", "manifest")).isOne();
+    assertThat(files("n4", "manifest")).isEqualTo(hasLargeSpare ? 1 : 0);
   }
 }

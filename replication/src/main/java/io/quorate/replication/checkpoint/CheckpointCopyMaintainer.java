@@ -18,7 +18,6 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.IntSupplier;
 import java.util.function.Supplier;
@@ -189,7 +188,7 @@ final class CheckpointCopyMaintainer {
         .thenCompose(
             holders ->
                 peers
-                    .onDisk(() -> CheckpointHolderSurvey.Listed.of(files))
+                    .onDisk(files::listed)
                     .thenApply(
                         own -> {
                           holders.add(self, own);
@@ -302,42 +301,46 @@ final class CheckpointCopyMaintainer {
 
   /** Copies every intact checkpoint of this node, with its pin, to enough of {@code nodes}. */
   CompletableFuture<Void> handOver(List<NodeId> nodes, int copies) {
-    return forEachOwn(nodes, (id, holders) -> handOver(id, holders, copies));
+    return CheckpointHolderSurvey.ask(peers, nodes, nodes.size(), scope)
+        .thenCompose(
+            holders ->
+                peers
+                    .onDisk(files::committed)
+                    .thenCompose(own -> inSequence(own, id -> handOver(id, holders, copies))));
   }
 
   /** Passes on the checkpoints and pins that no peer lists. Reads no other checkpoint. */
   CompletableFuture<Void> shareSoleCopies() {
-    return forEachOwn(keepers.get().peers(), this::shareIfSole);
+    List<NodeId> others = keepers.get().peers();
+    return CheckpointHolderSurvey.ask(peers, others, others.size(), scope)
+        .thenCompose(
+            holders ->
+                peers
+                    .onDisk(files::listed)
+                    .thenCompose(
+                        own -> inSequence(own.ids(), id -> shareIfSole(id, own, holders))));
   }
 
-  private CompletableFuture<Void> shareIfSole(CheckpointId id, CheckpointHolderSurvey holders) {
+  private CompletableFuture<Void> shareIfSole(
+      CheckpointId id, CheckpointHolderSurvey.Listed own, CheckpointHolderSurvey holders) {
     List<NodeId> others = holders.of(id);
     if (others.isEmpty()) {
       return files.isKnownDamaged(id) ? DONE : handOver(id, holders, 1);
     }
-    return holders.pins().containsKey(id)
+    return holders.pins().containsKey(id) || !own.pins().containsKey(id)
         ? DONE
         : peers
             .copyPin(others.get(0), id)
             .exceptionallyComposeAsync(refused -> handOver(id, holders, 1), scope);
   }
 
-  private CompletableFuture<Void> forEachOwn(
-      List<NodeId> nodes,
-      BiFunction<CheckpointId, CheckpointHolderSurvey, CompletableFuture<Void>> step) {
-    return CheckpointHolderSurvey.ask(peers, nodes, nodes.size(), scope)
-        .thenCompose(
-            holders ->
-                peers
-                    .onDisk(files::committed)
-                    .thenCompose(
-                        own -> {
-                          CompletableFuture<Void> all = DONE;
-                          for (CheckpointId id : own) {
-                            all = all.thenComposeAsync(done -> step.apply(id, holders), scope);
-                          }
-                          return all;
-                        }));
+  private CompletableFuture<Void> inSequence(
+      List<CheckpointId> ids, Function<CheckpointId, CompletableFuture<Void>> step) {
+    CompletableFuture<Void> all = DONE;
+    for (CheckpointId id : ids) {
+      all = all.thenComposeAsync(done -> step.apply(id), scope);
+    }
+    return all;
   }
 
   private CompletableFuture<Void> handOver(

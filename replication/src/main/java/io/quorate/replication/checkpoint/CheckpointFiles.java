@@ -61,6 +61,7 @@ final class CheckpointFiles {
 
   private final Busy busy;
   private final CheckpointSpaceReclaimer space;
+  private final CheckpointListingCache listing = new CheckpointListingCache(this);
 
   CheckpointFiles(Storage storage, String directory) {
     this(storage, directory, new Busy());
@@ -103,6 +104,7 @@ final class CheckpointFiles {
 
   /** Makes room for the shards of {@code id}. */
   void prepare(CheckpointId id) {
+    listing.invalidate(id);
     space.run(
         () -> {
           storage.createDirectories(path(id));
@@ -153,7 +155,7 @@ final class CheckpointFiles {
   /** Deletes the manifest, then all other files except the pin and the lock. */
   private void deleteContents(CheckpointId id) {
     String at = path(id);
-    storage.delete(at + "/" + MANIFEST);
+    listing.change(id, () -> storage.delete(at + "/" + MANIFEST));
     storage.syncDirectory(at);
     for (String name : storage.list(at)) {
       if (!name.equals(PIN) && !name.equals(CheckpointLockTable.FILE)) {
@@ -207,6 +209,11 @@ final class CheckpointFiles {
       }
     }
     return ids;
+  }
+
+  /** The checkpoints and their pins, mostly from a {@link CheckpointListingCache}. */
+  CheckpointHolderSurvey.Listed listed() {
+    return listing.list(all());
   }
 
   /** Returns whether {@code id} is one of {@link #committed}. */
@@ -268,6 +275,9 @@ final class CheckpointFiles {
   /** Reads every byte of the checkpoint and compares it with the manifest. */
   CheckpointVerdict judge(CheckpointId id) {
     CheckpointVerdict verdict = readWhole(id);
+    if (!verdict.isGood()) {
+      listing.invalidate(id);
+    }
     if (verdict.state() == CheckpointVerdict.State.DAMAGED) {
       damaged.add(id);
     } else {
@@ -364,7 +374,7 @@ final class CheckpointFiles {
 
   /** Takes a damaged checkpoint out of use but keeps its files. */
   void quarantine(CheckpointId id) {
-    storage.rename(path(id) + "/" + MANIFEST, path(id) + "/" + BAD);
+    listing.change(id, () -> storage.rename(path(id) + "/" + MANIFEST, path(id) + "/" + BAD));
     storage.syncDirectory(path(id));
   }
 
@@ -391,12 +401,12 @@ final class CheckpointFiles {
   /** A pin without a holder, which is empty, replaces any other pin. */
   void pin(CheckpointId id, String holder) {
     if (holder.isEmpty() ? !isPinnedBy(id, holder) : !pinned(id)) {
-      storage.replace(path(id) + "/" + PIN, Codec.STRING.encode(holder));
+      listing.change(id, () -> storage.replace(path(id) + "/" + PIN, Codec.STRING.encode(holder)));
     }
   }
 
   void unpin(CheckpointId id) {
-    storage.delete(path(id) + "/" + PIN);
+    listing.change(id, () -> storage.delete(path(id) + "/" + PIN));
     storage.syncDirectory(path(id));
   }
 
@@ -422,7 +432,7 @@ final class CheckpointFiles {
     if (!storage.exists(at)) {
       return;
     }
-    storage.delete(at + "/" + MANIFEST);
+    listing.change(id, () -> storage.delete(at + "/" + MANIFEST));
     storage.syncDirectory(at);
     for (String name : storage.list(at)) {
       storage.delete(at + "/" + name);

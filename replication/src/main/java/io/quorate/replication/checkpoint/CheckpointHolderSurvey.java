@@ -29,13 +29,6 @@ record CheckpointHolderSurvey(
     Map<CheckpointId, String> pins) {
   /** The checkpoints of one node, and the holders of its pins. */
   record Listed(List<CheckpointId> ids, Map<CheckpointId, String> pins) {
-    /** Blocks. */
-    static Listed of(CheckpointFiles files) {
-      Listed listed = new Listed(files.committed(), new TreeMap<>());
-      listed.ids.forEach(id -> files.pinOf(id).ifPresent(holder -> listed.pins.put(id, holder)));
-      return listed;
-    }
-
     static Listed read(ByteReader in) {
       Listed listed = new Listed(new ArrayList<>(), new TreeMap<>());
       for (int i = in.count(3, "checkpoints"); i > 0; i--) {

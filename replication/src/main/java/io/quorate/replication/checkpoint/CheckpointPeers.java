@@ -254,7 +254,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   private byte[] serve(CheckpointMessage message, Set<CheckpointId> inUse) {
     ByteWriter out = new ByteWriter();
     if (message instanceof CheckpointMessage.ListAll) {
-      CheckpointHolderSurvey.Listed.of(files).write(out);
+      files.listed().write(out);
     } else if (message instanceof CheckpointMessage.Begin begin) {
       out.bool(begin(begin.id()));
     } else if (message instanceof CheckpointMessage.Chunk chunk) {
