@@ -10,9 +10,12 @@ import io.quorate.core.codec.Codec;
 import io.quorate.replication.quorum.Consistency;
 import io.quorate.replication.quorum.KeyValue;
 import io.quorate.replication.quorum.WriteOptions;
+import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -123,5 +126,21 @@ class StoreMemoryTest {
     shop.run(15);
     assertThat(keyBytes()).isLessThan(fullBytes / 10);
     assertThat(budget().shortage()).doesNotContain("purged");
+  }
+
+  @Test
+  void rare_writes_do_not_make_a_closed_replica_save_its_index_each_time() {
+    shop = new OperatedStores(2);
+    shop.await(shop.store("n1", "quorum/x").component().ready());
+    shop.fill("n1", "quorum/x", "k");
+    shop.run(15);
+    Set<ByteBuffer> indexes = new HashSet<>();
+    for (int i = 0; i < 6; i++) {
+      shop.await(keys("quorum/x").put("k" + i, "v"));
+      shop.run(12);
+      indexes.add(ByteBuffer.wrap(shop.node("n2").disk().visible("x/cells/places")));
+    }
+
+    assertThat(indexes).hasSize(2);
   }
 }

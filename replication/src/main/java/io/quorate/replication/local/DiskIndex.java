@@ -60,7 +60,8 @@ final class DiskIndex implements LogKeyIndex, LogIndexPersistence {
   /** True once a file of the index could not be read. */
   private boolean isUnreadable;
 
-  private boolean hasUnsavedChanges;
+  /** Also set by the writer, if a snapshot fails. */
+  private volatile boolean hasUnsavedChanges;
 
   private ListedKeyCache lastListings = new ListedKeyCache(0);
 
@@ -412,8 +413,13 @@ final class DiskIndex implements LogKeyIndex, LogIndexPersistence {
     hasUnsavedChanges = false;
     return CompletableFuture.completedFuture(
         () -> {
-          SavedIndex saved = new SavedIndex(position, now, flush.write());
-          storage.replace(options.directory() + "/" + SavedIndex.FILE, saved.toBytes());
+          try {
+            SavedIndex saved = new SavedIndex(position, now, flush.write());
+            storage.replace(options.directory() + "/" + SavedIndex.FILE, saved.toBytes());
+          } catch (StorageException e) {
+            hasUnsavedChanges = true;
+            throw e;
+          }
           folder.durable(snapshot);
           // While that file is recent, a store that returns to the heap need not read its whole
           // log.

@@ -29,6 +29,9 @@ import org.slf4j.LoggerFactory;
  */
 final class LogStructuredStore implements LocalStore {
   private static final Logger log = LoggerFactory.getLogger(LogStructuredStore.class);
+
+  /** Limits the snapshots of an idle index, so that a rare write does not cost one each. */
+  private static final int IDLE_SNAPSHOT_CALLS = 12;
   /** More than a record, and the group it is in, add to its key and its value. */
   private static final int MAX_OVERHEAD_BYTES = 1 << 10;
 
@@ -55,6 +58,9 @@ final class LogStructuredStore implements LocalStore {
 
   /** The sequence of the last {@link #forget}; no other write can make a key absent. */
   private long forgottenSequence;
+
+  /** The calls of {@link #releaseIdleMemory} that remain until it may save the index again. */
+  private int idleSnapshotPause;
 
   /** The last sequence at the previous {@link #releaseIdleMemory}; -1 before the first. */
   private long idleSequence = -1;
@@ -481,9 +487,12 @@ final class LogStructuredStore implements LocalStore {
     }
     boolean isIdle = idleSequence < 0 || idleSequence == lastSequence();
     idleSequence = lastSequence();
+    idleSnapshotPause = Math.max(0, idleSnapshotPause - 1);
     if (isIdle && !isClosing() && !hasFailed()) {
       cache.dropDurable();
-      if (index instanceof DiskIndex onDisk && onDisk.hasUnsavedChanges()) {
+      if (index instanceof DiskIndex onDisk && onDisk.hasUnsavedChanges()
+          && idleSnapshotPause == 0) {
+        idleSnapshotPause = IDLE_SNAPSHOT_CALLS;
         snapshots.takeUnlessBusy();
       }
     }
