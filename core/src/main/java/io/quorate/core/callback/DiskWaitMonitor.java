@@ -7,7 +7,7 @@ import java.util.OptionalLong;
 import java.util.function.LongSupplier;
 
 /**
- * Knows the unfinished writes and syncs of all components of one node. It only observes their
+ * Tracks the unfinished writes and syncs of all components of one node. It only observes their
  * calls, and never touches the disk. Thread-safe.
  */
 public final class DiskWaitMonitor {

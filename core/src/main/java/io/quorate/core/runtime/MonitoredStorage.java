@@ -14,9 +14,12 @@ import java.util.function.Consumer;
 
 /** Shows the writes and syncs of a storage to the node's monitor. Thread-safe. */
 record MonitoredStorage(Storage files, DiskWaitMonitor monitor) implements Storage {
+  /** The unsynced bytes of an opened file, until its first write or sync. */
+  private static final long UNKNOWN = -1;
+
   @Override
   public StorageFile open(String path) {
-    return new MonitoredFile(files.open(path), monitor, new AtomicLong());
+    return new MonitoredFile(files.open(path), monitor, new AtomicLong(UNKNOWN));
   }
 
   @Override
@@ -135,6 +138,7 @@ record MonitoredStorage(Storage files, DiskWaitMonitor monitor) implements Stora
 
     @Override
     public void write(long position, ByteBuffer source) {
+      unsyncedBytes.compareAndSet(UNKNOWN, 0);
       unsyncedBytes.addAndGet(source.remaining());
       monitor.observe(source.remaining(), () -> file.write(position, source));
     }
@@ -148,7 +152,7 @@ record MonitoredStorage(Storage files, DiskWaitMonitor monitor) implements Stora
     public void force(boolean metadata) {
       long bytes = unsyncedBytes.getAndSet(0);
       // A file that arrives in pieces is written through other handles.
-      monitor.observe(bytes > 0 ? bytes : file.size(), () -> file.force(metadata));
+      monitor.observe(bytes == UNKNOWN ? file.size() : bytes, () -> file.force(metadata));
     }
 
     @Override

@@ -64,4 +64,17 @@ class MonitoredStorageTest {
     assertThat(overdueMillis).containsExactly(11_000L);
     assertThat(monitor.overdueMillis()).isZero();
   }
+
+  @Test
+  void only_the_first_sync_of_an_opened_file_gets_time_for_earlier_writes() {
+    try (StorageFile file = storage.create("shard")) {
+      file.write(0, ByteBuffer.allocate(1_000_000));
+    }
+    try (StorageFile file = storage.open("shard")) {
+      assertThatThrownBy(() -> file.force(false)).hasMessage("detached");
+      assertThatThrownBy(() -> file.force(false)).hasMessage("detached");
+    }
+
+    assertThat(overdueMillis).containsExactly(11_000L, 12_000L);
+  }
 }
