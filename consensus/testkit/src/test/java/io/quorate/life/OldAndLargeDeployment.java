@@ -9,7 +9,6 @@ import io.quorate.core.MemoryBudget;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.DiskOptions;
 import io.quorate.replication.checkpoint.CheckpointInfo;
-import io.quorate.replication.checkpoint.CheckpointOptions;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.checkpoint.SaveProgress;
 import io.quorate.replication.checkpoint.ShardSource;
@@ -28,18 +27,14 @@ import java.util.stream.LongStream;
  */
 final class OldAndLargeDeployment extends Deployment<OldAndLargeDeployment.Service> {
   private static final DiskOptions FAST = DiskOptions.defaults();
-  private static final Duration BULK_LIMIT = Duration.ofMinutes(5);
-  private static final int CHECKPOINTS = 8;
-  private static final int SHARDS = 320;
+  private static final Duration BULK_LIMIT = Duration.ofMinutes(2);
+  private static final int CHECKPOINTS = 64;
+  private static final int SHARDS = 40;
   private static final int MONTHS = 5;
   private static final int KEYS_PER_MONTH = 40;
 
   /** Enough for the keys of three months. */
   private static final long MEMORY_BYTES = 300_000;
-
-  /** The defaults, plus the time that a copy would get for the bytes of a large checkpoint. */
-  private static final CheckpointOptions LARGE =
-      new CheckpointOptions("ranker", 3, 4, 2, List.of(), 1, 256 << 10, Duration.ofSeconds(200));
 
   record Service(
       Cluster cluster,
@@ -70,7 +65,7 @@ final class OldAndLargeDeployment extends Deployment<OldAndLargeDeployment.Servi
   @Override
   CompletableFuture<Service> open(Cluster cluster) {
     Service service =
-        new Service(cluster, CheckpointStore.open(cluster, "ranker", LARGE), new TreeMap<>());
+        new Service(cluster, CheckpointStore.open(cluster, "ranker"), new TreeMap<>());
     service.events(month);
     return cluster.ready().thenApply(ready -> service);
   }

@@ -1,10 +1,11 @@
 package io.quorate.core.sim;
 
 import io.quorate.core.Text;
-import io.quorate.core.storage.StorageException.Problem;
 import io.quorate.core.storage.StorageException;
+import io.quorate.core.storage.StorageException.Problem;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.NavigableSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
@@ -80,7 +81,7 @@ final class SimFiles {
     }
     String prefix = directory.isEmpty() ? "" : directory + "/";
     TreeSet<String> names = new TreeSet<>();
-    for (TreeSet<String> paths : List.of(new TreeSet<>(visible.keySet()), directories)) {
+    for (NavigableSet<String> paths : List.of(visible.navigableKeySet(), directories)) {
       for (String path : paths.tailSet(prefix)) {
         if (!path.startsWith(prefix)) {
           break;
