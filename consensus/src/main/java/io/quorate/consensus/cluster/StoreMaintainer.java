@@ -250,7 +250,7 @@ final class StoreMaintainer {
 
   /**
    * The catalog names this node as a holder before the store has any file here. A store with
-   * standbys sees to that itself.
+   * standbys registers the node when its first copy arrives.
    */
   private CompletableFuture<Void> open(
       Closed entry, Catalog.Entry stored, Supplier<Lifecycle> opening) {

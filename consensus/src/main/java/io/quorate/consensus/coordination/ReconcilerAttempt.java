@@ -124,7 +124,10 @@ final class ReconcilerAttempt {
     previous = action;
   }
 
-  /** Tells progress from a failure. In the stored format, only this prefix marks the difference. */
+  /**
+   * Distinguishes progress from a failure. In the stored format, only this prefix marks the
+   * difference.
+   */
   private boolean isProgressNote(NodeListVersion stored, String component) {
     return stored.problem().startsWith(problem(list, component, UNFINISHED).problem());
   }
