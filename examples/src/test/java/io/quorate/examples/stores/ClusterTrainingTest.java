@@ -475,4 +475,23 @@ class ClusterTrainingTest {
       assertThat(probe(fleet, "a", "/health")).isEqualTo(200);
     }
   }
+
+  @Test
+  @Tag("slow")
+  void unread_tables_whose_checkpoints_are_closed_prevent_no_stop() {
+    AtomicBoolean trains = new AtomicBoolean(true);
+    try (var fleet = new Fleet<>(5, "a b c", cluster -> withTables(cluster, trains.get()))) {
+      reportOf(fleet, Node::job);
+      fleet.run(2);
+      fleet.ready();
+      String leader = fleet.report("a", "tables").text("leader");
+      trains.set(false);
+      fleet.node(leader).crash();
+      fleet.node(leader).restart();
+      fleet.running().forEach(name -> fleet.on(name).checkpoints.close());
+      fleet.run(70);
+
+      assertThat(probe(fleet, leader, "/can-stop")).isEqualTo(200);
+    }
+  }
 }

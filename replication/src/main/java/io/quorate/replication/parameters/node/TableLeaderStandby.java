@@ -169,7 +169,9 @@ final class TableLeaderStandby {
 
   private CompletableFuture<Void> missLeader(Optional<JobState> job) {
     hasCheckpoint =
-        job.filter(its -> its.master().tables()).flatMap(JobState::checkpoint).isPresent();
+        job.filter(its -> its.master().tables() && isWanted(its))
+            .flatMap(JobState::checkpoint)
+            .isPresent();
     if (hasCheckpoint && !serving.isDone()) {
       ClusterNode.Election election = cluster.election(JobTableRegistry.electionOf(tables.job));
       serving.whenComplete((model, failure) -> election.close());
@@ -187,6 +189,13 @@ final class TableLeaderStandby {
                     ? campaign(found, storeOf(job.get()))
                     : CompletableFuture.allOf(),
             scope::finish);
+  }
+
+  /** Returns false if the application reads no rows here, and has closed the job's checkpoints. */
+  private boolean isWanted(JobState job) {
+    return tables.plans.isUsed()
+        || !serving.isDone()
+        || JobStoreRegistry.of(cluster.environment()).named(job.master().store()).isPresent();
   }
 
   private boolean isVacant(Optional<AgreedValue.Version<byte[]>> found, JobState job) {
