@@ -151,8 +151,7 @@ class CheckpointHoldersTest {
     shop.run(5);
 
     assertThat(shop.await(store("n1").latest()).orElseThrow().id()).isEqualTo(id);
-    assertThatThrownBy(() -> shop.await(store("n1").latestOf("ranker")))
-        .hasMessageContaining("[n2, n3] do not answer");
+    assertThat(shop.await(store("n1").latestOf("ranker"))).isEmpty();
   }
 
   @Test

@@ -121,7 +121,6 @@ final class CheckpointCopyMaintainer {
                     damaged.forEach(id -> holders.discount(self, id));
                     return fetchCurrent(holders, holders.byId().keySet());
                   })
-              .thenRun(() -> spread.requireHolders(holders.answered(), jobs.values()))
               .thenCompose(fetched -> surveyCheck.apply(holders));
         });
   }

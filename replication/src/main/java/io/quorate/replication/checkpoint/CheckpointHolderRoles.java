@@ -18,9 +18,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 
 /**
- * Tells the holders of a checkpoint store from its standbys. A standby maintains the store without
- * files: it answers its peers, but fetches nothing. It becomes a holder when it succeeds one, or
- * when a peer needs it for a copy. Thread-safe.
+ * Distinguishes the holders of a checkpoint store from its standbys. A standby maintains the store
+ * without files: it answers its peers, but fetches nothing. It becomes a holder when it succeeds
+ * one, or when a peer needs it for a copy. Thread-safe.
  */
 final class CheckpointHolderRoles {
   private final NodeId self;
@@ -108,24 +108,5 @@ final class CheckpointHolderRoles {
                   return null;
                 },
                 loop);
-  }
-
-  /**
-   * Throws if the absent holders may have all copies of a checkpoint. A job places its copies among
-   * the holders only, so the answers of standbys prove nothing.
-   */
-  void requireHolders(List<NodeId> listed, Collection<NodeId> absent, int wantedCopies) {
-    List<NodeId> holders = holdersAmong(listed);
-    List<NodeId> missing = holdersAmong(absent);
-    if (holders.size() > 1
-        && holders.size() < listed.size()
-        && missing.size() >= CheckpointPeerSet.among(holders, self, wantedCopies).copies()) {
-      throw absence(missing);
-    }
-  }
-
-  static RefusedException absence(List<NodeId> holders) {
-    return new RefusedException(
-        holders + " do not answer, and may have all copies of the newest checkpoint");
   }
 }

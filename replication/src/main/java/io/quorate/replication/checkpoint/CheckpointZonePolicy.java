@@ -10,7 +10,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -26,15 +25,7 @@ final class CheckpointZonePolicy implements AutoCloseable {
   private final Supplier<CheckpointPeerSet> keepers;
   private final PeerZoneExchange zones;
 
-  /** Throws if the given absent nodes may have all copies, despite enough answers. */
-  private final Consumer<List<NodeId>> holderCheck;
-
-  CheckpointZonePolicy(
-      NodeId self,
-      Supplier<CheckpointPeerSet> keepers,
-      PeerZoneExchange zones,
-      Consumer<List<NodeId>> holderCheck) {
-    this.holderCheck = holderCheck;
+  CheckpointZonePolicy(NodeId self, Supplier<CheckpointPeerSet> keepers, PeerZoneExchange zones) {
     this.self = self;
     this.keepers = keepers;
     this.zones = zones;
@@ -123,19 +114,6 @@ final class CheckpointZonePolicy implements AutoCloseable {
               + " nodes answered, "
               + (now.witnesses() + 1)
               + " are needed to know the newest checkpoint");
-    }
-  }
-
-  /**
-   * Throws if the absent holders may have all copies of a job's checkpoint. Without jobs, saves
-   * count their copies among all nodes, so {@link #requireWitnesses} suffices.
-   *
-   * @param jobs the jobs of the checkpoints that were found; the empty name stands for no job
-   */
-  void requireHolders(Collection<NodeId> answered, Collection<String> jobs) {
-    if (jobs.isEmpty() || !jobs.stream().allMatch(String::isEmpty)) {
-      holderCheck.accept(
-          keepers.get().peers().stream().filter(peer -> !answered.contains(peer)).toList());
     }
   }
 }

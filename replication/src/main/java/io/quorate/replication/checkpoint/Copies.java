@@ -131,18 +131,10 @@ final class Copies implements AutoCloseable {
         new CheckpointZonePolicy(
             self,
             this::keepers,
-            new PeerZoneExchange(environment, service, loop),
-            this::requireHolders);
+            new PeerZoneExchange(environment, service, loop));
     this.upkeep = new CheckpointCopyMaintainer(self, this.loop, files, peers, spread, this::keepers, () -> keepLast);
     if (!followsList) {
       loop.execute(upkeep::restoreSoon);
-    }
-  }
-
-  /** A store that a job has narrowed asks only holders in the first place. */
-  private void requireHolders(List<NodeId> absent) {
-    if (keepers.peers().stream().anyMatch(roles::isStandby)) {
-      roles.requireHolders(listed, absent, wantedCopies);
     }
   }
 
@@ -179,7 +171,7 @@ final class Copies implements AutoCloseable {
           loop,
           "find the newest checkpoint",
           peers
-              .onDisk(() -> files.committed().stream().findFirst().map(files::info))
+              .onDisk(() -> files.committed().stream().findFirst())
               .thenAccept(own -> own.ifPresent(newest.orElseThrow()::raise)));
     }
   }
@@ -195,28 +187,32 @@ final class Copies implements AutoCloseable {
         .toList();
   }
 
-  /** Reads the record if {@code survey} may have missed its checkpoint, which has two copies. */
-  private CompletableFuture<Optional<NewestCheckpointRecord.Entry>> recorded(
-      CheckpointHolderSurvey survey) {
-    return escapesQuorum(2) && absentHolders(survey).size() >= 2
-        ? newest.orElseThrow().read()
-        : CompletableFuture.completedFuture(Optional.empty());
+  /** Returns whether {@code survey} may have missed a job's checkpoint, which has two copies. */
+  private boolean mayMissCopies(CheckpointHolderSurvey survey) {
+    return escapesQuorum(2) && absentHolders(survey).size() >= 2;
   }
 
-  /** Fails if absent holders may have a recorded checkpoint that is newer than all listed ones. */
+  /** Fails if absent holders may have a checkpoint that is newer than all listed ones. */
   CompletableFuture<Void> requireRecorded(CheckpointHolderSurvey survey) {
-    return requireRecorded(survey, survey.byId().keySet().stream().findFirst(), Optional.empty());
+    return requireRecorded(survey, survey.byId().keySet().stream().findFirst());
   }
 
   private CompletableFuture<Void> requireRecorded(
-      CheckpointHolderSurvey survey, Optional<CheckpointId> found, Optional<String> job) {
-    return recorded(survey)
-        .thenAccept(
-            entry -> {
-              if (entry.isPresent()
-                  && entry.get().isAfter(found)
-                  && job.stream().allMatch(entry.get().job()::equals)) {
-                throw CheckpointHolderRoles.absence(absentHolders(survey));
+      CheckpointHolderSurvey survey, Optional<CheckpointId> found) {
+    if (!mayMissCopies(survey)) {
+      return CompletableFuture.completedFuture(null);
+    }
+    NewestCheckpointRecord record = newest.orElseThrow();
+    return record
+        .read()
+        .thenRun(
+            () -> {
+              // Without the record, the answer of a standby proves nothing.
+              if (record.isAfter(found)
+                  || !record.wasRead() && survey.answered().stream().anyMatch(roles::isStandby)) {
+                throw new RefusedException(
+                    absentHolders(survey)
+                        + " do not answer, and may have all copies of the newest checkpoint");
               }
             });
   }
@@ -286,9 +282,9 @@ final class Copies implements AutoCloseable {
   private CompletableFuture<CheckpointHolderSurvey> learnRecorded(CheckpointHolderSurvey survey) {
     boolean isInformed =
         hasJob || newest.orElseThrow().wasRead() && listed.stream().noneMatch(roles::isStandby);
-    return isInformed
+    return isInformed || !mayMissCopies(survey)
         ? CompletableFuture.completedFuture(survey)
-        : recorded(survey).thenApply(heard -> survey);
+        : newest.orElseThrow().read().thenApply(heard -> survey);
   }
 
   /** Fails if the peers have a checkpoint of another node that takes precedence over {@code id}. */
@@ -338,7 +334,7 @@ final class Copies implements AutoCloseable {
     if (peers != null) {
       Replication replication = new Replication(info, progress, result, maxCopies);
       if (escapesQuorum(replication.wanted())) {
-        newest.orElseThrow().raise(info);
+        newest.orElseThrow().raise(info.id());
       }
       // If the holders suffice, a spare copy is no reason to involve a standby.
       boolean suffice = 1 + roles.holdersAmong(keepers.peers()).size() == replication.wanted();
@@ -563,10 +559,7 @@ final class Copies implements AutoCloseable {
                   .thenCompose(
                       fetched -> {
                         Optional<CheckpointInfo> found = fetched.or(() -> local);
-                        spread.requireHolders(
-                            holders.answered(),
-                            found.stream().map(info -> Retention.jobOf(info)).toList());
-                        return requireRecorded(holders, found.map(CheckpointInfo::id), job)
+                        return requireRecorded(holders, found.map(CheckpointInfo::id))
                             .thenApply(current -> found);
                       });
             });

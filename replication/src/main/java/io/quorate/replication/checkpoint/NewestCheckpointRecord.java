@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
  * find them. Owned by the event loop.
  *
  * <pre>
- * int8 version 1 | id, as in {@link CheckpointMessage} | text job
+ * int8 version 1 | id, as in {@link CheckpointMessage}
  * </pre>
  */
 final class NewestCheckpointRecord {
@@ -38,31 +38,12 @@ final class NewestCheckpointRecord {
   private final Consumer<CheckpointId> heardOf;
 
   /** The result of the last successful read. */
-  private Optional<Entry> known = Optional.empty();
+  private Optional<CheckpointId> known = Optional.empty();
 
   private boolean wasRead;
 
-  /** The newest entry that this node has yet to store; present while a write is in progress. */
-  private Optional<Entry> unwritten = Optional.empty();
-
-  /** A checkpoint and its job, whose name is empty if there is none. */
-  record Entry(CheckpointId id, String job) {
-    byte[] encode() {
-      ByteWriter out = new ByteWriter().int8(VERSION);
-      CheckpointMessage.writeId(out, id);
-      return out.text(job).toByteArray();
-    }
-
-    static Entry decode(byte[] bytes) {
-      ByteReader in = new ByteReader(bytes);
-      in.expectVersion(VERSION, "record of the newest checkpoint");
-      return new Entry(CheckpointMessage.readId(in), in.text());
-    }
-
-    boolean isAfter(Optional<CheckpointId> other) {
-      return other.isEmpty() || id.compareTo(other.get()) > 0;
-    }
-  }
+  /** The newest id that this node has yet to store; present while a write is in progress. */
+  private Optional<CheckpointId> unwritten = Optional.empty();
 
   NewestCheckpointRecord(AgreedValue<byte[]> value, Scope scope, Consumer<CheckpointId> heardOf) {
     this.value = value;
@@ -74,37 +55,57 @@ final class NewestCheckpointRecord {
     return new StoreName(options.name()).service("checkpoint-newest");
   }
 
+  static byte[] encode(CheckpointId id) {
+    ByteWriter out = new ByteWriter().int8(VERSION);
+    CheckpointMessage.writeId(out, id);
+    return out.toByteArray();
+  }
+
+  static CheckpointId decode(byte[] bytes) {
+    ByteReader in = new ByteReader(bytes);
+    in.expectVersion(VERSION, "record of the newest checkpoint");
+    return CheckpointMessage.readId(in);
+  }
+
+  /** Returns whether the last read has succeeded in time. */
   boolean wasRead() {
     return wasRead;
   }
 
-  /** Reads the record, or returns the last known one if the cluster does not answer in time. */
-  CompletableFuture<Optional<Entry>> read() {
-    CompletableFuture<Optional<Entry>> result = new CompletableFuture<>();
-    scope.finishAfter(READ_NANOS, () -> result.complete(known));
+  /** Returns whether the record, as last read, names a newer checkpoint than {@code found}. */
+  boolean isAfter(Optional<CheckpointId> found) {
+    return known.isPresent() && follows(known.get(), found);
+  }
+
+  private static boolean follows(CheckpointId id, Optional<CheckpointId> other) {
+    return other.isEmpty() || id.compareTo(other.get()) > 0;
+  }
+
+  /** Reads the record, and completes on the loop. Never fails; see {@link #wasRead}. */
+  CompletableFuture<Void> read() {
+    CompletableFuture<Boolean> succeeded = new CompletableFuture<>();
+    scope.finishAfter(READ_NANOS, () -> succeeded.complete(false));
     scope.then(
-        value.read().thenApply(found -> found.map(its -> Entry.decode(its.value()))),
+        value.read().thenApply(found -> found.map(its -> decode(its.value()))),
         (found, failure) -> {
           if (failure == null) {
-            wasRead = true;
             known = found;
-            found.map(Entry::id).ifPresent(heardOf);
+            found.ifPresent(heardOf);
           } else if (!scope.isClosed()) {
             log.warn(
                 "record of the newest checkpoint not read reason={}",
                 FailureInspector.reason(failure));
           }
-          result.complete(known);
+          succeeded.complete(failure == null);
         });
-    return result;
+    return succeeded.thenAccept(inTime -> wasRead = inTime);
   }
 
-  /** Records {@code info} in the background, unless a newer checkpoint is recorded. */
-  void raise(CheckpointInfo info) {
-    Entry entry = new Entry(info.id(), Retention.jobOf(info));
+  /** Records {@code id} in the background, unless a newer checkpoint is recorded. */
+  void raise(CheckpointId id) {
     boolean isWriting = unwritten.isPresent();
-    if (entry.isAfter(unwritten.map(Entry::id))) {
-      unwritten = Optional.of(entry);
+    if (follows(id, unwritten)) {
+      unwritten = Optional.of(id);
     }
     if (!isWriting) {
       BackgroundFailureLogger.watch(
@@ -113,18 +114,18 @@ final class NewestCheckpointRecord {
   }
 
   private CompletableFuture<Void> write() {
-    Entry entry = unwritten.orElseThrow();
+    CheckpointId id = unwritten.orElseThrow();
     return value
         .read()
         .thenCompose(
             found ->
-                !scope.isClosed() && entry.isAfter(found.map(its -> Entry.decode(its.value()).id()))
+                !scope.isClosed() && follows(id, found.map(its -> decode(its.value())))
                     ? value.compareAndSet(
-                        found.map(AgreedValue.Version::version).orElse(0L), entry.encode())
+                        found.map(AgreedValue.Version::version).orElse(0L), encode(id))
                     : CompletableFuture.completedFuture(true))
         .thenComposeAsync(
             stored -> {
-              unwritten = unwritten.filter(newest -> !stored || !newest.equals(entry));
+              unwritten = unwritten.filter(newest -> !stored || !newest.equals(id));
               return unwritten.isPresent() ? write() : CompletableFuture.allOf();
             },
             scope);
