@@ -59,7 +59,9 @@ final class FencedJournal implements JobJournal {
             tables);
     return write(state -> state.claim(master, tenure.plan))
         .thenCompose(claimed -> ledger.narrowStore())
-        .thenCompose(narrowed -> StateShardCodec.newestOf(dense, tenure.job))
+        .thenCompose(
+            narrowed ->
+                StateShardCodec.newestOf(dense, tenure.job).exceptionallyCompose(this::explain))
         .thenCompose(
             found -> atLeastRecorded(found.filter(info -> run.continuesFrom(info, tables))))
         // Only now may the tables return to the rows of the checkpoint.
@@ -96,8 +98,19 @@ final class FencedJournal implements JobJournal {
             failure -> requireLost(missed.get(), failure).thenApply(lost -> found));
   }
 
+  /** Adds the place of the recorded checkpoint, and the remedy, to a refusal of the store. */
+  private <T> CompletableFuture<T> explain(Throwable failure) {
+    return ledger
+        .state()
+        .checkpoint()
+        .filter(any -> FailureInspector.cause(failure) instanceof RefusedException)
+        .map(recorded -> requireHolders(recorded, FailureInspector.reason(failure) + "; "))
+        .orElseGet(CompletableFuture::allOf)
+        .thenCompose(reachable -> CompletableFuture.failedFuture(failure));
+  }
+
   /** Fails while a holder of {@code recorded} may return. */
-  private CompletableFuture<Void> requireLost(JobState.Saved recorded, Throwable failure) {
+  private CompletableFuture<Void> requireHolders(JobState.Saved recorded, String messagePrefix) {
     return entry
         .map(own -> own.placement().unreachable(recorded.holders()))
         .orElse(CompletableFuture.completedFuture(List.of()))
@@ -105,12 +118,20 @@ final class FencedJournal implements JobJournal {
             absent -> {
               if (!absent.isEmpty()) {
                 throw new RefusedException(
-                    "the checkpoint of step "
+                    messagePrefix
+                        + "the checkpoint of step "
                         + recorded.step()
                         + " is on "
                         + absent
                         + ": open the job there, or remove these nodes from the cluster");
               }
+            });
+  }
+
+  private CompletableFuture<Void> requireLost(JobState.Saved recorded, Throwable failure) {
+    return requireHolders(recorded, "")
+        .thenRun(
+            () -> {
               log.warn(
                   "newest checkpoint lost, steps are repeated job={} step={} reason={}",
                   tenure.job,
