@@ -27,7 +27,6 @@ public final class MissedHandoffException extends IndeterminateException {
                 .map(each -> each.getKey() + " (" + each.getValue() + ")")
                 .collect(Collectors.joining(", "))
             + ". Writes that have reached no other node are lost, unless you keep its disk, add "
-            + " "
             + node
             + " again and remove it. After a disk error, restart it first");
     this.components = lost.keySet().stream().map(ComponentId::toString).toArray(String[]::new);
