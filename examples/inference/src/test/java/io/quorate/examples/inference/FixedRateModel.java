@@ -22,7 +22,7 @@ import org.springframework.web.bind.annotation.RestController;
  * Its capacity depends neither on batching nor on the processor.
  */
 public final class FixedRateModel {
-  static final int PER_SECOND = 10;
+  static final int PER_SECOND = 40;
 
   private static final ReentrantLock DEVICE = new ReentrantLock(true);
 

@@ -24,7 +24,7 @@ import java.util.concurrent.TimeUnit;
  */
 public final class OverloadBenchmark {
   private static final List<Double> LOADS = List.of(0.5, 0.8, 1.2, 2.0, 5.0);
-  private static final Duration TIMEOUT = Duration.ofSeconds(2);
+  private static final Duration TIMEOUT = Duration.ofSeconds(1);
   private static final Duration PATIENCE = Duration.ofMinutes(2);
   private static final int WARM_UP_CALLS = 50;
   private static final int SETTLING_SECONDS = 15;
@@ -39,6 +39,8 @@ public final class OverloadBenchmark {
 
   /** Takes the file for the plot, and prints its values. */
   public static void main(String[] arguments) throws IOException, InterruptedException {
+    // With fewer threads in the common pool, the HTTP client starts a thread for each answer.
+    System.setProperty("java.util.concurrent.ForkJoinPool.common.parallelism", "2");
     List<String> flags = List.of("-Xmx1g", "-XX:TieredStopAtLevel=1");
     try (ServerProcess http = ServerProcess.start(flags, FixedRateModel.class, "http");
         ServerProcess grpc = ServerProcess.start(flags, FixedRateModel.class, "grpc");
@@ -80,6 +82,7 @@ public final class OverloadBenchmark {
     for (double second : arrivalSeconds(load * FixedRateModel.PER_SECOND)) {
       long dueNanos = beganNanos + (long) (second * 1e9);
       TimeUnit.NANOSECONDS.sleep(dueNanos - System.nanoTime());
+      requireOnSchedule(dueNanos);
       for (int i = 0; i < clients.size(); i++) {
         CompletableFuture<Boolean> isInTime = isAnsweredInTime(clients.get(i), dueNanos);
         if (second >= SETTLING_SECONDS && second < end) {
@@ -91,6 +94,15 @@ public final class OverloadBenchmark {
         .map(calls -> calls.stream().filter(CompletableFuture::join).count())
         .map(answers -> 100.0 * answers / (MEASURED_SECONDS * FixedRateModel.PER_SECOND))
         .toList();
+  }
+
+  /** A request that leaves after its timeout would measure the sender instead of the server. */
+  private static void requireOnSchedule(long dueNanos) {
+    long lateMillis = (System.nanoTime() - dueNanos) / 1_000_000;
+    if (lateMillis > TIMEOUT.toMillis()) {
+      throw new IllegalStateException(
+          "the sender is " + lateMillis + " ms behind its schedule; stop other programs first");
+    }
   }
 
   /**
