@@ -24,7 +24,7 @@ final class GuardedSecondLevel<K, V> {
   private final LongSupplier clock;
   private final long lifeNanos;
   private final Guard reads;
-  private final SecondLevelWriter<K, V> changes;
+  private final SecondLevelWriter<K, V> writer;
 
   /** Entries written before this time are ignored; null if the cache was never cleared. */
   private volatile Long clearedNanos;
@@ -63,14 +63,14 @@ final class GuardedSecondLevel<K, V> {
             .breaker()
             .listener(new Notes())
             .build();
-    this.changes =
+    this.writer =
         new SecondLevelWriter<>(
             level, longestWait, life, maxChanges, clock, timer, this::noteChange);
   }
 
   /** The entry for {@code key}; null if there is none, or no answer in time. Never fails. */
   CompletableFuture<Entry<V>> get(K key) {
-    if (changes.isDoubtful(key)) {
+    if (writer.isDoubtful(key)) {
       misses.increment();
       return CompletableFuture.completedFuture(null);
     }
@@ -115,7 +115,7 @@ final class GuardedSecondLevel<K, V> {
 
   /** Returns false while the level fails and many changes wait for it. */
   boolean acceptsValues() {
-    return changes.acceptsValues();
+    return writer.acceptsValues();
   }
 
   /** Ignores all entries written before now. */
@@ -134,7 +134,7 @@ final class GuardedSecondLevel<K, V> {
    * @param value null to remove the key
    */
   SecondLevelWriter<K, V>.Change change(K key, V value, Runnable inMemory) {
-    return changes.add(key, value, inMemory);
+    return writer.add(key, value, inMemory);
   }
 
   List<Figure> figures(String name) {
@@ -142,7 +142,7 @@ final class GuardedSecondLevel<K, V> {
         Figure.counter("resilience.cache.second.hits", hits::sum, "name", name),
         Figure.counter("resilience.cache.second.misses", misses::sum, "name", name),
         Figure.counter("resilience.cache.second.failures", failures::sum, "name", name),
-        Figure.gauge("resilience.cache.second.doubtful", changes::size, "name", name));
+        Figure.gauge("resilience.cache.second.doubtful", writer::size, "name", name));
   }
 
   /** Logs when the cache stops using its second level, and when it resumes. */

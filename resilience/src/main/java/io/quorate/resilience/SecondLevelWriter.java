@@ -216,9 +216,9 @@ final class SecondLevelWriter<K, V> {
     }
   }
 
-  private static void tryAgain(SecondLevelWriter<?, ?> changes) {
-    if (changes != null) {
-      changes.tryAgain();
+  private static void tryAgain(SecondLevelWriter<?, ?> writer) {
+    if (writer != null) {
+      writer.tryAgain();
     }
   }
 

@@ -84,12 +84,12 @@ public final class Cluster implements ClusterNode, Lifecycle {
   private final Coordination coordination;
   private final StoreOptions stores;
   private final Scope scope;
-  private final GroupBootstrap founding;
-  private final NodeAddressRegistry entries;
+  private final GroupBootstrap bootstrap;
+  private final NodeAddressRegistry addressRegistry;
   private final ClusterContext context;
   private final OpenComponents components;
   private final ClusterOperations operations;
-  private final CompositeTermination end;
+  private final CompositeTermination termination;
 
   /** Completes when this node has entries of the cluster's log. */
   private final CompletableFuture<Void> begun;
@@ -119,29 +119,29 @@ public final class Cluster implements ClusterNode, Lifecycle {
     this.scope = new Scope(environment.eventLoop(LOOP), environment.clock(), "the cluster");
     Admin admin = Admin.of(environment);
     NodeObserver observer = new NodeObserver(environment, admin);
-    this.founding = new GroupBootstrap(coordination, scope, identity, admin);
-    this.entries = new NodeAddressRegistry(coordination, scope, founding, observer);
+    this.bootstrap = new GroupBootstrap(coordination, scope, identity, admin);
+    this.addressRegistry = new NodeAddressRegistry(coordination, scope, bootstrap, observer);
     CatalogAgent catalog = new CatalogAgent(raft, coordination.all(), observer, scope);
     this.context =
         new ClusterContext(
-            coordination, scope, identity, admin, observer, founding, entries, catalog);
+            coordination, scope, identity, admin, observer, bootstrap, addressRegistry, catalog);
     this.components = new OpenComponents(context);
     StoreMaintainer maintainer = new StoreMaintainer(context, components, this);
     this.operations = new ClusterOperations(context, components, maintainer, start.founders());
-    this.end = new CompositeTermination(environment);
-    end.onFailure(operations::failed);
-    end.failWith(coordination.ended());
+    this.termination = new CompositeTermination(environment);
+    termination.onFailure(operations::failed);
+    termination.failWith(coordination.ended());
     identity.join(new IdentityMember());
     ClusterIdAgreement agreedId =
         new ClusterIdAgreement(context, start.checksum(), raft.options().durable());
-    this.begun = raft.ready().thenCompose(opened -> founding.begin(start));
+    this.begun = raft.ready().thenCompose(opened -> bootstrap.begin(start));
     this.joined =
         begun
             .thenCompose(member -> agreedId.begin())
             .thenCompose(
                 agreed ->
                     CompletableFuture.allOf(
-                        entries.begin(agreedId.hasOriginalFounders()),
+                        addressRegistry.begin(agreedId.hasOriginalFounders()),
                         components.begin(maintainer)));
     components.await(
         ComponentKinds.COORDINATION_GROUP,
@@ -159,7 +159,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
           } else {
             report.close();
           }
-          end.closed();
+          termination.closed();
           return CompletableFuture.allOf();
         });
     parts.push(
@@ -170,7 +170,9 @@ public final class Cluster implements ClusterNode, Lifecycle {
               return CompletableFuture.allOf();
             }));
     parts.push(ClosingStage.JOBS.add(environment, coordination::drain));
-    options.removalAfter().ifPresent(limit -> nodes().removeUnreachable(limit, entries::latest));
+    options
+        .removalAfter()
+        .ifPresent(limit -> nodes().removeUnreachable(limit, addressRegistry::latest));
   }
 
   /** Closes a part with the cluster or its environment. Returns a way to release the part. */
@@ -216,7 +218,8 @@ public final class Cluster implements ClusterNode, Lifecycle {
                       + reason
                       + "). Start this node with an empty directory to rejoin the older cluster";
               log.error("node stops reason={}", message);
-              end.failWith(CompletableFuture.failedFuture(new IllegalStateException(message)));
+              termination.failWith(
+                  CompletableFuture.failedFuture(new IllegalStateException(message)));
               scope.close();
               environment().close();
             }
@@ -328,7 +331,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
   @Override
   public CompletableFuture<Void> ready() {
     CompletableFuture<Void> ready = asMember(components.readiness());
-    end.failing(ready);
+    termination.failing(ready);
     return ReplyFuture.of(environment(), ready);
   }
 
@@ -368,7 +371,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
             raft, name, agreed(name), keys, values, maintained ? stores.withOnDisk(true) : stores);
     ShardedStoreComponent shards = new ShardedStoreComponent(store, name, options, context);
     if (!adopt(new ComponentId("sharded", name), shards).isMaintained()) {
-      end.await(store.ended());
+      termination.await(store.ended());
     }
     components.activate(new ComponentId("sharded", name), shards.begin(components.declarations()));
     return store;
@@ -421,9 +424,9 @@ public final class Cluster implements ClusterNode, Lifecycle {
   private void follow(RaftNode<?, ?, ?> group, Supplier<CompletableFuture<Void>> answers) {
     OpenComponents.Open open = components.declareGroup(group);
     CompletableFuture<Void> following =
-        components.declarations().thenCompose(stored -> founding.follow(group));
+        components.declarations().thenCompose(stored -> bootstrap.follow(group));
     open.await(() -> following.thenCompose(done -> answers.get()));
-    end.failWith(group.ended().thenRun(open::close));
+    termination.failWith(group.ended().thenRun(open::close));
   }
 
   /** The list of nodes, for adding, removing and replacing them. */
@@ -441,7 +444,8 @@ public final class Cluster implements ClusterNode, Lifecycle {
     return ReplyFuture.of(
         environment(),
         asMember(components::declarations)
-            .thenCompose(stored -> repeat(() -> nodes().current().thenCompose(entries::describe))));
+            .thenCompose(
+                stored -> repeat(() -> nodes().current().thenCompose(addressRegistry::describe))));
   }
 
   @Override
@@ -449,7 +453,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
     Objects.requireNonNull(listener, "listener");
     return LateRegistration.after(
         components.declarations(),
-        stored -> entries.watch(listener),
+        stored -> addressRegistry.watch(listener),
         closed -> log.debug("list of nodes not watched", closed));
   }
 
@@ -503,7 +507,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
       throw new IllegalArgumentException(
           "value must have at most " + MAX_LABEL_LENGTH + " characters, had " + value.length());
     }
-    return ReplyFuture.of(environment(), entries.label(name, value));
+    return ReplyFuture.of(environment(), addressRegistry.label(name, value));
   }
 
   /**
@@ -512,7 +516,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
    */
   public List<String> labels(String name) {
     Text.requireName("label", name);
-    return entries.latest().stream()
+    return addressRegistry.latest().stream()
         .flatMap(node -> Stream.ofNullable(node.labels().get(name)))
         .toList();
   }
@@ -539,7 +543,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
     open.own(closeInOrder(() -> component.shutdown().exceptionally(reportedByEnd -> null)));
     CompletableFuture<Void> released = component.ended().thenRun(open::close);
     if (!open.isMaintained()) {
-      end.failWith(released);
+      termination.failWith(released);
     }
     return open;
   }
@@ -558,7 +562,9 @@ public final class Cluster implements ClusterNode, Lifecycle {
   /** {@inheritDoc} The failure of any group that this cluster has opened or follows counts. */
   @Override
   public CompletableFuture<Void> ended() {
-    return ownsEnvironment ? end.reply().thenCompose(done -> environment().ended()) : end.reply();
+    return ownsEnvironment
+        ? termination.reply().thenCompose(done -> environment().ended())
+        : termination.reply();
   }
 
   /**

@@ -30,7 +30,7 @@ final class ClusterIdAgreement {
   private final Environment environment;
   private final Identity identity;
   private final Scope scope;
-  private final GroupBootstrap founding;
+  private final GroupBootstrap bootstrap;
   private final ConsistentStore<String, ClusterId> store;
 
   /** See {@link ClusterId#founders}. */
@@ -46,7 +46,7 @@ final class ClusterIdAgreement {
     this.environment = context.environment();
     this.identity = context.identity();
     this.scope = context.scope();
-    this.founding = context.founding();
+    this.bootstrap = context.founding();
     this.store =
         context
             .coordination()
@@ -84,7 +84,7 @@ final class ClusterIdAgreement {
   }
 
   private CompletableFuture<Void> agree() {
-    return founding.insist(
+    return bootstrap.insist(
         "the id of the cluster", () -> store.get(KEY).thenCompose(this::compare));
   }
 
@@ -118,7 +118,7 @@ final class ClusterIdAgreement {
         .exceptionally(
             failure -> {
               scope.then(
-                  founding.insist("the file with the id", () -> write(id)), (done, closed) -> {});
+                  bootstrap.insist("the file with the id", () -> write(id)), (done, closed) -> {});
               return null;
             });
   }

@@ -73,7 +73,7 @@ final class NodeAddressRegistry {
   private final Environment environment;
   private final Scope scope;
   private final Coordination coordination;
-  private final GroupBootstrap founding;
+  private final GroupBootstrap bootstrap;
   private final ConsistentStore<String, ListedNode> store;
   private final NodeObserver observer;
   private final ListenerRegistry<List<ListedNode>> listeners;
@@ -95,11 +95,11 @@ final class NodeAddressRegistry {
   private final CompletableFuture<Void> begun = last;
 
   NodeAddressRegistry(
-      Coordination coordination, Scope scope, GroupBootstrap founding, NodeObserver observer) {
+      Coordination coordination, Scope scope, GroupBootstrap bootstrap, NodeObserver observer) {
     this.environment = coordination.all().environment();
     this.scope = scope;
     this.coordination = coordination;
-    this.founding = founding;
+    this.bootstrap = bootstrap;
     this.store = coordination.all().view(Codec.STRING.encode("entry/"), Codec.STRING, CODEC);
     this.observer = observer;
     this.listeners = ListenerRegistry.ofState(environment, "list of nodes");
@@ -159,7 +159,7 @@ final class NodeAddressRegistry {
 
   private CompletableFuture<Void> read() {
     waiting = null;
-    return founding.insist(
+    return bootstrap.insist(
         "the list of nodes",
         () ->
             coordination
@@ -210,7 +210,7 @@ final class NodeAddressRegistry {
       // Even after a failure, since the entry may have been written.
       scope.then(
           written.handle(
-              (done, failure) -> founding.insist("the new zone", coordination.nodes()::reapply)),
+              (done, failure) -> bootstrap.insist("the new zone", coordination.nodes()::reapply)),
           (begun, never) -> {});
     }
     return written;
@@ -236,7 +236,7 @@ final class NodeAddressRegistry {
   private CompletableFuture<?> deleteFormer(SortedSet<NodeId> ids, Collection<NodeId> described) {
     return FutureCombinators.all(
         described.stream()
-            .filter(id -> !ids.contains(id) && !founding.members().contains(id))
+            .filter(id -> !ids.contains(id) && !bootstrap.members().contains(id))
             .map(id -> store.delete(id.value()))
             .toList());
   }

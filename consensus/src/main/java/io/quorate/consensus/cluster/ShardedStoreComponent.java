@@ -34,7 +34,7 @@ final class ShardedStoreComponent implements ClusterNode.Component {
   private final String name;
   private final ShardOptions options;
   private final Coordination coordination;
-  private final GroupBootstrap founding;
+  private final GroupBootstrap bootstrap;
   private final AgreedValue<byte[]> layout;
   private final CompletableFuture<Void> formed = new CompletableFuture<>();
   private final NodeObserver observer;
@@ -49,7 +49,7 @@ final class ShardedStoreComponent implements ClusterNode.Component {
     this.name = name;
     this.options = options;
     this.coordination = context.coordination();
-    this.founding = context.founding();
+    this.bootstrap = context.founding();
     this.observer = context.observer();
     this.layout = coordination.item(name);
 
@@ -66,7 +66,7 @@ final class ShardedStoreComponent implements ClusterNode.Component {
     FutureCombinators.pipe(
         declared.thenCompose(
             stored ->
-                founding.insist(
+                bootstrap.insist(
                     "sharded store " + name,
                     () ->
                         layout
@@ -96,7 +96,7 @@ final class ShardedStoreComponent implements ClusterNode.Component {
   }
 
   private CompletableFuture<Void> form() {
-    SortedSet<NodeId> members = founding.members();
+    SortedSet<NodeId> members = bootstrap.members();
     return observer
         .survey(members, "sharded")
         .thenCompose(

@@ -176,13 +176,13 @@ public final class NodeList implements AutoCloseable {
     if (name.isEmpty()) {
       throw new IllegalArgumentException("name must not be empty");
     }
-    driver.ifPresent(own -> own.followers().add(name, component));
+    driver.ifPresent(own -> own.listComponents().add(name, component));
   }
 
   /** Stops changing the component called {@code name} on this process. */
   public void unfollow(String name) {
     if (!name.isEmpty()) {
-      driver.ifPresent(own -> own.followers().remove(name));
+      driver.ifPresent(own -> own.listComponents().remove(name));
     }
   }
 
@@ -418,7 +418,7 @@ public final class NodeList implements AutoCloseable {
 
   /** The names of the components that this process has registered. */
   Set<String> componentNames() {
-    return driver.map(own -> own.followers().names()).orElse(Set.of());
+    return driver.map(own -> own.listComponents().names()).orElse(Set.of());
   }
 
   /** Completes with the list. The leader writes the first one, since it knows the members. */

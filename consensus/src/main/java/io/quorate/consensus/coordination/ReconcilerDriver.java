@@ -69,7 +69,7 @@ final class ReconcilerDriver {
   private final RaftNode<?, ?, ?> group;
   private final Environment environment;
   private final Scope scope;
-  private final NodeListComponents followers;
+  private final NodeListComponents listComponents;
 
   private final NodeObserver observer;
   private final RemoteComponentService remote;
@@ -104,14 +104,14 @@ final class ReconcilerDriver {
     this.group = store.node();
     this.environment = store.environment();
     this.scope = scope;
-    this.followers = new NodeListComponents(store);
+    this.listComponents = new NodeListComponents(store);
 
     this.observer = new NodeObserver(environment, Admin.of(environment));
     this.context = new NodeListContext(store, catalog, group.group(), scope, observer);
-    this.remote = new RemoteComponentService(environment, group.group(), scope, followers);
+    this.remote = new RemoteComponentService(environment, group.group(), scope, listComponents);
     this.clients = ClientService.of(environment);
     this.minVoters = minVoters;
-    followers.add(
+    listComponents.add(
         NodeListReconciler.OWN,
         new RaftGroupComponent(group, listed -> voters, observer, group.group()));
     scope.every(ROUND_NANOS, this::round);
@@ -129,7 +129,9 @@ final class ReconcilerDriver {
             .thenCompose(
                 founders ->
                     FutureCombinators.each(
-                        groups(followers.all()).filter(any -> !founders.contains(self)).toList(),
+                        groups(listComponents.all())
+                            .filter(any -> !founders.contains(self))
+                            .toList(),
                         some -> some.resign(self, founders)));
     inBackground(changed.whenComplete((resigned, failure) -> done.complete(null)));
     scope.finishAfter(RESIGN_NANOS, () -> done.complete(null));
@@ -137,8 +139,8 @@ final class ReconcilerDriver {
   }
 
   /** Any thread. */
-  NodeListComponents followers() {
-    return followers;
+  NodeListComponents listComponents() {
+    return listComponents;
   }
 
   /** Any thread. */
@@ -194,7 +196,7 @@ final class ReconcilerDriver {
     strandedRounds = outside(list).isEmpty() ? 0 : strandedRounds + 1;
     SortedSet<NodeId> preferred = new TreeSet<>(list.get(NodeListVersion.FOUNDERS).nodes());
     preferred.retainAll(list.wanted().nodes());
-    groups(followers.all()).forEach(some -> some.prefer(preferred));
+    groups(listComponents.all()).forEach(some -> some.prefer(preferred));
     // Even during an attempt, so that the next attempt replaces the voters that are down.
     boolean probed = ++rounds % PROBE_ROUNDS == 0;
     if (probed) {
@@ -215,7 +217,7 @@ final class ReconcilerDriver {
     NodeListVersion wanted = list.wanted();
     int founders = list.get(NodeListVersion.FOUNDERS).nodes().size();
     voters = Math.max(minVoters.applyAsInt(wanted.nodes().size()), founders - 1 + founders % 2);
-    Map<String, Component> due = followers.all();
+    Map<String, Component> due = listComponents.all();
     if (list.followed().covers(wanted.number(), due.keySet())) {
       due.values()
           .removeIf(
@@ -230,7 +232,7 @@ final class ReconcilerDriver {
   }
 
   private void probe(NodeListState list) {
-    groups(followers.all()).forEach(some -> some.probeVoters(list.wanted().nodes()));
+    groups(listComponents.all()).forEach(some -> some.probeVoters(list.wanted().nodes()));
     observer.retain(eviction.isPresent() ? list.all() : list.leaving());
     eviction.ifPresent(
         settings ->

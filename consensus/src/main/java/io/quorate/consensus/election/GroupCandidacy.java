@@ -26,7 +26,7 @@ final class GroupCandidacy implements Candidacy {
   private final RaftNode<byte[], byte[], EmptyStateMachine> node;
   private final EmptyStateMachine machine;
   private final Scope scope;
-  private final CandidacyLifecycle participation;
+  private final CandidacyLifecycle lifecycle;
   private final long leaseNanos;
 
   /** Guarded by this, as is the last state sent to listeners. */
@@ -53,7 +53,7 @@ final class GroupCandidacy implements Candidacy {
         new Scope(machine.replica().loop(), machine.replica().environment().clock(), "election");
     this.leaseNanos = lease.toNanos();
     this.tenure = new LeaderTenure(leaseNanos);
-    this.participation = new CandidacyLifecycle(machine.replica().environment());
+    this.lifecycle = new CandidacyLifecycle(machine.replica().environment());
     this.listeners = ListenerRegistry.ofUrgentState(machine.replica().environment(), "election");
   }
 
@@ -123,7 +123,7 @@ final class GroupCandidacy implements Candidacy {
 
   @Override
   public CandidacyLifecycle participation() {
-    return participation;
+    return lifecycle;
   }
 
   @Override
@@ -146,8 +146,8 @@ final class GroupCandidacy implements Candidacy {
         listeners.tell(token);
       }
     }
-    node.failure().ifPresent(participation::stop);
-    status.leader().ifPresent(leader -> participation.begin());
+    node.failure().ifPresent(lifecycle::stop);
+    status.leader().ifPresent(leader -> lifecycle.begin());
     if (status.role() == Role.LEADER && leaseNanos > 0 && !looking) {
       looking = true;
       // Once the environment has closed, the tenure ends by the clock, see token.

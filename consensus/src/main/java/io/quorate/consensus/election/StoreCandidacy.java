@@ -36,7 +36,7 @@ final class StoreCandidacy implements Candidacy {
   private final Duration lease;
   private final NodeId self;
   private final Scope scope;
-  private final CandidacyLifecycle participation;
+  private final CandidacyLifecycle lifecycle;
   private final ListenerRegistry<OptionalLong> listeners;
 
   /** The value that makes this process the leader; null while it is not. */
@@ -57,7 +57,7 @@ final class StoreCandidacy implements Candidacy {
     this.self = store.environment().self();
     this.scope =
         new Scope(store.environment().eventLoop("store"), store.environment().clock(), key);
-    this.participation = new CandidacyLifecycle(store.environment());
+    this.lifecycle = new CandidacyLifecycle(store.environment());
     this.listeners = ListenerRegistry.ofUrgentState(store.environment(), "election");
   }
 
@@ -72,9 +72,9 @@ final class StoreCandidacy implements Candidacy {
 
   private void watching(Throwable error) {
     if (error == null) {
-      participation.begin();
+      lifecycle.begin();
     } else {
-      participation.refuse(error);
+      lifecycle.refuse(error);
     }
     look();
   }
@@ -96,7 +96,7 @@ final class StoreCandidacy implements Candidacy {
       if (!FinalFailureClassifier.isFinal(error)) {
         scope.later(RETRY_NANOS, this::campaign);
       } else {
-        participation.stop(error);
+        lifecycle.stop(error);
       }
     } else if (won.isEmpty()) {
       campaign();
@@ -232,7 +232,7 @@ final class StoreCandidacy implements Candidacy {
 
   @Override
   public CandidacyLifecycle participation() {
-    return participation;
+    return lifecycle;
   }
 
   @Override
@@ -258,6 +258,6 @@ final class StoreCandidacy implements Candidacy {
       last.close();
     }
     return LeaseHandoffWait.limit(store.environment(), LeaseHandoffWait.of(last))
-        .whenComplete((done, failure) -> participation.end());
+        .whenComplete((done, failure) -> lifecycle.end());
   }
 }

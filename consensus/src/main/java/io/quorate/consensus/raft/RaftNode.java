@@ -92,7 +92,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
    */
   public CompletableFuture<R> submit(C command) {
     ReplyFuture<R> reply = new ReplyFuture<>(host.environment());
-    driver.callers().submit(command, reply::settle);
+    driver.requestRouter().submit(command, reply::settle);
     return reply;
   }
 
@@ -106,13 +106,13 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
     Objects.requireNonNull(query, "query");
     ReplyFuture<T> reply = new ReplyFuture<>(host.environment());
     PendingQuery<M, T> reader = new PendingQuery<>(reply, machine, query, Objects.requireNonNull(mode, "mode"));
-    driver.callers().read(reader);
+    driver.requestRouter().read(reader);
     return reply;
   }
 
   /** The present state of this node. */
   public RaftStatus status() {
-    return driver.board().status();
+    return driver.publishedStatus().status();
   }
 
   /**
@@ -132,7 +132,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
    */
   public Registration listen(Consumer<? super RaftStatus> listener) {
     Objects.requireNonNull(listener, "listener");
-    return LateRegistration.on(driver.scope(), () -> driver.board().listen(listener));
+    return LateRegistration.on(driver.scope(), () -> driver.publishedStatus().listen(listener));
   }
 
   /**

@@ -17,14 +17,15 @@ import java.util.concurrent.CompletableFuture;
 public final class ShardTransaction<K, V> {
   private final StoreCodecs<K, V> codecs;
   private final TransactionReads reads;
-  private final PessimisticLocks hold;
+  private final PessimisticLocks pessimisticLocks;
   private final SortedMap<byte[], ShardWrite> writes = new TreeMap<>(TransactionCommitter.ORDER);
   private boolean ended;
 
-  ShardTransaction(StoreCodecs<K, V> codecs, TransactionReads reads, PessimisticLocks hold) {
+  ShardTransaction(
+      StoreCodecs<K, V> codecs, TransactionReads reads, PessimisticLocks pessimisticLocks) {
     this.codecs = codecs;
     this.reads = reads;
-    this.hold = hold;
+    this.pessimisticLocks = pessimisticLocks;
   }
 
   /**
@@ -83,6 +84,6 @@ public final class ShardTransaction<K, V> {
   /** Ends this transaction and returns its reads and writes. */
   synchronized TransactionFootprint end() {
     ended = true;
-    return new TransactionFootprint(reads.end(), writes, hold.locks());
+    return new TransactionFootprint(reads.end(), writes, pessimisticLocks.locks());
   }
 }

@@ -83,9 +83,9 @@ final class TransactionCall<K, V, T> {
             });
   }
 
-  private CompletableFuture<T> attempt(PessimisticLocks hold) {
+  private CompletableFuture<T> attempt(PessimisticLocks pessimisticLocks) {
     reads = new TransactionReads(transactions, MemoryBudget.of(environment));
-    ShardTransaction<K, V> transaction = new ShardTransaction<>(codecs, reads, hold);
+    ShardTransaction<K, V> transaction = new ShardTransaction<>(codecs, reads, pessimisticLocks);
     return TransactionFunctionRunner.of(environment)
         .<T>run(() -> work.apply(transaction))
         .handle(
@@ -93,40 +93,40 @@ final class TransactionCall<K, V, T> {
               TransactionFootprint footprint = transaction.end();
               Optional<Throwable> refusal = transaction.refusal();
               if (refusal.isPresent()) {
-                transactions.release(hold);
+                transactions.release(pessimisticLocks);
                 return CompletableFuture.<T>failedFuture(refusal.get());
               }
               return failure == null
-                  ? commit(footprint, hold, result)
-                  : failed(footprint, hold, FailureInspector.cause(failure));
+                  ? commit(footprint, pessimisticLocks, result)
+                  : failed(footprint, pessimisticLocks, FailureInspector.cause(failure));
             })
         .thenCompose(next -> next);
   }
 
   private CompletableFuture<T> commit(
-      TransactionFootprint footprint, PessimisticLocks hold, T result) {
-    if (turn == null && hold.isEmpty() && !footprint.writes().isEmpty()) {
-      Optional<byte[]> contended = transactions.turns().contendedKey(footprint);
+      TransactionFootprint footprint, PessimisticLocks pessimisticLocks, T result) {
+    if (turn == null && pessimisticLocks.isEmpty() && !footprint.writes().isEmpty()) {
+      Optional<byte[]> contended = transactions.contendedKeys().contendedKey(footprint);
       if (contended.isPresent()) {
         // A commit would overtake the transactions in the line, and make the first one conflict.
         return awaitTurn(contended.get());
       }
     }
     return transactions
-        .commit(footprint, hold)
+        .commit(footprint, pessimisticLocks)
         .thenCompose(
             done -> done ? CompletableFuture.completedFuture(result) : conflicted(footprint));
   }
 
   /** Runs the function again if it may have failed only because its reads do not fit together. */
   private CompletableFuture<T> failed(
-      TransactionFootprint footprint, PessimisticLocks hold, Throwable failure) {
+      TransactionFootprint footprint, PessimisticLocks pessimisticLocks, Throwable failure) {
     return transactions
         .areCurrent(footprint)
         .exceptionally(unreadable -> true)
         .thenCompose(
             current -> {
-              transactions.release(hold);
+              transactions.release(pessimisticLocks);
               return current ? CompletableFuture.failedFuture(failure) : conflicted(footprint);
             });
   }
@@ -151,7 +151,7 @@ final class TransactionCall<K, V, T> {
 
   private CompletableFuture<T> awaitTurn(byte[] key) {
     return transactions
-        .turns()
+        .contendedKeys()
         .await(key)
         .thenCompose(
             taken -> {

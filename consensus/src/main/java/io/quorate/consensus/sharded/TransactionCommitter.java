@@ -30,7 +30,7 @@ final class TransactionCommitter {
   private final ShardContext shards;
   private final ShardAccess access;
   private final TransactionLockResolver locks;
-  private final ContendedKeyQueue turns;
+  private final ContendedKeyQueue contendedKeys;
   private final RandomGenerator random;
   private final Clock clock;
 
@@ -38,7 +38,7 @@ final class TransactionCommitter {
     this.shards = shards;
     this.locks = new TransactionLockResolver(shards);
     this.access = new ShardAccess(shards);
-    this.turns = new ContendedKeyQueue(shards);
+    this.contendedKeys = new ContendedKeyQueue(shards);
     this.random = random;
     this.clock = clock;
   }
@@ -47,8 +47,8 @@ final class TransactionCommitter {
     return shards;
   }
 
-  ContendedKeyQueue turns() {
-    return turns;
+  ContendedKeyQueue contendedKeys() {
+    return contendedKeys;
   }
 
   CompletableFuture<Optional<Versioned<byte[]>>> get(byte[] key, Read mode) {
@@ -93,18 +93,19 @@ final class TransactionCommitter {
   /**
    * Commits a transaction.
    *
-   * @param hold the locks that it has already; removed in any case
+   * @param pessimisticLocks the locks that it has already; removed in any case
    * @return false if it had no effect because other operations came first
    */
-  CompletableFuture<Boolean> commit(TransactionFootprint footprint, PessimisticLocks hold) {
-    if (footprint.writes().isEmpty() && hold.isEmpty()) {
+  CompletableFuture<Boolean> commit(
+      TransactionFootprint footprint, PessimisticLocks pessimisticLocks) {
+    if (footprint.writes().isEmpty() && pessimisticLocks.isEmpty()) {
       return footprint.reads().size() <= 1
           ? CompletableFuture.completedFuture(true)
           : areCurrent(footprint);
     }
     SortedMap<Integer, TransactionFootprint> parts = footprint.byShard(shards::shardOf);
-    if (!hold.isEmpty()) {
-      return new TwoPhaseCommit(shards, clock, hold, parts).run();
+    if (!pessimisticLocks.isEmpty()) {
+      return new TwoPhaseCommit(shards, clock, pessimisticLocks, parts).run();
     }
     if (parts.size() == 1) {
       return commitAlone(parts.firstKey(), parts.get(parts.firstKey()));
@@ -135,11 +136,11 @@ final class TransactionCommitter {
   }
 
   /** Removes the locks of a transaction that does not commit, if it has any. */
-  void release(PessimisticLocks hold) {
-    if (!hold.isEmpty()) {
+  void release(PessimisticLocks pessimisticLocks) {
+    if (!pessimisticLocks.isEmpty()) {
       TransactionFootprint held = TransactionFootprint.empty();
-      held.held().putAll(hold.locks());
-      new TwoPhaseCommit(shards, clock, hold, held.byShard(shards::shardOf)).rollBack();
+      held.held().putAll(pessimisticLocks.locks());
+      new TwoPhaseCommit(shards, clock, pessimisticLocks, held.byShard(shards::shardOf)).rollBack();
     }
   }
 

@@ -58,7 +58,7 @@ final class TwoPhaseCommit {
   private final ShardContext shards;
   private final TransactionLockResolver locks;
   private final Clock clock;
-  private final PessimisticLocks hold;
+  private final PessimisticLocks pessimisticLocks;
   private final int home;
   private final SortedMap<Integer, TransactionFootprint> parts;
   private final long startNanos;
@@ -70,13 +70,13 @@ final class TwoPhaseCommit {
   TwoPhaseCommit(
       ShardContext shards,
       Clock clock,
-      PessimisticLocks hold,
+      PessimisticLocks pessimisticLocks,
       SortedMap<Integer, TransactionFootprint> parts) {
     this.shards = shards;
     this.locks = new TransactionLockResolver(shards);
     this.clock = clock;
-    this.hold = hold;
-    this.home = hold.home();
+    this.pessimisticLocks = pessimisticLocks;
+    this.home = pessimisticLocks.home();
     this.parts = parts;
     this.startNanos = clock.monotonicNanos();
     this.startMillis = clock.wallMillis();
@@ -115,13 +115,14 @@ final class TwoPhaseCommit {
         .thenApply(
             all ->
                 all
-                    ? new PessimisticLocks(hold.id(), home, lockedKeys(), hold.heartbeat())
+                    ? new PessimisticLocks(
+                        pessimisticLocks.id(), home, lockedKeys(), pessimisticLocks.heartbeat())
                     : PessimisticLocks.NONE);
   }
 
   /** Removes the locks of a transaction that has not committed. Returns at once. */
   void rollBack() {
-    hold.heartbeat().close();
+    pessimisticLocks.heartbeat().close();
     endAll(false).whenComplete(TwoPhaseCommit::ended);
   }
 
@@ -164,7 +165,8 @@ final class TwoPhaseCommit {
                   (key, write) ->
                       transaction.put(
                           ShardKeyFormat.lock(key),
-                          ShardLock.CODEC.encode(new ShardLock(hold.id(), home, write))));
+                          ShardLock.CODEC.encode(
+                              new ShardLock(pessimisticLocks.id(), home, write))));
               return transaction.commit();
             })
         .handle(
@@ -187,7 +189,7 @@ final class TwoPhaseCommit {
 
   private CompletableFuture<Outcome> decide(byte[] verdict) {
     TransactionFootprint own = parts.getOrDefault(home, TransactionFootprint.empty());
-    byte[] key = ShardKeyFormat.transaction(hold.id());
+    byte[] key = ShardKeyFormat.transaction(pessimisticLocks.id());
     Transaction<byte[], byte[]> transaction = own.check(shards.get(home));
     transaction.ifAbsent(key).ifAbsent(ShardKeyFormat.pause()).put(key, verdict);
     own.held().keySet().forEach(held -> transaction.delete(ShardKeyFormat.lock(held)));
@@ -204,7 +206,7 @@ final class TwoPhaseCommit {
 
   /** Aborts the transaction unless it has committed, and determines the outcome. */
   private CompletableFuture<Outcome> recover(InDoubt doubt) {
-    return CompletableFuture.completedFuture(hold.id())
+    return CompletableFuture.completedFuture(pessimisticLocks.id())
         .thenCompose(id -> locks.abort(home, id))
         .thenCompose(aborted -> aborted ? withoutVerdict(doubt) : readVerdict(doubt))
         .exceptionally(unreachable -> doubt);
@@ -226,7 +228,7 @@ final class TwoPhaseCommit {
   private CompletableFuture<Outcome> readVerdict(InDoubt doubt) {
     return shards
         .get(home)
-        .get(ShardKeyFormat.transaction(hold.id()))
+        .get(ShardKeyFormat.transaction(pessimisticLocks.id()))
         .thenCompose(
             found -> {
               if (found.isEmpty()) {
@@ -244,7 +246,7 @@ final class TwoPhaseCommit {
   }
 
   private CompletableFuture<Boolean> finish(Outcome outcome) {
-    hold.heartbeat().close();
+    pessimisticLocks.heartbeat().close();
     if (outcome instanceof Committed) {
       // The decision has removed the locks of its shard.
       locked.remove(home);
@@ -275,7 +277,7 @@ final class TwoPhaseCommit {
   }
 
   private CompletableFuture<Optional<Long>> forget() {
-    return shards.get(home).delete(ShardKeyFormat.transaction(hold.id()));
+    return shards.get(home).delete(ShardKeyFormat.transaction(pessimisticLocks.id()));
   }
 
   /** The version of the lock on each key. */

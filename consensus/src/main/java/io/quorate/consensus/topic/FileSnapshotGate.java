@@ -29,8 +29,8 @@ final class FileSnapshotGate {
   }
 
   /** Sets the means to ask the members. */
-  void consult(TopicFeatureGate releases) {
-    members = releases;
+  void consult(TopicFeatureGate featureGate) {
+    members = featureGate;
   }
 
   /** Asks the members while the gate is closed, once for each snapshot. */

@@ -34,16 +34,16 @@ final class GroupClock {
   private static final long ROUNDING_MILLIS = 2;
 
   private final RaftBroker broker;
-  private final TopicFeatureGate releases;
+  private final TopicFeatureGate featureGate;
   private long toldTerm = -1;
   private volatile long tellAgainNanos;
 
   /** The difference between the wall clock and the monotonic clock at the last entry. */
   private long toldOffsetMillis;
 
-  GroupClock(RaftBroker broker, TopicFeatureGate releases) {
+  GroupClock(RaftBroker broker, TopicFeatureGate featureGate) {
     this.broker = broker;
-    this.releases = releases;
+    this.featureGate = featureGate;
   }
 
   /** Records that this node leads in {@code term}. */
@@ -57,7 +57,7 @@ final class GroupClock {
     toldTerm = term;
     toldOffsetMillis = offsetMillis;
     tellAgainNanos = nowNanos + (stepped ? SOON_NANOS : INTERVAL_NANOS);
-    releases
+    featureGate
         .clocks()
         .thenCompose(clocks -> logInTime(clocks, clock))
         .whenComplete(
@@ -72,7 +72,7 @@ final class GroupClock {
 
   /** Logs the present time. */
   CompletableFuture<?> tell() {
-    return releases.clocks().thenCompose(this::log);
+    return featureGate.clocks().thenCompose(this::log);
   }
 
   private CompletableFuture<?> log(List<Long> clocks) {

@@ -52,7 +52,7 @@ final class RemoteBrokerClient implements Broker, WindowedBroker {
   private final RemoteBroker members;
   private final RemoteBrokerSessions sessions;
   private final SubscriptionCreditLimiter credits;
-  private final ExtraCreditRequester fast;
+  private final ExtraCreditRequester creditRequester;
 
   /** True once a member has confirmed that the group supports delayed messages. */
   private volatile boolean knowsTime;
@@ -83,7 +83,7 @@ final class RemoteBrokerClient implements Broker, WindowedBroker {
     this.members = new RemoteBroker(environment, present, hostedName(name), TIMEOUT);
     this.sessions = new RemoteBrokerSessions(environment, name, present);
     this.credits = SubscriptionCreditLimiter.of(environment);
-    this.fast = new ExtraCreditRequester(environment);
+    this.creditRequester = new ExtraCreditRequester(environment);
   }
 
   private CompletableFuture<TopicResult> submitToGroup(TopicCommand batch) {
@@ -108,7 +108,7 @@ final class RemoteBrokerClient implements Broker, WindowedBroker {
 
   @Override
   public CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration patience) {
-    fast.observe(command, this);
+    creditRequester.observe(command, this);
     if (command instanceof BrokerCommand.OpenSession open) {
       return open(open, patience);
     }

@@ -37,7 +37,7 @@ import java.util.stream.Stream;
 final class TopicBackup {
   static final int MAGIC = 0x51525432;
 
-  private final TopicAdminClient pages;
+  private final TopicAdminClient adminClient;
   private final BlockStream.Writer blocks;
 
   private final BrokerCore.Hold hold;
@@ -47,8 +47,9 @@ final class TopicBackup {
 
   private long messages;
 
-  TopicBackup(TopicAdminClient pages, OutputStream out, Report earlier, BrokerCore.Hold hold) {
-    this.pages = pages;
+  TopicBackup(
+      TopicAdminClient adminClient, OutputStream out, Report earlier, BrokerCore.Hold hold) {
+    this.adminClient = adminClient;
     this.blocks = new BlockStream.Writer(out, MAGIC);
     this.hold = hold;
     this.earlier = earlier;
@@ -78,8 +79,8 @@ final class TopicBackup {
 
   /** Completes with the number of messages. */
   CompletableFuture<Long> write() {
-    return pages.then(
-        pages.then(pages.status("**"), this::addAll),
+    return adminClient.then(
+        adminClient.then(adminClient.status("**"), this::addAll),
         done -> {
           blocks.write(new ByteWriter());
           return CompletableFuture.completedFuture(messages);
@@ -105,7 +106,7 @@ final class TopicBackup {
     for (TopicStatus topic : topics) {
       add(new BrokerCommand.Create(topic.topic(), topic.options()));
     }
-    return pages.each(topics, this::add);
+    return adminClient.each(topics, this::add);
   }
 
   /**
@@ -121,9 +122,9 @@ final class TopicBackup {
     }
     long[] next = new long[topic.partitions().size()];
     return addStored(topic, groups, next)
-        .thenCompose(done -> pages.repeat(0L, from -> addScheduled(topic.topic(), from)))
-        .thenCompose(done -> pages.status(topic.topic()))
-        .thenCompose(later -> pages.each(later, extent -> addStored(extent, groups, next)))
+        .thenCompose(done -> adminClient.repeat(0L, from -> addScheduled(topic.topic(), from)))
+        .thenCompose(done -> adminClient.status(topic.topic()))
+        .thenCompose(later -> adminClient.each(later, extent -> addStored(extent, groups, next)))
         .thenRun(() -> hold.release(topic.topic()));
   }
 
@@ -139,8 +140,8 @@ final class TopicBackup {
   }
 
   private CompletableFuture<Optional<Long>> addScheduled(String topic, long from) {
-    return pages.then(
-        pages.page(topic, OptionalInt.empty(), from),
+    return adminClient.then(
+        adminClient.page(topic, OptionalInt.empty(), from),
         page -> {
           if (page.isEmpty()) {
             return CompletableFuture.completedFuture(Optional.empty());
@@ -154,14 +155,14 @@ final class TopicBackup {
   private CompletableFuture<Void> addStored(
       TopicStatus topic, Map<String, List<Long>> groups, long[] next) {
     int partitions = Math.min(next.length, topic.partitions().size());
-    return pages.each(
+    return adminClient.each(
         IntStream.range(0, partitions).boxed().toList(),
         first ->
-            pages.repeat(
+            adminClient.repeat(
                 first,
                 partition ->
-                    pages.then(
-                        pages.page(hold, topic.topic(), partition, next[partition]),
+                    adminClient.then(
+                        adminClient.page(hold, topic.topic(), partition, next[partition]),
                         page -> {
                           long from = next[partition];
                           next[partition] = addPage(topic, groups, partition, page).orElse(from);

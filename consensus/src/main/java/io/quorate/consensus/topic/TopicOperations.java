@@ -42,7 +42,7 @@ final class TopicOperations implements Operable {
   private static final String REASON_HEADERS = "quorate-dead-letter-";
   private static final int MAX_PEEK_BYTES = 1 << 20;
 
-  private final TopicAdminClient pages;
+  private final TopicAdminClient adminClient;
 
   /**
    * The topics whose dead letters are being republished. The work continues if the operator
@@ -50,28 +50,28 @@ final class TopicOperations implements Operable {
    */
   private final Set<String> resending = new ConcurrentSkipListSet<>();
 
-  TopicOperations(TopicAdminClient pages) {
-    this.pages = pages;
+  TopicOperations(TopicAdminClient adminClient) {
+    this.adminClient = adminClient;
   }
 
   @Override
   public CompletableFuture<Report> report() {
     return CompletableFuture.completedFuture(
-        Report.of("group", pages.node().group())
+        Report.of("group", adminClient.node().group())
             .with("backup", true)
             .with("selects", true)
-            .with("missingGrants", pages.broker().sessions().suggestions()));
+            .with("missingGrants", adminClient.broker().sessions().suggestions()));
   }
 
   @Override
   public CompletableFuture<Report> act(String action, Report arguments) {
     if (action.equals("topics")) {
-      return pages
+      return adminClient
           .node()
           .read(machine -> describe(machine.core()), Read.LINEARIZABLE)
           .thenApply(topics -> Report.of("topics", topics));
     } else if (action.equals("positions")) {
-      return pages
+      return adminClient
           .status("**")
           .thenApply(topics -> Report.of("positions", TopicBackup.positions(topics)));
     }
@@ -109,7 +109,7 @@ final class TopicOperations implements Operable {
   private TopicStatus topic(Report arguments) {
     String name = arguments.text("topic");
     TopicPattern.requireTopic(name);
-    return pages.status(name).join().stream()
+    return adminClient.status(name).join().stream()
         .findFirst()
         .orElseThrow(() -> new RefusedException("there is no topic " + name));
   }
@@ -124,7 +124,7 @@ final class TopicOperations implements Operable {
       long end = topic.partitions().get(partition).toSequence();
       long from = arguments.has("from") ? arguments.number("from") : Math.max(0, end - limit);
       List<BrokerCore.Item> page =
-          pages.page(topic.topic(), OptionalInt.of(partition), from).join();
+          adminClient.page(topic.topic(), OptionalInt.of(partition), from).join();
       for (BrokerCore.Item item : page.subList(0, (int) Math.min(limit, page.size()))) {
         if (bytes > MAX_PEEK_BYTES) {
           return Report.of("messages", messages).with("more", true);
@@ -161,7 +161,7 @@ final class TopicOperations implements Operable {
       skipped += Math.max(0, sequences.get(partition) - position);
     }
     if (arguments.flag("execute")) {
-      pages.submit(new BrokerCommand.Seek(topic.topic(), name, sequences)).join();
+      adminClient.submit(new BrokerCommand.Seek(topic.topic(), name, sequences)).join();
     }
     return Report.of("repeated", repeated).with("skipped", skipped);
   }
@@ -176,7 +176,11 @@ final class TopicOperations implements Operable {
             new StartPosition.Since(age),
             1);
     StartPosition start =
-        pages.node().read(machine -> locate(machine, wish, age), Read.LINEARIZABLE).join().start();
+        adminClient
+            .node()
+            .read(machine -> locate(machine, wish, age), Read.LINEARIZABLE)
+            .join()
+            .start();
     if (!(start instanceof StartPosition.Resume found)) {
       throw new RefusedException("topic " + topic.topic() + " has been deleted");
     }
@@ -235,13 +239,15 @@ final class TopicOperations implements Operable {
   private void resend(
       TopicStatus letters, boolean execute, List<Long> positions, Map<String, Long> counts) {
     Runnable record =
-        () -> pages.submit(new BrokerCommand.Seek(letters.topic(), RESENT, positions)).join();
+        () -> adminClient.submit(new BrokerCommand.Seek(letters.topic(), RESENT, positions)).join();
     for (int partition = 0; partition < positions.size(); partition++) {
       // A letter that fails again comes after the end, and is left for the next call.
       long end = letters.partitions().get(partition).toSequence();
       while (positions.get(partition) < end) {
         List<BrokerCore.Item> page =
-            pages.page(letters.topic(), OptionalInt.of(partition), positions.get(partition)).join();
+            adminClient
+                .page(letters.topic(), OptionalInt.of(partition), positions.get(partition))
+                .join();
         if (execute) {
           // No letter is sent unless its position can be recorded.
           record.run();
@@ -270,7 +276,7 @@ final class TopicOperations implements Operable {
       Map<String, String> headers = new TreeMap<>(letter.headers());
       headers.keySet().removeIf(header -> header.startsWith(REASON_HEADERS));
       Message original = Message.received(letter.key().orElse(""), headers, letter.bytes());
-      pages
+      adminClient
           .submit(
               new BrokerCommand.Publish(reason.get().topic(), Optional.empty(), List.of(original)))
           .join();
@@ -279,18 +285,18 @@ final class TopicOperations implements Operable {
 
   @Override
   public CompletableFuture<Long> backup(OutputStream out, Report arguments) {
-    return new TopicRecovery(pages)
+    return new TopicRecovery(adminClient)
         .secure(arguments)
         .thenCompose(held -> held.writeAndRelease(out));
   }
 
   @Override
   public CompletableFuture<Long> restore(InputStream in, Report arguments) {
-    return new TopicRestore(pages, arguments.texts("only")).read(in);
+    return new TopicRestore(adminClient, arguments.texts("only")).read(in);
   }
 
   @Override
   public Optional<Recoverable> recoverable() {
-    return Optional.of(new TopicRecovery(pages));
+    return Optional.of(new TopicRecovery(adminClient));
   }
 }

@@ -31,7 +31,7 @@ import java.util.stream.Stream;
 final class TopicRestore {
   private static final int MAX_BLOCK_BYTES = 64 << 20;
 
-  private final TopicAdminClient pages;
+  private final TopicAdminClient adminClient;
 
   /** The topics to restore; empty for all. */
   private final List<String> only;
@@ -51,15 +51,15 @@ final class TopicRestore {
   private long messages;
   private Comparison comparison = Comparison.NONE;
 
-  TopicRestore(TopicAdminClient pages, List<String> only) {
-    this.pages = pages;
+  TopicRestore(TopicAdminClient adminClient, List<String> only) {
+    this.adminClient = adminClient;
     this.only = only;
   }
 
   /** Completes with the number of messages. */
   CompletableFuture<Long> read(InputStream in) {
     CompletableFuture<Void> loaded =
-        pages.broker().requireRestores().thenCompose(supported -> forEach(in, this::restore));
+        adminClient.broker().requireRestores().thenCompose(supported -> forEach(in, this::restore));
     return FutureCombinators.endingOnFailure(loaded, this::narrow)
         .thenCompose(done -> narrow())
         .thenApply(done -> messages);
@@ -75,7 +75,7 @@ final class TopicRestore {
     BlockStream.Reader reader =
         new BlockStream.Reader(in, TopicBackup.MAGIC, "backup of topics", MAX_BLOCK_BYTES)
             .orOlder();
-    return pages
+    return adminClient
         .repeat(reader, blocks -> readBlock(blocks, step))
         .thenRun(
             () -> {
@@ -107,7 +107,7 @@ final class TopicRestore {
     } else if (command instanceof BrokerCommand.Schedule saved) {
       return schedule(saved);
     }
-    return command instanceof BrokerCommand.Load load ? load(load) : pages.load(command);
+    return command instanceof BrokerCommand.Load load ? load(load) : adminClient.load(command);
   }
 
   /** Leaves out the messages that still wait, so that a repeated restore does not double them. */
@@ -115,33 +115,36 @@ final class TopicRestore {
     return findDelayedEnd(saved.topic())
         .thenCompose(
             found ->
-                pages.node().read(machine -> absentOf(saved, machine.core()), Read.LINEARIZABLE))
+                adminClient
+                    .node()
+                    .read(machine -> absentOf(saved, machine.core()), Read.LINEARIZABLE))
         .thenCompose(
             absent ->
                 absent.isEmpty()
                     ? CompletableFuture.allOf()
-                    : pages.load(new BrokerCommand.Schedule(saved.topic(), saved.stamp(), absent)));
+                    : adminClient.load(
+                        new BrokerCommand.Schedule(saved.topic(), saved.stamp(), absent)));
   }
 
   private CompletableFuture<Void> findDelayedEnd(String topic) {
     return delayedEnds.putIfAbsent(topic, 0L) != null
         ? CompletableFuture.allOf()
-        : pages.forEachDelayed(topic, item -> delayedEnds.put(topic, item.sequence() + 1));
+        : adminClient.forEachDelayed(topic, item -> delayedEnds.put(topic, item.sequence() + 1));
   }
 
   /** The messages of a long backup may exceed a partition. Publishers then wait for the groups. */
   private CompletableFuture<Void> load(BrokerCommand.Load load) {
-    return pages
+    return adminClient
         .broker()
         .load(load)
         .thenCompose(
             outcomes -> {
               if (outcomes.get(0) instanceof Outcome.Refused refused
                   && refused.refusal().code() == Refusal.Code.FULL) {
-                return pages
+                return adminClient
                     .status(load.topic())
-                    .thenCompose(full -> pages.each(full, this::widen))
-                    .thenCompose(done -> pages.load(load));
+                    .thenCompose(full -> adminClient.each(full, this::widen))
+                    .thenCompose(done -> adminClient.load(load));
               }
               TopicAdminClient.requireDone(load, outcomes);
               return CompletableFuture.allOf();
@@ -152,13 +155,14 @@ final class TopicRestore {
     widened.putIfAbsent(topic.topic(), topic.options());
     Retention unlimited =
         topic.options().retention().withMaxMessages(Integer.MAX_VALUE).withMaxBytes(Long.MAX_VALUE);
-    return pages.load(
+    return adminClient.load(
         new BrokerCommand.Change(topic.topic(), topic.options().withRetention(unlimited)));
   }
 
   private CompletableFuture<Void> narrow() {
-    return pages.each(
-        widened.keySet(), topic -> pages.load(new BrokerCommand.Change(topic, widened.get(topic))));
+    return adminClient.each(
+        widened.keySet(),
+        topic -> adminClient.load(new BrokerCommand.Change(topic, widened.get(topic))));
   }
 
   private CompletableFuture<Void> compareBlock(BrokerCommand command) {
@@ -166,7 +170,7 @@ final class TopicRestore {
         && create.options().retention().compacted()) {
       compacted.add(create.topic());
     }
-    return pages
+    return adminClient
         .node()
         .read(machine -> compareWith(command, machine.core()), Read.LOCAL)
         .thenAccept(more -> comparison = comparison.plus(more));
@@ -234,7 +238,7 @@ final class TopicRestore {
 
   /** The restored stores lack the results of all later messages, so a group must repeat them. */
   private CompletableFuture<Void> rewind(BrokerCommand.Seek saved) {
-    return pages
+    return adminClient
         .status(saved.topic())
         .thenCompose(
             topics -> {
@@ -249,7 +253,7 @@ final class TopicRestore {
               }
               return earlier.equals(present)
                   ? CompletableFuture.completedFuture(null)
-                  : pages.load(new BrokerCommand.Seek(saved.topic(), saved.group(), earlier));
+                  : adminClient.load(new BrokerCommand.Seek(saved.topic(), saved.group(), earlier));
             });
   }
 }

@@ -99,12 +99,12 @@ class LockSweeperTest {
     for (int i = 0; i < 6; i++) {
       footprint.writes().put(Codec.STRING.encode("key-" + i), ShardWrite.of(Codec.LONG.encode(7L)));
     }
-    PessimisticLocks hold = cluster.await(transactions.hold(footprint));
-    footprint.held().putAll(hold.locks());
+    PessimisticLocks pessimisticLocks = cluster.await(transactions.hold(footprint));
+    footprint.held().putAll(pessimisticLocks.locks());
 
     cluster.simulation.run(Duration.ofSeconds(10));
 
-    assertThat(cluster.await(transactions.commit(footprint, hold))).isTrue();
+    assertThat(cluster.await(transactions.commit(footprint, pessimisticLocks))).isTrue();
     assertThat(cluster.await(cluster.store(1).forEach(item -> {}))).isEqualTo(6);
   }
 }

@@ -55,8 +55,8 @@ final class ActiveFaults<S> {
         () -> {
           if (faults.contains(fault) && !site.living().isEmpty()) {
             List<SimulatedMachine<S>> victims = victims(random);
-            site.story.count(step.title());
-            site.story.tell(
+            site.eventLog.count(step.title());
+            site.eventLog.tell(
                 step.title() + " on " + victims + " for up to " + millis / 100 / 10.0 + " s");
             fault.victims = victims;
             fault.end = cause(step, victims, random);
@@ -84,7 +84,7 @@ final class ActiveFaults<S> {
    * Causes a fault on {@code victim} at once, and runs the simulation until the fault has ended.
    */
   void strike(Step step, SimulatedMachine<S> victim, long millis, RandomGenerator random) {
-    site.story.tell(step.title() + " on " + victim + " for " + millis / 100 / 10.0 + " s");
+    site.eventLog.tell(step.title() + " on " + victim + " for " + millis / 100 / 10.0 + " s");
     Runnable end = hold(step, List.of(victim), cause(step, List.of(victim), random));
     site.run(millis);
     end.run();
@@ -202,7 +202,7 @@ final class ActiveFaults<S> {
     Runnable request = random.nextBoolean() ? site::request : () -> site.request(target);
     site.burstNanos = site.simulation.nowNanos();
     site.burstRequests += requests;
-    site.story.tell("a burst of " + requests + " requests in " + millis + " ms");
+    site.eventLog.tell("a burst of " + requests + " requests in " + millis + " ms");
     for (int i = 0; i < requests; i++) {
       site.simulation.at(Duration.ofMillis(random.nextLong(millis)), request);
     }
@@ -226,7 +226,8 @@ final class ActiveFaults<S> {
     List<Fault> ending =
         faults.stream().filter(fault -> !List.of(staying).contains(fault.step)).toList();
     if (ending.stream().anyMatch(fault -> fault.end != null)) {
-      site.story.tell(ending.size() == faults.size() ? "all faults end" : "all other faults end");
+      site.eventLog.tell(
+          ending.size() == faults.size() ? "all faults end" : "all other faults end");
     }
     ending.forEach(this::end);
   }

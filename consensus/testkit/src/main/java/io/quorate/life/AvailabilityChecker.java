@@ -92,7 +92,7 @@ final class AvailabilityChecker<S> {
                   && !site.leaving.contains(asked)
                   && !site.isOverloaded()) {
                 answered++;
-                site.story.count(failure == null ? "probe succeeded" : "probe failed");
+                site.eventLog.count(failure == null ? "probe succeeded" : "probe failed");
                 if (failure != null) {
                   failures.add(
                       "at "

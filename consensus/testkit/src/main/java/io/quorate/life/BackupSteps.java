@@ -60,14 +60,14 @@ final class BackupSteps<S> {
                 List.copyOf(disks.values()),
                 !unread.isEmpty());
         site.life.losses.archived(archive.sources());
-        site.story.count(Step.BACKUP.title());
+        site.eventLog.count(Step.BACKUP.title());
         rehearse();
         return;
       } else if (attempt == 3) {
         throw Check.PROGRESS.violated("a healthy cluster is not saved: " + result.text());
       }
       site.openStoresNamedBy(result.text());
-      operator.treatment.cure();
+      operator.remedies.cure();
     }
   }
 
@@ -95,9 +95,9 @@ final class BackupSteps<S> {
       second.check(
           second.members.subList(0, 1),
           restored -> site.application.checkRestored(restored, archive.beganNanos()));
-      site.story.count("restore into a second cluster");
+      site.eventLog.count("restore into a second cluster");
     } catch (AssertionError e) {
-      site.story.tell("the operator restores the archive into a second cluster");
+      site.eventLog.tell("the operator restores the archive into a second cluster");
       throw e;
     }
   }
@@ -128,7 +128,7 @@ final class BackupSteps<S> {
     if (random.nextBoolean()) {
       rebuild();
     } else {
-      site.story.tell("the operator restores the archive into the running cluster");
+      site.eventLog.tell("the operator restores the archive into the running cluster");
 
       site.loaded = false;
       site.within(120, () -> site.members.stream().allMatch(member -> member.openRequests() == 0));
@@ -142,8 +142,8 @@ final class BackupSteps<S> {
    * Begins a new cluster on the members' machines, and restores the last archive if there is one.
    */
   void rebuild() {
-    site.story.tell("the operator begins a new cluster with empty disks");
-    site.story.count("new cluster");
+    site.eventLog.tell("the operator begins a new cluster with empty disks");
+    site.eventLog.count("new cluster");
     faults.endAll();
     site.omitsStores = false;
     faults.disturb();
@@ -188,11 +188,11 @@ final class BackupSteps<S> {
         throw Check.PROGRESS.violated("a healthy cluster is not restored: " + result.text());
       }
       site.openStoresNamedBy(result.text());
-      operator.treatment.cure();
+      operator.remedies.cure();
       // A restore needs stopped writers, and consumers may still handle the probes.
       site.run(3_000);
     }
-    site.story.count(Step.RESTORE.title());
+    site.eventLog.count(Step.RESTORE.title());
     site.loaded = true;
   }
 }

@@ -31,7 +31,7 @@ final class CallbackTracker<S> {
   }
 
   private final Life life;
-  private final SimulationEventLog story;
+  private final SimulationEventLog eventLog;
   private final Set<Moment> seen = EnumSet.noneOf(Moment.class);
   private final Map<Moment, Consumer<SimulatedMachine<S>>> aims = new EnumMap<>(Moment.class);
   private final SortedMap<String, String> lastFailures = new TreeMap<>();
@@ -40,9 +40,9 @@ final class CallbackTracker<S> {
   /** The machine that has acquired a lease last; null if none has. */
   private SimulatedMachine<S> holder;
 
-  CallbackTracker(Life life, SimulationEventLog story) {
+  CallbackTracker(Life life, SimulationEventLog eventLog) {
     this.life = life;
-    this.story = story;
+    this.eventLog = eventLog;
   }
 
   CallbackObserver observerOf(SimulatedMachine<S> machine) {
@@ -50,12 +50,12 @@ final class CallbackTracker<S> {
       @Override
       public void supplied(CallbackObserver.Kind kind, String name) {
         dailyJobs |= kind == CallbackObserver.Kind.DAILY_JOB;
-        story.count(title(kind, name) + CoverageGaps.RETURNED, 0);
+        eventLog.count(title(kind, name) + CoverageGaps.RETURNED, 0);
       }
 
       @Override
       public void returned(CallbackObserver.Kind kind, String name) {
-        story.count(title(kind, name) + CoverageGaps.RETURNED);
+        eventLog.count(title(kind, name) + CoverageGaps.RETURNED);
         if (kind == CallbackObserver.Kind.SUBSCRIBER) {
           reached(Moment.DELIVERY, machine);
         }
@@ -63,7 +63,7 @@ final class CallbackTracker<S> {
 
       @Override
       public void threw(CallbackObserver.Kind kind, String name, String reason) {
-        story.count(title(kind, name) + CoverageGaps.THREW);
+        eventLog.count(title(kind, name) + CoverageGaps.THREW);
         lastFailures.put(title(kind, name), reason);
       }
 
@@ -127,9 +127,9 @@ final class CallbackTracker<S> {
   void requireSuccess() {
     lastFailures.forEach(
         (title, reason) -> {
-          int failures = story.occurrences().get(title + CoverageGaps.THREW);
+          int failures = eventLog.occurrences().get(title + CoverageGaps.THREW);
           if (failures >= MAX_FAILURES
-              && story.occurrences().get(title + CoverageGaps.RETURNED) == 0) {
+              && eventLog.occurrences().get(title + CoverageGaps.RETURNED) == 0) {
             throw Check.WORK.violated(
                 "the " + title + " has failed in all " + failures + " calls: " + reason);
           }

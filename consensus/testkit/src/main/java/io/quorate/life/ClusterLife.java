@@ -183,16 +183,16 @@ public final class ClusterLife<S> {
     try (SimulatedSite<S> site =
         new SimulatedSite<>(plan, applications, SimulatedSite.names(plan.founders()))) {
       Optional<Check> violated = Optional.empty();
-      site.story.tell("seed " + plan.seed() + ": " + plan.describe());
+      site.eventLog.tell("seed " + plan.seed() + ": " + plan.describe());
       try {
         live(site);
       } catch (AssertionError | RuntimeException e) {
         Violation violation = Violation.of(e, Check.PROGRESS);
         violated = Optional.of(violation.check);
-        site.story.tell("VIOLATED " + violation.getMessage() + origin(violation));
+        site.eventLog.tell("VIOLATED " + violation.getMessage() + origin(violation));
       }
       return new Outcome(
-          plan.seed(), violated, List.copyOf(site.story.lines()), site.story.occurrences());
+          plan.seed(), violated, List.copyOf(site.eventLog.lines()), site.eventLog.occurrences());
     }
   }
 
@@ -215,9 +215,9 @@ public final class ClusterLife<S> {
     site.loaded = false;
     site.callbacks.requireSuccess();
     if (site.life.isMixed()) {
-      site.story.tell("the invariant is skipped, because data of different times is mixed");
+      site.eventLog.tell("the invariant is skipped, because data of different times is mixed");
     }
-    site.story.count(site.life.isMixed() ? CoverageGaps.SKIPPED : CoverageGaps.CHECKED);
+    site.eventLog.count(site.life.isMixed() ? CoverageGaps.SKIPPED : CoverageGaps.CHECKED);
     site.checkData();
     List<Integer> shape = List.of(site.members.size(), site.version);
     // The application may vary with its seed, so the cheap comparison can only acquit.

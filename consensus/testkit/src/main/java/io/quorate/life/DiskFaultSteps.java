@@ -41,7 +41,7 @@ final class DiskFaultSteps<S> {
 
   /** Destroys one machine, if a majority stays. Returns whether it did. */
   boolean deadMinority(RandomGenerator random) {
-    operator.treatment.cure();
+    operator.remedies.cure();
     if (site.members.size() < 3) {
       return false;
     }
@@ -55,7 +55,7 @@ final class DiskFaultSteps<S> {
 
   /** Destroys disks. Their machines return empty, unless they are gone {@code forGood}. */
   void destroy(List<SimulatedMachine<S>> victims, boolean forGood) {
-    site.story.tell(victims + (forGood ? " are gone for good" : " lose their disks"));
+    site.eventLog.tell(victims + (forGood ? " are gone for good" : " lose their disks"));
     faults.disturb();
     for (SimulatedMachine<S> victim : victims) {
       victim.node.wipe();
@@ -69,7 +69,7 @@ final class DiskFaultSteps<S> {
     } else if (site.life.losses.exceedTolerance()
         || site.living().stream().filter(this::isFounder).allMatch(victims::contains)) {
       // Empty founders that reach no member cannot know that their cluster exists.
-      operator.treatment.cure();
+      operator.remedies.cure();
     }
   }
 
@@ -78,7 +78,7 @@ final class DiskFaultSteps<S> {
     List<SimulatedMachine<S>> removed = List.copyOf(operator.changes.discarded.keySet());
     if (!removed.isEmpty() && random.nextBoolean()) {
       SimulatedMachine<S> ghost = SimulatedSite.pick(removed, random);
-      site.story.tell("the removed node " + ghost + " starts with its old directory");
+      site.eventLog.tell("the removed node " + ghost + " starts with its old directory");
       ghost.node.replaceDisk(operator.changes.discarded.get(ghost));
       ghost.dead = false;
       ghost.start();
@@ -91,13 +91,13 @@ final class DiskFaultSteps<S> {
       // Without a second copy, no node could notice that the directory is old.
       operator.changes.add();
     }
-    operator.treatment.cure();
+    operator.remedies.cure();
     SimulatedMachine<S> victim = SimulatedSite.pick(site.living(), random);
     SimDisk copy = victim.node.copyOfDisk();
     long replicatedNanos = site.life.losses.replicatedNanos();
     long millis = random.nextLong(1_000, 10_000);
     site.run(millis);
-    site.story.tell(victim + " starts from a copy of its disk that is " + millis + " ms old");
+    site.eventLog.tell(victim + " starts from a copy of its disk that is " + millis + " ms old");
     faults.disturb();
     victim.node.replaceDisk(copy);
     site.life.losses.rolledBack(replicatedNanos);
@@ -130,7 +130,7 @@ final class DiskFaultSteps<S> {
       faults.disturb();
       host.stop();
       SimDisk own = host.node.copyOfDisk();
-      site.story.tell(
+      site.eventLog.tell(
           host
               + (alone
                   ? " runs a second cluster with the same names"
@@ -166,7 +166,7 @@ final class DiskFaultSteps<S> {
       // Only the directory has the address of a later member.
       operator.changes.add();
     }
-    operator.treatment.cure();
+    operator.remedies.cure();
     List<SimulatedMachine<S>> founders = site.living().stream().filter(this::isFounder).toList();
     if (founders.isEmpty()) {
       return false;
@@ -178,7 +178,8 @@ final class DiskFaultSteps<S> {
     faults.disturb();
     hosts.forEach(SimulatedMachine::beginStop);
     hosts.forEach(SimulatedMachine::stop);
-    site.story.tell("copies of the directories of " + hosts + " run with the settings of staging");
+    site.eventLog.tell(
+        "copies of the directories of " + hosts + " run with the settings of staging");
     SimulatedMachine.Program<S> staging =
         new SimulatedMachine.Program<>(guest(new TreeSet<>()), site.program.founders(), STAGING);
     Map<SimulatedMachine<S>, SimDisk> originals = new LinkedHashMap<>();
@@ -204,7 +205,7 @@ final class DiskFaultSteps<S> {
   }
 
   private void giveBack(SimulatedMachine<S> host, SimDisk own) {
-    site.story.tell(host + " gets its own directory back");
+    site.eventLog.tell(host + " gets its own directory back");
     faults.disturb();
     host.node.replaceDisk(own);
     host.program = site.program;

@@ -158,7 +158,7 @@ final class DoctorRemedySteps<S> {
     String command = finding.command().orElse("");
     if (!givesUpData(finding) || stoppedVoter(finding).isPresent()) {
       SimulatedMachine<S> machine = restarted(finding).orElseThrow();
-      site.story.tell("the operator restarts " + machine);
+      site.eventLog.tell("the operator restarts " + machine);
       machine.stop();
       machine.start();
     } else if (command.startsWith("recover")) {
@@ -166,7 +166,7 @@ final class DoctorRemedySteps<S> {
     } else if (command.isEmpty()) {
       operator.backups.rebuild();
     } else if (console.change(command).code() == 0) {
-      site.story.count("accept-loss");
+      site.eventLog.count("accept-loss");
     }
     return true;
   }
@@ -178,7 +178,7 @@ final class DoctorRemedySteps<S> {
     if (result.code() != 0) {
       throw Check.HONESTY.violated("the remedy of doctor fails: " + result.text());
     }
-    site.story.count("recover");
+    site.eventLog.count("recover");
     survivor.start();
   }
 
@@ -189,7 +189,7 @@ final class DoctorRemedySteps<S> {
   private boolean tidy(DoctorReport.Finding finding) {
     String command = finding.command().orElse("");
     if (finding.remedy().contains("open the job again")) {
-      site.story.count("restart of a failed job");
+      site.eventLog.count("restart of a failed job");
       operator.restarts.restartAll();
       return true;
     } else if (command.isEmpty()

@@ -47,7 +47,7 @@ record IdleResourceUsage(long bytesPerSecond, long tasksPerSecond, long largestD
   static void requireHeap(SimulatedSite<?> site) {
     long used = largestHeapBytes(site);
     if (used > HEAP_ALLOWANCE) {
-      site.story.tell("all nodes restart, to compare their heaps");
+      site.eventLog.tell("all nodes restart, to compare their heaps");
       site.life.calmSinceNanos = Long.MAX_VALUE;
       site.members.forEach(SimulatedMachine::beginStop);
       site.members.forEach(SimulatedMachine::stop);

@@ -33,7 +33,7 @@ final class LastingFaults<S> {
     if (bytes == 0) {
       return false;
     }
-    site.story.tell(
+    site.eventLog.tell(
         "the service has stored " + bytes / 1_000 + " kB, and the links have 10 Mbit/s");
     SimNetwork network = site.simulation.network().bandwidth(SLOW_BITS_PER_SECOND);
     faults.hold(Step.LARGE_DATA, List.of(), () -> network.bandwidth(FAST_BITS_PER_SECOND));
@@ -53,7 +53,7 @@ final class LastingFaults<S> {
         victims,
         () -> victims.forEach(victim -> victim.node.disk().restoreCapacity()));
     long bytes = grow(3L * FREE_BYTES, random);
-    site.story.tell(
+    site.eventLog.tell(
         "the service has filled the disks of " + victims + " with " + bytes / 1_000 + " kB");
     return true;
   }
@@ -86,7 +86,7 @@ final class LastingFaults<S> {
             .map(leader -> site.named(leader.value()))
             .orElse(any);
     long endNanos = site.simulation.nowNanos() + HANG.toNanos();
-    site.story.tell("the disk of " + victim + " hangs for " + HANG.toSeconds() + " s");
+    site.eventLog.tell("the disk of " + victim + " hangs for " + HANG.toSeconds() + " s");
     victim.node.disk().stall(HANG);
     Runnable end = faults.hold(Step.HUNG_DISK, List.of(victim), () -> {});
     site.run(25_000);
@@ -113,7 +113,7 @@ final class LastingFaults<S> {
     site.simulation.at(
         Duration.ofMillis(millis - 1_000),
         () -> {
-          site.story.tell("the next sync on " + victim + " fails");
+          site.eventLog.tell("the next sync on " + victim + " fails");
           victim.node.disk().failNextSync();
           victim.noteDiskError();
         });

@@ -75,10 +75,10 @@ final class OperatorConsole<S> {
     cancelAfterMicros = 0;
     Result first = run(line, input, this::process, micros);
     if (first.code() == CANCELLED) {
-      site.story.count(Step.CANCELLED_COMMAND.title());
+      site.eventLog.count(Step.CANCELLED_COMMAND.title());
     } else if (repeat) {
       repeat = false;
-      site.story.count(Step.REPEATED_COMMAND.title());
+      site.eventLog.count(Step.REPEATED_COMMAND.title());
       Result second = run(line, input, this::process, 0);
       return first.code() == 0 ? first : second;
     }
@@ -114,7 +114,7 @@ final class OperatorConsole<S> {
       node.kill();
     }
     site.run(0);
-    site.story.tell("quorate " + line + " -> " + result.code() + " " + result.text());
+    site.eventLog.tell("quorate " + line + " -> " + result.code() + " " + result.text());
     return result;
   }
 

@@ -47,7 +47,7 @@ final class ReconfigurationSteps<S> {
     SimulatedMachine<S> fresh = site.newMachine();
     insist("add " + fresh, Optional.empty());
     site.members.add(fresh);
-    site.story.count(Step.ADD.title());
+    site.eventLog.count(Step.ADD.title());
   }
 
   void replace(SimulatedMachine<S> old) {
@@ -62,7 +62,7 @@ final class ReconfigurationSteps<S> {
     }
     site.members.add(fresh);
     destroy(old);
-    site.story.count(Step.REPLACE.title());
+    site.eventLog.count(Step.REPLACE.title());
   }
 
   /** Removes a member, after adding nodes so that three stay. */
@@ -75,7 +75,7 @@ final class ReconfigurationSteps<S> {
         insist("remove " + old, Optional.of(old));
       }
       destroy(old);
-      site.story.count(Step.REMOVE.title());
+      site.eventLog.count(Step.REMOVE.title());
     }
   }
 
@@ -118,14 +118,14 @@ final class ReconfigurationSteps<S> {
     if (!site.within(2 * (int) JAVA_TIMEOUT.toSeconds(), done::isDone)) {
       throw Check.PROGRESS.violated("NodeList: " + change + " outlasts its timeout");
     }
-    site.story.tell(
+    site.eventLog.tell(
         "NodeList: "
             + change
             + " -> "
             + done.handle(
                     (none, failure) -> failure == null ? "done" : FailureInspector.reason(failure))
                 .join());
-    site.story.count("change in Java");
+    site.eventLog.count("change in Java");
     site.life.losses.keysMoved();
     return !done.isCompletedExceptionally();
   }
@@ -179,7 +179,7 @@ final class ReconfigurationSteps<S> {
         } else {
           faults.endAll(Step.FULL_DISK);
         }
-        operator.treatment.stabilize();
+        operator.remedies.stabilize();
         if (result.text().contains("start or remove these nodes")) {
           // A shard cannot move to a dead node.
           site.members.stream()

@@ -14,17 +14,17 @@ final class RestartSteps<S> {
   private final SimulatedSite<S> site;
   private final ActiveFaults<S> faults;
   private final OperatorConsole<S> console;
-  private final DoctorRemedySteps<S> treatment;
+  private final DoctorRemedySteps<S> remedies;
 
   RestartSteps(
       SimulatedSite<S> site,
       ActiveFaults<S> faults,
       OperatorConsole<S> console,
-      DoctorRemedySteps<S> treatment) {
+      DoctorRemedySteps<S> remedies) {
     this.site = site;
     this.faults = faults;
     this.console = console;
-    this.treatment = treatment;
+    this.remedies = remedies;
   }
 
   /** Restarts one node at a time, with the next version if {@code update} is set. */
@@ -44,10 +44,10 @@ final class RestartSteps<S> {
                       other != machine && (!update || site.life.version(other.id) < site.version))
               .toList();
       if (!allowed) {
-        site.story.tell("the operator accepts an outage");
+        site.eventLog.tell("the operator accepts an outage");
         faults.disturb();
       }
-      site.story.tell("the operator " + (update ? "updates " : "restarts ") + machine);
+      site.eventLog.tell("the operator " + (update ? "updates " : "restarts ") + machine);
       machine.stop();
       if (allowed) {
         requireService(others, askedNanos, "can-stop allowed to stop " + machine);
@@ -56,7 +56,7 @@ final class RestartSteps<S> {
       machine.start();
       awaitReady(machine);
       if (update && random.nextInt(3) == 0) {
-        treatment.examine();
+        remedies.examine();
       }
     }
     site.members.forEach(member -> site.life.versions.put(member.id, site.version));
@@ -68,7 +68,7 @@ final class RestartSteps<S> {
     if (site.members.stream().noneMatch(SimulatedMachine::hasOptionalStores)) {
       return false;
     }
-    site.story.tell("the next version leaves its optional stores closed");
+    site.eventLog.tell("the next version leaves its optional stores closed");
     site.omitsStores = true;
     roll(false, random);
     return true;
@@ -106,7 +106,7 @@ final class RestartSteps<S> {
   private void awaitReady(SimulatedMachine<S> machine) {
     if (!isReadyWithin(machine, 20)) {
       faults.endAll();
-      treatment.stabilize();
+      remedies.stabilize();
 
       if (!isReadyWithin(machine, 120)) {
         throw Check.PROGRESS.violated(
@@ -130,7 +130,7 @@ final class RestartSteps<S> {
    * Gives each node an empty disk, as soon as {@code can-stop} agrees. Returns whether it could.
    */
   boolean replaceDisks() {
-    treatment.cure();
+    remedies.cure();
     for (SimulatedMachine<S> machine : List.copyOf(site.members)) {
       if (!replaceDisk(machine, SimulatedMachine::stop)) {
         return false;
@@ -141,12 +141,12 @@ final class RestartSteps<S> {
 
   /** Returns whether {@code can-stop} has agreed. */
   boolean replaceDiskAfterPartition(RandomGenerator random) {
-    treatment.cure();
+    remedies.cure();
     if (site.members.size() < 3) {
       return false;
     }
     SimulatedMachine<S> victim = SimulatedSite.pick(site.living(), random);
-    site.story.tell(victim + " is cut off, and keeps getting requests");
+    site.eventLog.tell(victim + " is cut off, and keeps getting requests");
     Runnable heal =
         faults.hold(Step.PARTITION, List.of(victim), faults.cut(victim, List.of(victim), false));
     for (int i = 0; i < 30; i++) {
@@ -168,7 +168,7 @@ final class RestartSteps<S> {
       long askedNanos = site.simulation.nowNanos();
       Result answer = console.ask("can-stop " + machine);
       if (answer.code() == 0 && !answer.text().contains("Keep the directory")) {
-        site.story.tell("the operator gives " + machine + " an empty disk");
+        site.eventLog.tell("the operator gives " + machine + " an empty disk");
         stop.accept(machine);
         machine.node.wipe();
         machine.blank = true;
@@ -187,7 +187,7 @@ final class RestartSteps<S> {
   }
 
   void restartAll() {
-    site.story.tell("the operator restarts all nodes at once");
+    site.eventLog.tell("the operator restarts all nodes at once");
     faults.disturb();
     site.living().forEach(SimulatedMachine::beginStop);
     site.living().forEach(SimulatedMachine::stop);

@@ -155,7 +155,7 @@ final class SimulatedMachine<S> {
 
   private void noteExit(String reason) {
     if (!reason.equals(lastExit)) {
-      site.story.tell(id + " exits: " + reason);
+      site.eventLog.tell(id + " exits: " + reason);
     }
     lastExit = reason;
     nextStartNanos = site.simulation.nowNanos() + backoffSeconds * 1_000_000_000L;

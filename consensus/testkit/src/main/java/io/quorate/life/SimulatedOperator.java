@@ -17,15 +17,15 @@ final class SimulatedOperator<S> {
   /** The time in which repair compares every pair of replicas. */
   private static final long REPAIR_NANOS = 10_000_000_000L;
 
-  final DoctorRemedySteps<S> treatment;
+  final DoctorRemedySteps<S> remedies;
   final ReconfigurationSteps<S> changes;
   final BackupSteps<S> backups;
   final RestartSteps<S> restarts;
   private final SimulatedSite<S> site;
   private final ActiveFaults<S> faults;
   private final OperatorConsole<S> console;
-  private final DiskFaultSteps<S> mishaps;
-  private final TargetedFaults<S> aimed;
+  private final DiskFaultSteps<S> diskFaults;
+  private final TargetedFaults<S> targetedFaults;
   private final LastingFaults<S> conditions;
   private final AvailabilityChecker<S> availability;
 
@@ -36,12 +36,12 @@ final class SimulatedOperator<S> {
     this.site = site;
     this.faults = new ActiveFaults<>(site);
     this.console = new OperatorConsole<>(site);
-    this.treatment = new DoctorRemedySteps<>(site, faults, console, this);
+    this.remedies = new DoctorRemedySteps<>(site, faults, console, this);
     this.changes = new ReconfigurationSteps<>(site, faults, console, this);
     this.backups = new BackupSteps<>(site, faults, console, this);
-    this.restarts = new RestartSteps<>(site, faults, console, treatment);
-    this.mishaps = new DiskFaultSteps<>(site, faults, this);
-    this.aimed = new TargetedFaults<>(site, faults);
+    this.restarts = new RestartSteps<>(site, faults, console, remedies);
+    this.diskFaults = new DiskFaultSteps<>(site, faults, this);
+    this.targetedFaults = new TargetedFaults<>(site, faults);
     this.conditions = new LastingFaults<>(site, faults);
     this.availability = new AvailabilityChecker<>(site, faults);
   }
@@ -54,8 +54,8 @@ final class SimulatedOperator<S> {
       // A new job must have stored its beginning, or it would wait for the day after.
       site.run(2_000);
       if (site.callbacks.includeDailyJobs()) {
-        site.story.tell("the wall clocks advance by a day");
-        site.story.count(Step.NEXT_DAY.title());
+        site.eventLog.tell("the wall clocks advance by a day");
+        site.eventLog.count(Step.NEXT_DAY.title());
         site.advanceWallClocks(Duration.ofDays(1));
       }
     }
@@ -82,7 +82,7 @@ final class SimulatedOperator<S> {
     RandomGenerator random = new SplittableRandom(move.dice());
     long pauseMillis = random.nextBoolean() ? 0 : random.nextLong(6_000);
     if (perform(move.step(), random)) {
-      site.story.count(move.step().title());
+      site.eventLog.count(move.step().title());
     }
     site.run(pauseMillis);
   }
@@ -91,16 +91,17 @@ final class SimulatedOperator<S> {
   private boolean perform(Step step, RandomGenerator random) {
     switch (step) {
       case WIPED_DISK, DEAD_MACHINE ->
-          mishaps.destroy(SimulatedSite.pick(site.living(), 1, random), step == Step.DEAD_MACHINE);
-      case DISASTER -> mishaps.disaster(random);
+          diskFaults.destroy(
+              SimulatedSite.pick(site.living(), 1, random), step == Step.DEAD_MACHINE);
+      case DISASTER -> diskFaults.disaster(random);
       case BURST -> faults.burst(random);
       case REPLACE_FOUNDERS -> changes.replaceFounders();
       case ROLLING_RESTART, UPDATE -> restarts.roll(step == Step.UPDATE, random);
       case RESTART_ALL -> restarts.restartAll();
-      case DOCTOR -> treatment.examine();
+      case DOCTOR -> remedies.examine();
       case SECOND_CLUSTER, FOREIGN_DIRECTORY ->
-          mishaps.foreignNode(step == Step.SECOND_CLUSTER, random);
-      case OLD_DIRECTORY -> mishaps.oldDirectory(random);
+          diskFaults.foreignNode(step == Step.SECOND_CLUSTER, random);
+      case OLD_DIRECTORY -> diskFaults.oldDirectory(random);
       case FAILED_SYNC -> suspect = conditions.failSync(random);
       default -> {
         return attempt(step, random);
@@ -113,13 +114,13 @@ final class SimulatedOperator<S> {
   private boolean attempt(Step step, RandomGenerator random) {
     return switch (step) {
       case NEW_DISKS -> restarts.replaceDisks();
-      case PAUSED_HOLDER -> aimed.pauseHolder(random);
-      case CRASH_AT_WORK -> aimed.crashAtWork(random);
-      case DEAD_MINORITY -> mishaps.deadMinority(random);
+      case PAUSED_HOLDER -> targetedFaults.pauseHolder(random);
+      case CRASH_AT_WORK -> targetedFaults.crashAtWork(random);
+      case DEAD_MINORITY -> diskFaults.deadMinority(random);
       case LARGE_DATA -> conditions.largeData(random);
       case FILLED_DISKS -> conditions.fillDisks(random);
       case UNOPENED_STORES -> restarts.omitStores(random);
-      case STAGING_COPY -> mishaps.stagingCopy(random);
+      case STAGING_COPY -> diskFaults.stagingCopy(random);
       case DROP -> drop(random);
       case HUNG_DISK -> hangDisk(random);
       case RENEWED_MACHINES -> renewMachines(random);
@@ -133,14 +134,14 @@ final class SimulatedOperator<S> {
   }
 
   private boolean hangDisk(RandomGenerator random) {
-    treatment.cure();
+    remedies.cure();
     conditions.hangDisk(random);
     return true;
   }
 
   /** Returns whether the cluster is large enough to do without a node. */
   private boolean renewMachines(RandomGenerator random) {
-    treatment.cure();
+    remedies.cure();
     if (site.members.size() < 3) {
       return false;
     }
@@ -149,7 +150,7 @@ final class SimulatedOperator<S> {
     }
     for (SimulatedMachine<S> old : SimulatedSite.pick(site.members, 3, random)) {
       if (site.members.contains(old)) {
-        site.story.tell("the operator stops " + old + " for good");
+        site.eventLog.tell("the operator stops " + old + " for good");
         faults.disturb();
         old.stop();
         changes.replace(old);
@@ -164,7 +165,7 @@ final class SimulatedOperator<S> {
       return false;
     }
     // A dead member would keep the name in use.
-    treatment.cure();
+    remedies.cure();
     restarts.omitStores(random);
     Optional<String> entry = site.application.abandonOptional();
     if (entry.isEmpty()) {
@@ -210,14 +211,14 @@ final class SimulatedOperator<S> {
   /** Waits for the faults to end, and repairs the cluster. */
   void finish() {
     site.within(20, () -> !faults.arePassing());
-    if (site.story.occurrences().containsKey(Step.NEXT_DAY.title())) {
+    if (site.eventLog.occurrences().containsKey(Step.NEXT_DAY.title())) {
       // A daily job reads the clock every 30 s.
       site.within(40, () -> site.simulation.nowNanos() > 40_000_000_000L);
     }
-    treatment.cure();
+    remedies.cure();
     // The application's checks read all stores.
     if (site.openOptionalStores()) {
-      treatment.cure();
+      remedies.cure();
     }
     changes.checkList();
     availability.requireAnswers();

@@ -33,7 +33,7 @@ final class SimulatedSite<S> implements AutoCloseable {
 
   final SimulationPlan plan;
   final Simulation simulation;
-  final SimulationEventLog story;
+  final SimulationEventLog eventLog;
   final Life life;
   final Application<S> application;
   final CallbackTracker<S> callbacks;
@@ -82,10 +82,10 @@ final class SimulatedSite<S> implements AutoCloseable {
     this.simulation =
         Simulation.of(
             SimulationOptions.seeded(plan.seed()).withBuggify(false).withMaxEvents(MAX_EVENTS));
-    this.story = new SimulationEventLog(simulation);
+    this.eventLog = new SimulationEventLog(simulation);
     this.life = new Life(simulation, plan.seed(), founders.size());
-    life.occurred = story::count;
-    this.callbacks = new CallbackTracker<>(life, story);
+    life.occurred = eventLog::count;
+    this.callbacks = new CallbackTracker<>(life, eventLog);
     this.applications = applications;
     this.application = applications.apply(life);
     this.program = new SimulatedMachine.Program<>(application, founders);
@@ -210,7 +210,7 @@ final class SimulatedSite<S> implements AutoCloseable {
     if (!omitsStores) {
       return false;
     }
-    story.tell("the operator lets the service open all its stores");
+    eventLog.tell("the operator lets the service open all its stores");
     omitsStores = false;
     machines.forEach(SimulatedMachine::openOptional);
     run(2_000);
@@ -257,7 +257,7 @@ final class SimulatedSite<S> implements AutoCloseable {
   }
 
   private void answered(SimulatedMachine<S> machine, Throwable failure) {
-    story.count(failure == null ? CoverageGaps.SUCCEEDED : CoverageGaps.FAILED);
+    eventLog.count(failure == null ? CoverageGaps.SUCCEEDED : CoverageGaps.FAILED);
     if (failure == null) {
       callbacks.reached(CallbackTracker.Moment.ANSWER, machine);
     } else if (!(failure instanceof OperationException || failure instanceof StorageException)) {
@@ -323,7 +323,7 @@ final class SimulatedSite<S> implements AutoCloseable {
         .ifPresent(
             failure -> {
               boolean silent = failure.getValue() instanceof OperationException;
-              story.tell("the check on " + failure.getKey() + " has failed for two minutes");
+              eventLog.tell("the check on " + failure.getKey() + " has failed for two minutes");
               throw Violation.of(failure.getValue(), silent ? Check.HONESTY : Check.DATA);
             });
   }

@@ -30,7 +30,7 @@ final class TargetedFaults<S> {
             .filter(SimulatedMachine::runs);
     holder.ifPresent(
         victim -> {
-          site.story.tell(victim + " has acquired a lease");
+          site.eventLog.tell(victim + " has acquired a lease");
           faults.strike(Step.PAUSE, victim, random.nextLong(13_000, 25_000), random);
         });
     return holder.isPresent();
@@ -47,7 +47,7 @@ final class TargetedFaults<S> {
       if (victim.isEmpty()) {
         return done > 0;
       }
-      site.story.tell(
+      site.eventLog.tell(
           victim.get() + (delivery ? " has received a message" : " has answered a request"));
       faults.strike(Step.CRASH, victim.get(), random.nextLong(500, 2_000), random);
     }

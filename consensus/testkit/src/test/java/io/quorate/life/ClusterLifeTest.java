@@ -361,11 +361,12 @@ class ClusterLifeTest {
   void the_operator_begins_a_new_cluster_if_the_last_disks_are_lost_before_the_first_is_refilled() {
     try (SimulatedSite<Shop> site = founded(3)) {
       SimulatedOperator<Shop> operator = new SimulatedOperator<>(site);
-      DiskFaultSteps<Shop> mishaps = new DiskFaultSteps<>(site, new ActiveFaults<>(site), operator);
+      DiskFaultSteps<Shop> diskFaults =
+          new DiskFaultSteps<>(site, new ActiveFaults<>(site), operator);
       site.run(5_000);
-      mishaps.destroy(site.members.subList(0, 1), false);
-      mishaps.destroy(site.members.subList(1, 3), false);
-      assertThat(site.story.lines()).anyMatch(line -> line.contains("begins a new cluster"));
+      diskFaults.destroy(site.members.subList(0, 1), false);
+      diskFaults.destroy(site.members.subList(1, 3), false);
+      assertThat(site.eventLog.lines()).anyMatch(line -> line.contains("begins a new cluster"));
     }
   }
 
@@ -375,7 +376,7 @@ class ClusterLifeTest {
     try (SimulatedSite<Shop> site = founded(3)) {
       site.loaded = false;
       ReconfigurationSteps<Shop> changes = new SimulatedOperator<>(site).changes;
-      while (site.story.lines().stream().noneMatch(line -> line.contains("NodeList: "))) {
+      while (site.eventLog.lines().stream().noneMatch(line -> line.contains("NodeList: "))) {
         site.run(1_000);
         long beganNanos = site.simulation.nowNanos();
         assertThat(site.life.losses.mayHaveMoved(beganNanos)).isFalse();

@@ -39,7 +39,7 @@ abstract class Deployment<S> {
 
   final Simulation simulation;
   final RandomGenerator random;
-  final SimulationEventLog story;
+  final SimulationEventLog eventLog;
   final List<String> founders;
 
   /** True while a new cluster waits for its archive. The service must start no jobs then. */
@@ -62,7 +62,7 @@ abstract class Deployment<S> {
                 .withDisk(disks)
                 .withMaxEvents(100_000_000));
     random = simulation.random("deployment");
-    story = new SimulationEventLog(simulation);
+    eventLog = new SimulationEventLog(simulation);
     founders = SimulatedSite.names(size).stream().map(NodeId::value).toList();
     site = new OperatedStores(simulation, size, this::boot);
   }
@@ -87,8 +87,8 @@ abstract class Deployment<S> {
       List.copyOf(serving).forEach(this::drain);
       poll("doctor");
     } catch (AssertionError | RuntimeException e) {
-      story.tell("FAILED " + e);
-      throw new AssertionError(String.join("\n", SimulationEventLog.abridge(story.lines())), e);
+      eventLog.tell("FAILED " + e);
+      throw new AssertionError(String.join("\n", SimulationEventLog.abridge(eventLog.lines())), e);
     }
   }
 
@@ -200,14 +200,14 @@ abstract class Deployment<S> {
 
   /** Kills a process. Only its unanswered requests are excused. */
   final void kill(String name) {
-    story.tell(name + " is killed");
+    eventLog.tell(name + " is killed");
     serving.remove(name);
     pending.values().removeIf(name::equals);
     node(name).kill();
   }
 
   final void start(String name) {
-    story.tell(name + " starts");
+    eventLog.tell(name + " starts");
     node(name).restart();
     admit(name);
   }
@@ -231,7 +231,7 @@ abstract class Deployment<S> {
 
   /** Restarts one founder at a time, as for a new release, and pauses after each. */
   final void upgrade(Duration pause) {
-    story.tell("the upgrade begins");
+    eventLog.tell("the upgrade begins");
     for (String name : founders) {
       restart(name);
       simulation.run(pause);
@@ -247,7 +247,7 @@ abstract class Deployment<S> {
   /** Begins a new cluster on the founders' emptied disks, and restores {@code archive}. */
   final void restoreIntoNewCluster(byte[] archive, Runnable forgetNewerWrites) {
     founders.forEach(this::drain);
-    story.tell("a new cluster begins");
+    eventLog.tell("a new cluster begins");
     founders.forEach(name -> node(name).wipe());
     forgetNewerWrites.run();
     site.run(5);
@@ -284,7 +284,7 @@ abstract class Deployment<S> {
   final Result command(String line, byte... input) {
     long beganNanos = simulation.nowNanos();
     Result result = site.succeed(line, input);
-    story.tell("quorate " + line + " -> " + result.text());
+    eventLog.tell("quorate " + line + " -> " + result.text());
     assertThat(since(beganNanos)).as("the time of %s", line).isLessThan(COMMAND_LIMIT);
     return result;
   }
@@ -295,6 +295,6 @@ abstract class Deployment<S> {
     for (Result result; (result = site.quorate(line)).code() != 0; site.run(2)) {
       assertThat(since(beganNanos)).as("%s: %s", line, result.text()).isLessThan(WAIT_LIMIT);
     }
-    story.tell("quorate " + line + " succeeds after " + since(beganNanos).toSeconds() + " s");
+    eventLog.tell("quorate " + line + " succeeds after " + since(beganNanos).toSeconds() + " s");
   }
 }

@@ -114,7 +114,7 @@ final class OldAndLargeDeployment extends Deployment<OldAndLargeDeployment.Servi
 
   private void beginNextMonth() {
     int last = month;
-    story.tell("month " + (last + 1) + " begins");
+    eventLog.tell("month " + (last + 1) + " begins");
     founders.stream()
         .map(name -> begin(name, service -> service.events(last + 1).ready()))
         .toList()

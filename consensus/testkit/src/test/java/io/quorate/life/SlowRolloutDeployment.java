@@ -129,7 +129,7 @@ final class SlowRolloutDeployment extends Deployment<Cluster> {
   }
 
   private void deploy(String name, int pauseMinutes) {
-    story.tell(name + " gets the rate " + rate + " and " + steps + " steps");
+    eventLog.tell(name + " gets the rate " + rate + " and " + steps + " steps");
     restart(name);
     simulation.run(Duration.ofMinutes(pauseMinutes));
   }

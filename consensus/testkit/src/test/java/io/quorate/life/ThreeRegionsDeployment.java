@@ -130,7 +130,7 @@ final class ThreeRegionsDeployment extends Deployment<ThreeRegionsDeployment.Ser
 
   private void idle(Duration time) {
     founders.forEach(this::drain);
-    story.tell("no request arrives for " + time);
+    eventLog.tell("no request arrives for " + time);
     simulation.run(time);
     founders.forEach(this::verify);
     founders.forEach(this::admit);
@@ -144,7 +144,7 @@ final class ThreeRegionsDeployment extends Deployment<ThreeRegionsDeployment.Ser
     simulation.run(BUSY_TIME);
     lastRejecter = null;
     simulation.runUntil(() -> id.equals(lastRejecter), CALL_LIMIT);
-    story.tell(name + " is cut off");
+    eventLog.tell(name + " is cut off");
     simulation.network().isolate(id);
     for (int round = 0; round < 3; round++) {
       call("a local read", name, Duration.ofMillis(50), this::readLocally);

@@ -108,7 +108,7 @@ final class UnequalNodesDeployment extends Deployment<Cluster> {
 
   private void trainNextNight() {
     night++;
-    story.tell("night " + night + " begins on " + trainers);
+    eventLog.tell("night " + night + " begins on " + trainers);
     trainers.forEach(name -> openJob(service(name)));
     verifyModels();
     simulation.run(Duration.ofMinutes(1));

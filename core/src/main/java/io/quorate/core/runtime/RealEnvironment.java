@@ -84,7 +84,8 @@ public final class RealEnvironment implements Environment {
   private final CompletableFuture<Void> heapIsFull = new CompletableFuture<>();
 
   private final CompletableFuture<Void> ended;
-  private final HeapExhaustionMonitor memory = new HeapExhaustionMonitor(this::endWithoutMemory);
+  private final HeapExhaustionMonitor heapMonitor =
+      new HeapExhaustionMonitor(this::endWithoutMemory);
 
   /** Objects needed to shut down without memory, created while there still is some. */
   private final CompletionException noMemory;
@@ -310,7 +311,7 @@ public final class RealEnvironment implements Environment {
   private final class Duties implements LoopWatchdog.Duties {
     @Override
     public boolean look() {
-      if (memory.look()) {
+      if (heapMonitor.look()) {
         return false;
       }
       try {

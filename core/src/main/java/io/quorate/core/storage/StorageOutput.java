@@ -20,7 +20,7 @@ public final class StorageOutput extends OutputStream {
   private final StorageFile file;
   private final CRC32C crc = new CRC32C();
   private final ByteBuffer buffer = ByteBuffer.allocate(BUFFER_BYTES);
-  private final WriterYieldPolicy yielding = new WriterYieldPolicy();
+  private final WriterYieldPolicy yieldPolicy = new WriterYieldPolicy();
   private long flushedBytes;
   private long syncedBytes;
 
@@ -52,7 +52,7 @@ public final class StorageOutput extends OutputStream {
       int count = Math.min(buffer.remaining(), end - at);
       buffer.put(source, at, count);
       at += count;
-      yielding.wrote(bytes());
+      yieldPolicy.wrote(bytes());
     }
   }
 

@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Test;
 class BatchLingerPolicyTest {
   private static final long TRIP_NANOS = 1_000_000;
 
-  private final BatchLingerPolicy gathering = new BatchLingerPolicy();
+  private final BatchLingerPolicy lingerPolicy = new BatchLingerPolicy();
   private long now;
 
   /** Runs batches of ten messages; returns the wait after the last one. */
@@ -15,10 +15,10 @@ class BatchLingerPolicyTest {
     long waitNanos = 0;
     for (int batch = 0; batch < batches; batch++) {
       now += tripNanos;
-      gathering.answered(10, now - tripNanos, now);
-      waitNanos = gathering.waitNanos(now);
+      lingerPolicy.answered(10, now - tripNanos, now);
+      waitNanos = lingerPolicy.waitNanos(now);
       for (int i = 1; i <= 10; i++) {
-        gathering.arrived(now + i * pauseNanos);
+        lingerPolicy.arrived(now + i * pauseNanos);
       }
     }
     return waitNanos;
@@ -27,7 +27,7 @@ class BatchLingerPolicyTest {
   @Test
   void a_batch_waits_for_prompt_callers_until_all_have_returned() {
     assertThat(run(4, TRIP_NANOS, 1_000)).isEqualTo(TRIP_NANOS / 2);
-    assertThat(gathering.waitNanos(now + 10_000)).isZero();
+    assertThat(lingerPolicy.waitNanos(now + 10_000)).isZero();
   }
 
   @Test
@@ -52,12 +52,12 @@ class BatchLingerPolicyTest {
   void batches_that_overlap_share_one_wait_for_all_their_callers() {
     run(3, TRIP_NANOS, 1_000);
     now += TRIP_NANOS;
-    gathering.answered(1, now - TRIP_NANOS, now);
-    gathering.answered(1, now - TRIP_NANOS, now + 1_000);
+    lingerPolicy.answered(1, now - TRIP_NANOS, now);
+    lingerPolicy.answered(1, now - TRIP_NANOS, now + 1_000);
 
-    gathering.arrived(now + 2_000);
-    assertThat(gathering.waitNanos(now + 2_000)).isEqualTo(TRIP_NANOS / 2 - 2_000);
-    gathering.arrived(now + 3_000);
-    assertThat(gathering.waitNanos(now + 3_000)).isZero();
+    lingerPolicy.arrived(now + 2_000);
+    assertThat(lingerPolicy.waitNanos(now + 2_000)).isEqualTo(TRIP_NANOS / 2 - 2_000);
+    lingerPolicy.arrived(now + 3_000);
+    assertThat(lingerPolicy.waitNanos(now + 3_000)).isZero();
   }
 }

@@ -29,7 +29,7 @@ class WriterYieldPolicyTest {
 
   /** Writes in half steps, on a machine where other threads use each yield for so long. */
   private void write(long othersNanos) {
-    WriterYieldPolicy yielding =
+    WriterYieldPolicy yieldPolicy =
         new WriterYieldPolicy(
             () -> nowNanos,
             () -> {
@@ -38,7 +38,7 @@ class WriterYieldPolicyTest {
             });
     for (long half = 1; half <= 2 * STEPS; half++) {
       nowNanos += STEP_NANOS / 2;
-      yielding.wrote(half * WriterYieldPolicy.STEP_BYTES / 2);
+      yieldPolicy.wrote(half * WriterYieldPolicy.STEP_BYTES / 2);
     }
   }
 }

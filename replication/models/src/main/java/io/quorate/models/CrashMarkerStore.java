@@ -44,7 +44,7 @@ final class CrashMarkerStore {
     }
   }
 
-  private final RegistryContext host;
+  private final RegistryContext context;
   private final Storage storage;
   private final Executor disk;
 
@@ -61,10 +61,10 @@ final class CrashMarkerStore {
 
   private boolean isTouched;
 
-  CrashMarkerStore(RegistryContext host) {
-    this.host = host;
-    this.storage = host.environment().storage();
-    this.disk = host.environment().blockingExecutor(FOLDER);
+  CrashMarkerStore(RegistryContext context) {
+    this.context = context;
+    this.storage = context.environment().storage();
+    this.disk = context.environment().blockingExecutor(FOLDER);
   }
 
   /**
@@ -92,8 +92,8 @@ final class CrashMarkerStore {
             name,
             Long.parseLong(parts.group(1)),
             Long.parseUnsignedLong(parts.group(2), 16),
-            wallMillis == 0 ? host.environment().clock().wallMillis() : wallMillis);
-    host.scope().execute(() -> found.add(mark));
+            wallMillis == 0 ? context.environment().clock().wallMillis() : wallMillis);
+    context.scope().execute(() -> found.add(mark));
     if (wallMillis == 0) {
       storage.rename(path, mark.path());
     }
@@ -116,10 +116,10 @@ final class CrashMarkerStore {
       isTouched = false;
       onDisk(this::sync);
     }
-    long wallMillis = host.environment().clock().wallMillis();
+    long wallMillis = context.environment().clock().wallMillis();
     List<Long> settled =
         found.stream()
-            .filter(mark -> host.copy().isCurrent() && !isOnTrial(mark))
+            .filter(mark -> context.copy().isCurrent() && !isOnTrial(mark))
             .map(Mark::process)
             .toList();
     for (Mark mark : List.copyOf(found)) {
@@ -132,7 +132,7 @@ final class CrashMarkerStore {
   }
 
   private boolean isOnTrial(Mark mark) {
-    return host.copy().find(mark.name).stream()
+    return context.copy().find(mark.name).stream()
         .flatMap(listing -> listing.entry().trials().keySet().stream())
         .anyMatch(trial -> trial.release() == mark.release);
   }
@@ -140,7 +140,7 @@ final class CrashMarkerStore {
   /** Creates or deletes this process's mark, whose time is 0. */
   CompletableFuture<?> set(String name, long release, boolean isRunning) {
     isTouched |= !isRunning;
-    String path = new Mark(name, release, host.process(), 0).path();
+    String path = new Mark(name, release, context.process(), 0).path();
     return onDisk(
         () -> {
           synchronized (own) {
@@ -179,7 +179,7 @@ final class CrashMarkerStore {
           sync();
         };
     // The process may end as soon as its environment has closed.
-    return run(host.environment().inEventLoop() ? disk : Runnable::run, deletion);
+    return run(context.environment().inEventLoop() ? disk : Runnable::run, deletion);
   }
 
   private CompletableFuture<?> onDisk(Runnable work) {
@@ -188,7 +188,8 @@ final class CrashMarkerStore {
 
   /** A full disk must not keep a version from running. */
   private CompletableFuture<?> run(Executor executor, Runnable work) {
-    return host.scope()
+    return context
+        .scope()
         .blocking(executor, Executors.callable(work))
         .exceptionally(
             failure -> {

@@ -35,19 +35,19 @@ final class DownloadSourceMatcher {
   private final Map<Ticket, ReplicaLeaseTable.Lease> transfers = new LinkedHashMap<>();
 
   /** Begins the transfers that have a free holder, and returns their receivers. */
-  List<ReplicaLeaseTable.Lease> match(ReplicaLeaseTable roster) {
+  List<ReplicaLeaseTable.Lease> match(ReplicaLeaseTable leases) {
     transfers
         .keySet()
         .removeIf(
             ticket ->
                 !ticket.lease.isRunning() || !ticket.lease.state.wants().contains(ticket.want));
     List<ReplicaLeaseTable.Lease> running =
-        roster.running().stream().filter(lease -> lease.isConnected).toList();
+        leases.running().stream().filter(lease -> lease.isConnected).toList();
     List<Ticket> waiting =
         running.stream()
             .flatMap(lease -> lease.state.wants().stream().map(want -> new Ticket(lease, want)))
             .filter(ticket -> !transfers.containsKey(ticket))
-            .sorted(Comparator.comparing(ticket -> !roster.isMember(ticket.lease.node)))
+            .sorted(Comparator.comparing(ticket -> !leases.isMember(ticket.lease.node)))
             .toList();
     Map<ReplicaLeaseTable.Lease, Integer> uploads = new HashMap<>();
     transfers.values().forEach(holder -> uploads.merge(holder, 1, Integer::sum));
@@ -63,12 +63,12 @@ final class DownloadSourceMatcher {
               ticket.want.files(),
               files ->
                   running.stream().filter(lease -> lease.state.holds().contains(files)).toList());
-      choices(ticket, all, supplied.contains(ticket.place()), roster).stream()
+      choices(ticket, all, supplied.contains(ticket.place()), leases).stream()
           .filter(holder -> uploads.getOrDefault(holder, 0) < UPLOADS)
           .min(
               Comparator.comparing(
                       (ReplicaLeaseTable.Lease holder) -> uploads.getOrDefault(holder, 0))
-                  .thenComparing(holder -> roster.isMember(holder.node)))
+                  .thenComparing(holder -> leases.isMember(holder.node)))
           .ifPresent(
               holder -> {
                 transfers.put(ticket, holder);
@@ -84,13 +84,13 @@ final class DownloadSourceMatcher {
       Ticket ticket,
       List<ReplicaLeaseTable.Lease> holders,
       boolean isZoneSupplied,
-      ReplicaLeaseTable roster) {
+      ReplicaLeaseTable leases) {
     List<NodeId> failed = ticket.want.failed();
     // A network may not let replicas reach each other, but they all reach the members.
     List<ReplicaLeaseTable.Lease> untried =
         holders.stream()
             .filter(holder -> holder != ticket.lease && !failed.contains(holder.node))
-            .filter(holder -> failed.size() < 2 || roster.isMember(holder.node))
+            .filter(holder -> failed.size() < 2 || leases.isMember(holder.node))
             .toList();
     List<ReplicaLeaseTable.Lease> usable =
         untried.isEmpty()
@@ -103,11 +103,11 @@ final class DownloadSourceMatcher {
     if (!near.isEmpty() || (isZoneSupplied && failed.isEmpty())) {
       return near;
     }
-    return roster.isMember(ticket.lease.node) ? List.of(ticket.lease) : usable;
+    return leases.isMember(ticket.lease.node) ? List.of(ticket.lease) : usable;
   }
 
   /** The sources of a replica's running transfers. */
-  List<RegistryMessage.Source> of(ReplicaLeaseTable.Lease lease, ReplicaLeaseTable roster) {
+  List<RegistryMessage.Source> of(ReplicaLeaseTable.Lease lease, ReplicaLeaseTable leases) {
     List<RegistryMessage.Source> sources = new ArrayList<>();
     for (RegistryReplicaState.Want want : lease.state.wants()) {
       ReplicaLeaseTable.Lease holder = transfers.get(new Ticket(lease, want));
@@ -116,7 +116,7 @@ final class DownloadSourceMatcher {
             new RegistryMessage.Source(
                 want.ticket(),
                 new RegistryMessage.Contact(holder.node, holder.state.address()),
-                roster.isMember(holder.node)));
+                leases.isMember(holder.node)));
       }
     }
     return sources;

@@ -24,7 +24,7 @@ final class FallbackPeerFinder {
   private static final int ASKED = 3;
   private static final long SEARCH_NANOS = 10_000_000_000L;
 
-  private final RegistryContext host;
+  private final RegistryContext context;
   private final ReleaseDriverClient client;
   private final List<Address> peers;
   private final RandomGenerator random;
@@ -34,12 +34,12 @@ final class FallbackPeerFinder {
   private CompletableFuture<?> round = CompletableFuture.allOf();
   private long dueNanos;
 
-  FallbackPeerFinder(RegistryContext host, ReleaseDriverClient client, List<Address> peers) {
-    this.host = host;
+  FallbackPeerFinder(RegistryContext context, ReleaseDriverClient client, List<Address> peers) {
+    this.context = context;
     this.client = client;
     this.peers = peers;
-    this.random = host.environment().random("neighbours");
-    this.dueNanos = host.scope().nowNanos();
+    this.random = context.environment().random("neighbours");
+    this.dueNanos = context.scope().nowNanos();
   }
 
   /** A node that may have files; empty if none was found. */
@@ -56,19 +56,19 @@ final class FallbackPeerFinder {
    * @param searches true to look for replicas too, which visits every address of their name
    */
   void consult(boolean searches) {
-    long nowNanos = host.scope().nowNanos();
+    long nowNanos = context.scope().nowNanos();
     if (round.isDone() && nowNanos - dueNanos >= 0) {
       dueNanos = nowNanos + SEARCH_NANOS;
       round =
           meet(client.members())
-              .thenAcceptBothAsync(meet(searches ? peers : List.of()), this::use, host.scope())
+              .thenAcceptBothAsync(meet(searches ? peers : List.of()), this::use, context.scope())
               .thenCompose(found -> readCatalogs());
     }
   }
 
   private CompletableFuture<List<NodeId>> meet(List<Address> addresses) {
     return FutureCombinators.values(
-            addresses.stream().map(host.environment().transport()::meet).toList())
+            addresses.stream().map(context.environment().transport()::meet).toList())
         .thenApply(all -> all.stream().flatMap(List::stream).distinct().toList());
   }
 
@@ -76,7 +76,7 @@ final class FallbackPeerFinder {
     Set<NodeId> kept = new HashSet<>(found);
     replicas.stream()
         .filter(node -> !kept.contains(node))
-        .forEach(host.environment().transport()::forgetPeer);
+        .forEach(context.environment().transport()::forgetPeer);
     members = foundMembers;
     replicas = found;
     cursors.keySet().retainAll(members);
@@ -93,19 +93,21 @@ final class FallbackPeerFinder {
         Stream.generate(this::any).limit(ASKED).flatMap(Optional::stream).distinct().toList();
     return FutureCombinators.values(asked.stream().map(this::read).toList())
         .thenAcceptAsync(
-            outcomes -> host.copy().adopt(List.of(), outcomes.contains(true), false), host.scope());
+            outcomes -> context.copy().adopt(List.of(), outcomes.contains(true), false),
+            context.scope());
   }
 
   private CompletableFuture<Boolean> read(NodeId node) {
     RegistryMessage request =
         new RegistryMessage.ReadCatalog(cursors.getOrDefault(node, RegistryMessage.Cursor.START));
-    return host.wire()
+    return context
+        .wire()
         .ask(node, request, ReleaseDriverClient.TIMEOUT)
         .thenApply(RegistryMessage.Page.class::cast)
         .thenCompose(
             page -> {
               cursors.put(node, page.next());
-              host.copy().adopt(page.listings(), false, false);
+              context.copy().adopt(page.listings(), false, false);
               return page.isLast() ? CompletableFuture.completedFuture(true) : read(node);
             })
         .exceptionally(

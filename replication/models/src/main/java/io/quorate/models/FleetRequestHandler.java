@@ -35,22 +35,22 @@ final class FleetRequestHandler {
       Optional<RegistryMessage.Cursor> cursor, CompletableFuture<RegistryMessage> answer) {}
 
   private final ModelCatalogCopy copy;
-  private final ReplicaLeaseTable roster;
+  private final ReplicaLeaseTable leases;
   private final DownloadSourceMatcher sources = new DownloadSourceMatcher();
   private final Map<ReplicaLeaseTable.Lease, Held> held = new LinkedHashMap<>();
   private List<Address> contacts = List.of();
 
   FleetRequestHandler(ModelCatalogCopy copy, long nowNanos) {
     this.copy = copy;
-    this.roster = new ReplicaLeaseTable(nowNanos);
+    this.leases = new ReplicaLeaseTable(nowNanos);
   }
 
-  ReplicaLeaseTable roster() {
-    return roster;
+  ReplicaLeaseTable leases() {
+    return leases;
   }
 
   void useMembers(List<ListedNode> members) {
-    roster.useMembers(members.stream().map(ListedNode::id).collect(Collectors.toSet()));
+    leases.useMembers(members.stream().map(ListedNode::id).collect(Collectors.toSet()));
     contacts =
         members.stream().flatMap(member -> member.address().stream()).limit(CONTACTS).toList();
   }
@@ -61,15 +61,15 @@ final class FleetRequestHandler {
     } else if (request instanceof RegistryMessage.Resolve resolve) {
       return CompletableFuture.completedFuture(targets(from, resolve));
     } else if (request instanceof RegistryMessage.Leave leave) {
-      roster.leave(from, leave.process());
+      leases.leave(from, leave.process());
       return CompletableFuture.completedFuture(leave);
     }
     throw new RefusedException(request.getClass().getSimpleName() + " is no request");
   }
 
   private CompletableFuture<RegistryMessage> hold(NodeId from, RegistryMessage.Heartbeat beat) {
-    boolean isNew = roster.find(beat.process()).filter(known -> !known.isLost()).isEmpty();
-    ReplicaLeaseTable.Lease lease = roster.renew(from, beat.process(), beat.state());
+    boolean isNew = leases.find(beat.process()).filter(known -> !known.isLost()).isEmpty();
+    ReplicaLeaseTable.Lease lease = leases.renew(from, beat.process(), beat.state());
     Held next = new Held(beat.cursor(), new CompletableFuture<>());
     release(lease, List.of());
     held.put(lease, next);
@@ -89,7 +89,7 @@ final class FleetRequestHandler {
       beat.answer.complete(
           new RegistryMessage.Orders(
               beat.cursor.filter(any -> isBehind(beat)).map(copy::pageAfter),
-              sources.of(lease, roster),
+              sources.of(lease, leases),
               members));
     }
   }
@@ -106,19 +106,19 @@ final class FleetRequestHandler {
    * Ends leases, begins transfers, and asks for new heartbeats: more often if {@code isReleasing}.
    */
   void tick(long nowNanos, boolean isReleasing) {
-    roster.tick(nowNanos);
+    leases.tick(nowNanos);
     long holdNanos =
         isReleasing
             ? Math.min(ReplicaLeaseTable.HOLD_NANOS, held.size() * NANOS_PER_REPLICA)
             : ReplicaLeaseTable.HOLD_NANOS;
-    sources.match(roster).forEach(lease -> release(lease, List.of()));
+    sources.match(leases).forEach(lease -> release(lease, List.of()));
     releaseIf(lease -> nowNanos - lease.heardNanos >= holdNanos);
   }
 
   /** Chooses by rendezvous hashing, so that callers spread evenly and keep their replicas. */
   private RegistryMessage.Targets targets(NodeId caller, RegistryMessage.Resolve resolve) {
     TreeMap<Double, RegistryMessage.Target> best = new TreeMap<>();
-    for (ReplicaLeaseTable.Lease lease : roster.running()) {
+    for (ReplicaLeaseTable.Lease lease : leases.running()) {
       RegistryReplicaState state = lease.state;
       if (!state.target().isEmpty()
           && state.model(resolve.model()).filter(model -> !model.serving().isEmpty()).isPresent()) {
@@ -131,17 +131,17 @@ final class FleetRequestHandler {
         }
       }
     }
-    return new RegistryMessage.Targets(roster.isComplete(), List.copyOf(best.values()), contacts);
+    return new RegistryMessage.Targets(leases.isComplete(), List.copyOf(best.values()), contacts);
   }
 
   /** A model on each replica that serves it, and is in no survey because it is not a member. */
   SortedMap<NodeId, RegistryReplicaState.OfModel> clientsOf(String name) {
     SortedMap<NodeId, RegistryReplicaState.OfModel> clients = new TreeMap<>();
-    for (ReplicaLeaseTable.Lease lease : roster.running()) {
+    for (ReplicaLeaseTable.Lease lease : leases.running()) {
       lease
           .state
           .model(name)
-          .filter(model -> model.served() && !roster.isMember(lease.node))
+          .filter(model -> model.served() && !leases.isMember(lease.node))
           .ifPresent(model -> clients.put(lease.node, model));
     }
     return clients;
@@ -149,9 +149,9 @@ final class FleetRequestHandler {
 
   /** Returns whether no replica serves a model, although all have had time to report. */
   boolean isUnserved(String name) {
-    return roster.isComplete()
-        && roster.hasAllMembers()
-        && roster.running().stream().noneMatch(lease -> lease.state.mayServe(name));
+    return leases.isComplete()
+        && leases.hasAllMembers()
+        && leases.running().stream().noneMatch(lease -> lease.state.mayServe(name));
   }
 
   void close() {

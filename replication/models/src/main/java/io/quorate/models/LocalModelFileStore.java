@@ -49,11 +49,11 @@ final class LocalModelFileStore {
   private final Executor uploads;
   private final SortedMap<String, ModelVersionManifest> held = new TreeMap<>();
 
-  LocalModelFileStore(RegistryContext host) {
-    this.scope = host.scope();
-    this.storage = host.environment().storage();
-    this.disk = host.environment().blockingExecutor(WORK);
-    this.uploads = host.environment().blockingExecutor("models-uploads");
+  LocalModelFileStore(RegistryContext context) {
+    this.scope = context.scope();
+    this.storage = context.environment().storage();
+    this.disk = context.environment().blockingExecutor(WORK);
+    this.uploads = context.environment().blockingExecutor("models-uploads");
   }
 
   static String folderOf(String files) {

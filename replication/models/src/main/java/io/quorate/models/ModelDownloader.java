@@ -57,7 +57,7 @@ final class ModelDownloader {
     }
   }
 
-  private final RegistryContext host;
+  private final RegistryContext context;
   private final LocalModelFileStore local;
   private final Optional<VersionCheckpointStore> checkpoints;
   private final Runnable onChange;
@@ -65,11 +65,11 @@ final class ModelDownloader {
   private long tickets;
 
   ModelDownloader(
-      RegistryContext host,
+      RegistryContext context,
       LocalModelFileStore local,
       Optional<VersionCheckpointStore> checkpoints,
       Runnable onChange) {
-    this.host = host;
+    this.context = context;
     this.local = local;
     this.checkpoints = checkpoints;
     this.onChange = onChange;
@@ -91,7 +91,7 @@ final class ModelDownloader {
         .thenComposeAsync(
             isHere ->
                 isHere || download.digest.isEmpty() ? extract(download) : recoverOrAsk(download),
-            host.scope())
+            context.scope())
         .thenApply(manifest -> local.hold(listing.name(), version, manifest));
   }
 
@@ -142,7 +142,7 @@ final class ModelDownloader {
   /** Begins the transfer that the driver has assigned, unless it has begun. */
   void begin(RegistryMessage.Source source) {
     NodeId node = source.holder().node();
-    Transport transport = host.environment().transport();
+    Transport transport = context.environment().transport();
     for (Download download : List.copyOf(downloads.values())) {
       if (download.awaitsSource() && download.ticket == source.ticket()) {
         if (!source.isMember() || checkpoints.isEmpty()) {
@@ -172,7 +172,7 @@ final class ModelDownloader {
     for (Download download : List.copyOf(downloads.values())) {
       if (download.awaitsSource()) {
         checkpoints
-            .map(own -> host.environment().self())
+            .map(own -> context.environment().self())
             .or(neighbour)
             .ifPresent(node -> run(download, node, () -> {}));
       }
@@ -181,9 +181,12 @@ final class ModelDownloader {
 
   private void run(Download download, NodeId source, Runnable afterwards) {
     download.isRunning = true;
-    host.scope()
+    context
+        .scope()
         .then(
-            source.equals(host.environment().self()) ? extract(download) : copy(download, source),
+            source.equals(context.environment().self())
+                ? extract(download)
+                : copy(download, source),
             (manifest, failure) -> {
               download.isRunning = false;
               download.transfer = Optional.empty();
@@ -202,7 +205,7 @@ final class ModelDownloader {
   }
 
   private CompletableFuture<ModelVersionManifest> copy(Download download, NodeId source) {
-    download.transfer = Optional.of(new ModelFileTransfer(host, local, source, download.files));
+    download.transfer = Optional.of(new ModelFileTransfer(context, local, source, download.files));
     CompletableFuture<ModelVersionManifest> copied = download.transfer.get().run(download.digest);
     return checkpoints.isEmpty()
         ? copied
@@ -220,7 +223,7 @@ final class ModelDownloader {
         "its files were not fetched from " + source + ": " + FailureInspector.reason(failure);
     log.debug("model not fetched, will retry files={} peer={}", download.files, source, failure);
     download.ticket = 0;
-    host.scope().later(download.failed.size() * SECOND_NANOS, () -> ask(download));
+    context.scope().later(download.failed.size() * SECOND_NANOS, () -> ask(download));
     download.failed.add(source);
     if (download.failed.size() > REMEMBERED_FAILURES) {
       download.failed.remove();

@@ -20,7 +20,7 @@ final class ModelFileTransfer implements RangeCopy.Mover {
 
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
-  private final RegistryContext host;
+  private final RegistryContext context;
   private final LocalModelFileStore local;
   private final NodeId source;
   private final String files;
@@ -34,8 +34,9 @@ final class ModelFileTransfer implements RangeCopy.Mover {
   /** The time at which the source has last delivered bytes. */
   private long answeredNanos;
 
-  ModelFileTransfer(RegistryContext host, LocalModelFileStore local, NodeId source, String files) {
-    this.host = host;
+  ModelFileTransfer(
+      RegistryContext context, LocalModelFileStore local, NodeId source, String files) {
+    this.context = context;
     this.local = local;
     this.source = source;
     this.files = files;
@@ -47,13 +48,13 @@ final class ModelFileTransfer implements RangeCopy.Mover {
 
   /** Completes once nothing more is written, even after a failure. */
   CompletableFuture<ModelVersionManifest> run(String digest) {
-    long askedNanos = host.scope().nowNanos();
+    long askedNanos = context.scope().nowNanos();
     return ask(new RegistryMessage.ReadManifest(files))
         .thenApply(bytes -> ModelVersionManifest.read(new ByteReader(bytes)))
         .thenCompose(
             manifest -> {
               BulkTraffic.measured(
-                  host.environment(), source, host.scope().nowNanos() - askedNanos);
+                  context.environment(), source, context.scope().nowNanos() - askedNanos);
               if (!manifest.digest().equals(digest)) {
                 throw new RefusedException(source + " has other content for " + files);
               }
@@ -69,11 +70,11 @@ final class ModelFileTransfer implements RangeCopy.Mover {
 
   private CompletableFuture<Void> copy(List<ModelVersionManifest.Item> all) {
     items = all;
-    answeredNanos = host.scope().nowNanos();
+    answeredNanos = context.scope().nowNanos();
     indexes = IntStream.range(0, all.size()).filter(index -> all.get(index).bytes() > 0).toArray();
     List<RangeCopy.Range> ranges =
         IntStream.of(indexes).mapToObj(i -> new RangeCopy.Range(0, all.get(i).bytes())).toList();
-    return RangeCopy.ofFiles(host.environment(), host.scope(), source, () -> false)
+    return RangeCopy.ofFiles(context.environment(), context.scope(), source, () -> false)
         .run(ranges, this);
   }
 
@@ -97,7 +98,7 @@ final class ModelFileTransfer implements RangeCopy.Mover {
 
   @Override
   public CompletableFuture<Void> write(RangeCopy.Piece piece, byte[] received) {
-    answeredNanos = host.scope().nowNanos();
+    answeredNanos = context.scope().nowNanos();
     ModelVersionManifest.Item item = items.get(indexes[piece.range()]);
     return local.write(files, item, piece.offset(), received).thenRun(() -> {});
   }
@@ -105,12 +106,13 @@ final class ModelFileTransfer implements RangeCopy.Mover {
   @Override
   public boolean resumes(RangeCopy.Gap gap) {
     // A source that has let a request time out is hung, and another one is the better choice.
-    boolean isHung = host.scope().nowNanos() - answeredNanos >= TIMEOUT.toNanos();
+    boolean isHung = context.scope().nowNanos() - answeredNanos >= TIMEOUT.toNanos();
     return !stopped && !isHung && gap.isTransient(PATIENCE_NANOS);
   }
 
   private CompletableFuture<byte[]> ask(RegistryMessage request) {
-    return host.wire()
+    return context
+        .wire()
         .ask(source, request, TIMEOUT)
         .thenApply(answer -> ((RegistryMessage.Bytes) answer).value());
   }

@@ -106,35 +106,37 @@ public final class ModelRegistry<I, O> implements Lifecycle {
     Objects.requireNonNull(check, "check");
     this.options = Objects.requireNonNull(options, "options");
     this.environment = place.environment;
-    RegistryContext host = RegistryContext.on(environment);
-    this.scope = host.scope();
-    LocalModelFileStore files = new LocalModelFileStore(host);
-    this.member = place.cluster.map(cluster -> new RegistryMember(cluster, host, files));
+    RegistryContext context = RegistryContext.on(environment);
+    this.scope = context.scope();
+    LocalModelFileStore files = new LocalModelFileStore(context);
+    this.member = place.cluster.map(cluster -> new RegistryMember(cluster, context, files));
     ServingOptions serving = options.serving();
-    ReservedVersionLoader<I, O> loadable =
+    ReservedVersionLoader<I, O> versionLoader =
         new ReservedVersionLoader<>(loader, serving.maxBytes(), scope::nowNanos);
     this.server =
         ModelServer.open(
-            loadable,
+            versionLoader,
             new ServingOptions(
                 RegistryOptions.UNLIMITED_BYTES,
                 serving.batches(),
                 serving.retryAfter(),
                 serving.loadTimeout()),
             scope::nowNanos,
-            host.timer());
-    this.predictions = new PredictionRouter<>(server, check, host);
+            context.timer());
+    this.predictions = new PredictionRouter<>(server, check, context);
     this.replica =
         new RegistryReplica(
-            host,
-            new RegistryReplica.Models(server, loadable, options.served()),
+            context,
+            new RegistryReplica.Models(server, versionLoader, options.served()),
             new RegistryReplica.Supply(
                 files,
                 member.map(own -> own.files),
                 place.remote.map(ReplicaOptions::members).orElse(List.of()),
                 place.remote.map(ReplicaOptions::peers).orElse(List.of())));
     registrations.add(
-        host.wire().receiveBy(new RegistryRequestRouter(replica, member.map(own -> own.driver))));
+        context
+            .wire()
+            .receiveBy(new RegistryRequestRouter(replica, member.map(own -> own.driver))));
     registrations.add(environment.metrics().include(server.measuredAs(KIND)::samples));
     scope.execute(replica::begin);
     registrations.add(
@@ -642,7 +644,7 @@ public final class ModelRegistry<I, O> implements Lifecycle {
 
     @Override
     public CompletableFuture<Void> ready() {
-      return member().reader.refresh().thenCompose(fresh -> ModelRegistry.this.ready());
+      return member().follower.refresh().thenCompose(fresh -> ModelRegistry.this.ready());
     }
 
     @Override

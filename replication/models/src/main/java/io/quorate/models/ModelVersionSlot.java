@@ -56,7 +56,7 @@ final class ModelVersionSlot {
 
   ModelVersionSlot(RegistryReplica replica, String name, String version) {
     this.replica = replica;
-    this.scope = replica.host.scope();
+    this.scope = replica.context.scope();
     this.name = name;
     this.version = version;
     this.files = name + "/" + version;
@@ -133,7 +133,7 @@ final class ModelVersionSlot {
                 Optional.of(
                     new LoadedVersion(
                         new ModelVersionMetrics(
-                            replica.host.environment().metrics(), name, version),
+                            replica.context.environment().metrics(), name, version),
                         reservation.orElseThrow().times)));
   }
 
@@ -146,7 +146,7 @@ final class ModelVersionSlot {
   }
 
   private CompletableFuture<Void> makeRoom(List<ModelVersionSlot> dispensable) {
-    ReservedVersionLoader<?, ?> memory = replica.loadable;
+    ReservedVersionLoader<?, ?> memory = replica.versionLoader;
     if (memory.freeBytes() + dispensable.stream().mapToLong(ModelVersionSlot::bytes).sum()
         >= bytes()) {
       for (ModelVersionSlot other : dispensable) {
@@ -188,7 +188,7 @@ final class ModelVersionSlot {
   }
 
   private void fail(Throwable failure) {
-    replica.loadable.release(name, version);
+    replica.versionLoader.release(name, version);
     problem =
         Text.excerpt(replica.files.withoutFolder(FailureInspector.reason(failure), files), 300);
     retryNanos = scope.nowNanos() + (SECOND_NANOS << Math.min(failures, MAX_DOUBLINGS));
@@ -218,7 +218,7 @@ final class ModelVersionSlot {
 
   private void unload() {
     close();
-    replica.loadable.release(name, version);
+    replica.versionLoader.release(name, version);
     attempt(() -> replica.server.unload(name, version), closed -> {});
   }
 

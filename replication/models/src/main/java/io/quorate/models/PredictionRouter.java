@@ -18,12 +18,12 @@ final class PredictionRouter<I, O> {
 
   private final ModelServer<I, O> server;
   private final Predicate<? super O> check;
-  private final RegistryContext host;
+  private final RegistryContext context;
 
-  PredictionRouter(ModelServer<I, O> server, Predicate<? super O> check, RegistryContext host) {
+  PredictionRouter(ModelServer<I, O> server, Predicate<? super O> check, RegistryContext context) {
     this.server = server;
     this.check = check;
-    this.host = host;
+    this.context = context;
   }
 
   /** Calls a route that has a serving version. */
@@ -42,7 +42,7 @@ final class PredictionRouter<I, O> {
             route.traffic().failed(failure);
           }
           if (verdict.isAgainstTarget() || verdict == Verdict.ANSWERED) {
-            route.traffic().ended(call, host.scope().nowNanos());
+            route.traffic().ended(call, context.scope().nowNanos());
           }
         });
     return answer;
@@ -77,7 +77,7 @@ final class PredictionRouter<I, O> {
     CompletableFuture<ModelRegistry.Answer<O>> during(
         ReplicaTrial trial, TrialCall.Version<ModelRegistry.Answer<O>> stable, boolean isCopy) {
       TrialCall<ModelRegistry.Answer<O>> call =
-          new TrialCall<>(host, trial, input, version(trial.id.version()), stable);
+          new TrialCall<>(context, trial, input, version(trial.id.version()), stable);
       return route.hasStable(trial)
           ? call.answer(trial.takes(user), isCopy, deadline)
           : call.answerAlone(isCopy);
@@ -91,9 +91,9 @@ final class PredictionRouter<I, O> {
     @Override
     public CompletableFuture<Void> compare(ReplicaTrial trial, ModelRoute now) {
       Call again =
-          new Call(now, user, input, Deadline.afterNanos(REPLAY_NANOS, host.scope()::nowNanos));
+          new Call(now, user, input, Deadline.afterNanos(REPLAY_NANOS, context.scope()::nowNanos));
       return new TrialCall<>(
-              host,
+              context,
               trial,
               input,
               again.version(trial.id.version()),
@@ -105,7 +105,7 @@ final class PredictionRouter<I, O> {
   private CompletableFuture<ModelRegistry.Answer<O>> attempt(
       Call call, String version, boolean isCopy) {
     String name = call.route.status().name();
-    long beganNanos = host.scope().nowNanos();
+    long beganNanos = context.scope().nowNanos();
     CompletableFuture<O> request = server.predict(name, version, call.input, call.deadline);
     CompletableFuture<ModelRegistry.Answer<O>> attempt = new CompletableFuture<>();
     attempt.whenComplete(
@@ -116,7 +116,7 @@ final class PredictionRouter<I, O> {
                 .loaded()
                 .get(version)
                 .meters
-                .record(Verdict.of(attempt), host.scope().nowNanos() - beganNanos);
+                .record(Verdict.of(attempt), context.scope().nowNanos() - beganNanos);
           }
         });
     request

@@ -14,21 +14,21 @@ import java.util.function.UnaryOperator;
  */
 final class RegistryMember {
   final ModelCatalog catalog;
-  final ModelCatalogFollower reader;
+  final ModelCatalogFollower follower;
   final VersionCheckpointStore files;
   final ReleaseDriver driver;
   private final Scope scope;
   private final CheckpointStore checkpoints;
 
-  RegistryMember(Cluster cluster, RegistryContext host, LocalModelFileStore local) {
-    this.scope = host.scope();
+  RegistryMember(Cluster cluster, RegistryContext context, LocalModelFileStore local) {
+    this.scope = context.scope();
     this.checkpoints = CheckpointStore.open(cluster, ModelRegistry.NAME);
     this.catalog = new ModelCatalog(cluster.store(ModelRegistry.NAME, Codec.STRING, Codec.BYTES));
-    this.files = new VersionCheckpointStore(host, local, checkpoints, catalog);
-    this.reader = new ModelCatalogFollower(host.environment(), scope, catalog, host.copy());
-    scope.execute(reader::begin);
-    this.driver = new ReleaseDriver(cluster, scope, catalog, reader);
-    scope.every(RegistryReplica.SWEEP_NANOS, () -> files.sweep(host.copy().entries()));
+    this.files = new VersionCheckpointStore(context, local, checkpoints, catalog);
+    this.follower = new ModelCatalogFollower(context.environment(), scope, catalog, context.copy());
+    scope.execute(follower::begin);
+    this.driver = new ReleaseDriver(cluster, scope, catalog, follower);
+    scope.every(RegistryReplica.SWEEP_NANOS, () -> files.sweep(context.copy().entries()));
   }
 
   /** Changes an entry, and waits until this node's copy of the catalog has the change. */
@@ -37,13 +37,13 @@ final class RegistryMember {
   }
 
   <T> CompletableFuture<T> seen(CompletableFuture<T> change) {
-    return change.thenCompose(result -> reader.refresh().thenApply(fresh -> result));
+    return change.thenCompose(result -> follower.refresh().thenApply(fresh -> result));
   }
 
   /** Any thread. */
   CompletableFuture<Void> close() {
     driver.close();
-    scope.finish(reader::close);
+    scope.finish(follower::close);
     return checkpoints.shutdown();
   }
 }

@@ -38,7 +38,7 @@ final class RegistryOperations implements Operable {
   RegistryOperations(
       ModelRegistry<?, ?> registry, RegistryReplica replica, Optional<RegistryMember> member) {
     this.registry = registry;
-    this.scope = replica.host.scope();
+    this.scope = replica.context.scope();
     this.replica = replica;
     this.member = member;
   }

@@ -52,15 +52,15 @@ final class RegistryReplica {
       List<Address> members,
       List<Address> peers) {}
 
-  final RegistryContext host;
+  final RegistryContext context;
   final ModelServer<?, ?> server;
-  final ReservedVersionLoader<?, ?> loadable;
+  final ReservedVersionLoader<?, ?> versionLoader;
   final LocalModelFileStore files;
   final ModelDownloader downloads;
   final CrashMarkerStore marks;
   final ReplicaHeartbeatSender heartbeats;
   private final ReleaseDriverClient client;
-  private final FallbackPeerFinder neighbours;
+  private final FallbackPeerFinder peerFinder;
   private final Predicate<String> served;
   private final SortedMap<String, ServedModel> models = new TreeMap<>();
   private final Map<CompletableFuture<Void>, BooleanSupplier> waiting = new LinkedHashMap<>();
@@ -77,26 +77,27 @@ final class RegistryReplica {
 
   private volatile long missing;
 
-  RegistryReplica(RegistryContext host, Models own, Supply supply) {
-    this.host = host;
+  RegistryReplica(RegistryContext context, Models own, Supply supply) {
+    this.context = context;
     this.server = own.server;
-    this.loadable = own.loadable;
+    this.versionLoader = own.loadable;
     this.served = own.served;
     this.files = supply.files;
-    this.beganNanos = host.scope().nowNanos();
-    this.marks = new CrashMarkerStore(host);
-    this.client = new ReleaseDriverClient(host.environment(), host.scope(), supply.members);
-    this.neighbours = new FallbackPeerFinder(host, client, supply.peers);
-    this.downloads = new ModelDownloader(host, files, supply.checkpoints, this::report);
-    this.heartbeats = new ReplicaHeartbeatSender(host, client, this::state, downloads::begin);
+    this.beganNanos = context.scope().nowNanos();
+    this.marks = new CrashMarkerStore(context);
+    this.client = new ReleaseDriverClient(context.environment(), context.scope(), supply.members);
+    this.peerFinder = new FallbackPeerFinder(context, client, supply.peers);
+    this.downloads = new ModelDownloader(context, files, supply.checkpoints, this::report);
+    this.heartbeats = new ReplicaHeartbeatSender(context, client, this::state, downloads::begin);
   }
 
   void begin() {
-    Metrics metrics = host.environment().metrics();
+    Metrics metrics = context.environment().metrics();
     metrics.describe(MISSING, "Versions that have users, and are not loaded on this node.");
     metrics.gauge(MISSING, () -> missing);
-    host.copy().listen(this::onChange);
-    host.scope()
+    context.copy().listen(this::onChange);
+    context
+        .scope()
         .then(
             marks.read(),
             (read, never) -> {
@@ -104,8 +105,8 @@ final class RegistryReplica {
               follow();
               heartbeats.send();
             });
-    host.scope().every(TICK_NANOS, this::tick);
-    host.scope().every(SWEEP_NANOS, this::sweep);
+    context.scope().every(TICK_NANOS, this::tick);
+    context.scope().every(SWEEP_NANOS, this::sweep);
   }
 
   boolean isMember() {
@@ -114,7 +115,7 @@ final class RegistryReplica {
 
   /** Returns whether the catalog is the present one, or the best that the node can get. */
   boolean trustsCatalog() {
-    return host.copy().isCurrent() || host.scope().nowNanos() - beganNanos >= CATALOG_NANOS;
+    return context.copy().isCurrent() || context.scope().nowNanos() - beganNanos >= CATALOG_NANOS;
   }
 
   /** Any thread: empty until the entries are known. */
@@ -142,11 +143,11 @@ final class RegistryReplica {
     marks.sweep();
     if (heartbeats.outage().isPresent()) {
       if (!isMember()) {
-        neighbours.consult(!host.copy().isKnown() || !downloads.isIdle());
+        peerFinder.consult(!context.copy().isKnown() || !downloads.isIdle());
       }
-      downloads.beginAlone(neighbours::any);
+      downloads.beginAlone(peerFinder::any);
     } else {
-      neighbours.dismiss();
+      peerFinder.dismiss();
     }
     follow();
   }
@@ -162,10 +163,10 @@ final class RegistryReplica {
   }
 
   private void follow() {
-    if (!hasBegun || !host.copy().isKnown() || host.scope().isClosed()) {
+    if (!hasBegun || !context.copy().isKnown() || context.scope().isClosed()) {
       return;
     }
-    for (ModelListing listing : host.copy().listings()) {
+    for (ModelListing listing : context.copy().listings()) {
       String name = listing.name();
       if (!listing.entry().isDeleted() || models.containsKey(name)) {
         ServedModel model = models.computeIfAbsent(name, this::open);
@@ -223,7 +224,7 @@ final class RegistryReplica {
   }
 
   ModelEntry entry(String name) {
-    return host.copy().find(name).map(ModelListing::entry).orElse(ModelEntry.empty(name));
+    return context.copy().find(name).map(ModelListing::entry).orElse(ModelEntry.empty(name));
   }
 
   boolean hasTriedMain(String name) {
@@ -246,7 +247,7 @@ final class RegistryReplica {
   }
 
   private RegistryReplicaState state() {
-    Environment environment = host.environment();
+    Environment environment = context.environment();
     SortedMap<String, RegistryReplicaState.OfModel> states = new TreeMap<>();
     models().forEach(model -> states.put(model.entry().name(), model.state()));
     return new RegistryReplicaState(
@@ -261,7 +262,8 @@ final class RegistryReplica {
   /** Answers the requests that every replica serves; empty for those that need the driver. */
   Optional<CompletableFuture<RegistryMessage>> answer(RegistryMessage request) {
     if (request instanceof RegistryMessage.ReadCatalog read) {
-      return Optional.of(CompletableFuture.completedFuture(host.copy().pageAfter(read.cursor())));
+      return Optional.of(
+          CompletableFuture.completedFuture(context.copy().pageAfter(read.cursor())));
     } else if (request instanceof RegistryMessage.ReadManifest read) {
       return Optional.of(
           CompletableFuture.completedFuture(
@@ -274,18 +276,19 @@ final class RegistryReplica {
 
   /** Any thread: ends the lease, after the scope has closed. */
   CompletableFuture<?> close() {
-    host.scope()
+    context
+        .scope()
         .finish(
             () -> {
               models.values().forEach(ServedModel::close);
-              host.environment().metrics().remove(MISSING);
+              context.environment().metrics().remove(MISSING);
             });
     return leave();
   }
 
   /** Any thread: announces an orderly stop. The replica keeps serving, but gets no new callers. */
   CompletableFuture<?> leave() {
-    host.scope().execute(() -> target = "");
+    context.scope().execute(() -> target = "");
     return CompletableFuture.allOf(heartbeats.leave(), marks.close());
   }
 }

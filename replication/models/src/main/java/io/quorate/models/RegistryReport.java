@@ -29,7 +29,7 @@ final class RegistryReport {
                 .filter(model -> !model.missing().isEmpty())
                 .flatMap(model -> model.route().status().problem().stream())
                 .findFirst()
-                .or(() -> member.flatMap(own -> own.reader.problem()));
+                .or(() -> member.flatMap(own -> own.follower.problem()));
     Optional<ReleaseDriver> driver = member.map(own -> own.driver);
     return Report.of("ready", replica.isReady())
         .with("problem", problem)

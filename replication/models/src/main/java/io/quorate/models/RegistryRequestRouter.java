@@ -21,6 +21,6 @@ record RegistryRequestRouter(RegistryReplica replica, Optional<ReleaseDriver> dr
 
   @Override
   public void onDisconnected(NodeId peer) {
-    driver.flatMap(ReleaseDriver::fleet).ifPresent(fleet -> fleet.roster().disconnect(peer));
+    driver.flatMap(ReleaseDriver::fleet).ifPresent(fleet -> fleet.leases().disconnect(peer));
   }
 }

@@ -63,7 +63,7 @@ final class ReleaseDriver {
   private final Scope scope;
   private final ModelCatalog catalog;
   private final ModelCatalogCopy copy;
-  private final ModelCatalogFollower reader;
+  private final ModelCatalogFollower follower;
   private final ClusterNode.Election election;
   private final List<Registration> registrations = new ArrayList<>();
   private final Map<Key, ReleaseCore> cores = new HashMap<>();
@@ -82,12 +82,12 @@ final class ReleaseDriver {
   private long rounds;
   private volatile int replicas;
 
-  ReleaseDriver(Cluster cluster, Scope scope, ModelCatalog catalog, ModelCatalogFollower reader) {
+  ReleaseDriver(Cluster cluster, Scope scope, ModelCatalog catalog, ModelCatalogFollower follower) {
     this.environment = cluster.environment();
     this.scope = scope;
     this.catalog = catalog;
-    this.reader = reader;
-    this.copy = reader.copy();
+    this.follower = follower;
+    this.copy = follower.copy();
     this.election = cluster.coordination().election(ELECTION, LEASE);
     registrations.add(election.listen(token -> scope.execute(() -> begin(token))));
     registrations.add(cluster.watchNodes(list -> scope.execute(() -> use(list))));
@@ -117,7 +117,7 @@ final class ReleaseDriver {
       // Replicas take the driver's catalog as it is, so it must not be older than the last
       // driver's.
       scope.then(
-          reader.refresh(),
+          follower.refresh(),
           (fresh, closed) -> {
             if (closed == null && term.equals(token) && fleet.isEmpty()) {
               fleet = Optional.of(new FleetRequestHandler(copy, scope.nowNanos()));
@@ -147,9 +147,9 @@ final class ReleaseDriver {
   private void round(FleetRequestHandler own) {
     List<ModelEntry> entries = copy.entries();
     own.tick(scope.nowNanos(), entries.stream().anyMatch(ReleaseDriver::isReleasing));
-    replicas = own.roster().running().size();
+    replicas = own.leases().running().size();
     boolean judgesAll = rounds++ % CALM_ROUNDS == 0;
-    crashes.update(own.roster(), entries);
+    crashes.update(own.leases(), entries);
     Set<Key> running = new HashSet<>();
     for (ModelEntry entry : entries) {
       for (TrialId trial : entry.trials().keySet()) {
@@ -160,8 +160,8 @@ final class ReleaseDriver {
               entry,
               trial,
               cores
-                  .computeIfAbsent(key, first -> open(key, own.roster()))
-                  .decide(entry, own.roster(), crashes));
+                  .computeIfAbsent(key, first -> open(key, own.leases()))
+                  .decide(entry, own.leases(), crashes));
         }
       }
     }
@@ -169,10 +169,10 @@ final class ReleaseDriver {
     progress.keySet().retainAll(running.stream().map(Key::name).collect(Collectors.toSet()));
   }
 
-  private ReleaseCore open(Key key, ReplicaLeaseTable roster) {
+  private ReleaseCore open(Key key, ReplicaLeaseTable leases) {
     // An alert on an increase needs the series before its first increment.
     environment.metrics().counter(ROLLBACKS, "model", key.name);
-    return new ReleaseCore(key.name, key.trial, environment.self(), roster);
+    return new ReleaseCore(key.name, key.trial, environment.self(), leases);
   }
 
   private static boolean isReleasing(ModelEntry entry) {
@@ -195,7 +195,7 @@ final class ReleaseDriver {
                     ? apply(now, trial, decision)
                     : now);
     scope.then(
-        stored.thenCompose(next -> reader.refresh().thenApply(seen -> next)),
+        stored.thenCompose(next -> follower.refresh().thenApply(seen -> next)),
         (next, failure) -> {
           storing.remove(name);
           if (failure != null) {

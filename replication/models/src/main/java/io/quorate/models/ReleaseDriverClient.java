@@ -22,7 +22,7 @@ final class ReleaseDriverClient {
 
   private final Environment environment;
   private final Scope scope;
-  private final RegistryMessenger wire;
+  private final RegistryMessenger messenger;
   private final RandomGenerator random;
 
   /** Empty on a member, which asks itself. */
@@ -40,7 +40,7 @@ final class ReleaseDriverClient {
   ReleaseDriverClient(Environment environment, Scope scope, List<Address> given) {
     this.environment = environment;
     this.scope = scope;
-    this.wire = RegistryMessenger.of(environment);
+    this.messenger = RegistryMessenger.of(environment);
     this.random = environment.random("driver");
     this.given = given;
     this.members = given;
@@ -75,7 +75,8 @@ final class ReleaseDriverClient {
 
   private CompletableFuture<RegistryMessage> ask(
       NodeId node, RegistryMessage request, boolean follows) {
-    return wire.ask(node, request, TIMEOUT)
+    return messenger
+        .ask(node, request, TIMEOUT)
         .thenCompose(
             answer -> {
               if (!(answer instanceof RegistryMessage.Redirect redirect)) {

@@ -25,7 +25,7 @@ final class ReplicaHeartbeatSender {
   /** The failed attempts that outlast an election. */
   private static final int WARNING_ATTEMPTS = 8;
 
-  private final RegistryContext host;
+  private final RegistryContext context;
   private final ReleaseDriverClient client;
   private final Supplier<RegistryReplicaState> state;
   private final Consumer<RegistryMessage.Source> onSource;
@@ -41,11 +41,11 @@ final class ReplicaHeartbeatSender {
   private String failure = "";
 
   ReplicaHeartbeatSender(
-      RegistryContext host,
+      RegistryContext context,
       ReleaseDriverClient client,
       Supplier<RegistryReplicaState> state,
       Consumer<RegistryMessage.Source> onSource) {
-    this.host = host;
+    this.context = context;
     this.client = client;
     this.state = state;
     this.onSource = onSource;
@@ -65,7 +65,8 @@ final class ReplicaHeartbeatSender {
   void sendSoon() {
     if (isHeard && !isPlanned) {
       isPlanned = true;
-      host.scope()
+      context
+          .scope()
           .execute(
               () -> {
                 isPlanned = false;
@@ -78,23 +79,24 @@ final class ReplicaHeartbeatSender {
 
   /** Sends a heartbeat. The answer to the latest one leads to the next. */
   void send() {
-    if (host.scope().isClosed()) {
+    if (context.scope().isClosed()) {
       return;
     }
     long number = ++latest;
     Optional<RegistryReplicaState> now = Optional.of(state.get());
     RegistryMessage beat =
         new RegistryMessage.Heartbeat(
-            host.process(),
+            context.process(),
             Optional.of(cursor).filter(any -> !client.isMember()),
             now.equals(sent) ? Optional.empty() : now);
     sent = now;
-    host.scope()
+    context
+        .scope()
         .then(
             FutureCombinators.begun(() -> client.ask(beat))
                 .thenApply(RegistryMessage.Orders.class::cast),
             (orders, failed) -> {
-              if (host.scope().isClosed()) {
+              if (context.scope().isClosed()) {
                 return;
               } else if (failed == null) {
                 follow(orders, number == latest);
@@ -118,7 +120,7 @@ final class ReplicaHeartbeatSender {
         .ifPresent(
             page -> {
               cursor = page.next();
-              host.copy().adopt(page.listings(), page.isLast(), true);
+              context.copy().adopt(page.listings(), page.isLast(), true);
             });
     orders.sources().forEach(onSource);
   }
@@ -130,7 +132,7 @@ final class ReplicaHeartbeatSender {
     if (++failures == WARNING_ATTEMPTS && !client.isMember()) {
       log.warn("members not reached, will retry members={} reason={}", client.members(), failure);
     }
-    host.scope().later(client.backOff(), this::send);
+    context.scope().later(client.backOff(), this::send);
   }
 
   /** Any thread: announces an orderly stop. If the driver is unreachable, the lease expires. */
@@ -139,7 +141,9 @@ final class ReplicaHeartbeatSender {
         .driver()
         .map(
             driver ->
-                host.wire().ask(driver, new RegistryMessage.Leave(host.process()), LEAVE_TIMEOUT))
+                context
+                    .wire()
+                    .ask(driver, new RegistryMessage.Leave(context.process()), LEAVE_TIMEOUT))
         .orElse(CompletableFuture.completedFuture(null))
         .exceptionally(
             unheard -> {

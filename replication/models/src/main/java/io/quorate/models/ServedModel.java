@@ -34,7 +34,7 @@ final class ServedModel {
   private static final String FAILING = "model_failing";
 
   private final RegistryReplica replica;
-  private final RegistryContext host;
+  private final RegistryContext context;
   private final String name;
 
   /** False if this node only keeps the files, which other nodes of its zone may fetch. */
@@ -55,12 +55,12 @@ final class ServedModel {
 
   ServedModel(RegistryReplica replica, String name, boolean isServed) {
     this.replica = replica;
-    this.host = replica.host;
+    this.context = replica.context;
     this.name = name;
     this.isServed = isServed;
     this.entry = ModelEntry.empty(name);
-    this.traffic = new ModelTrafficMonitor(host.scope().nowNanos());
-    Metrics metrics = host.environment().metrics();
+    this.traffic = new ModelTrafficMonitor(context.scope().nowNanos());
+    Metrics metrics = context.environment().metrics();
     metrics.describe(
         FAILING, "1 while callers of a model on this node see more than a few failures.");
     metrics.gauge(FAILING, () -> traffic.failing().isPresent() ? 1 : 0, "model", name);
@@ -128,10 +128,10 @@ final class ServedModel {
   private ReplicaTrial open(TrialId id, ReleaseOptions options) {
     TrialActivityRecorder activity =
         new TrialActivityRecorder(
-            host.scope(),
+            context.scope(),
             isRunning -> replica.marks.set(name, id.release(), isRunning),
             replica.heartbeats::sendSoon);
-    return new ReplicaTrial(name, id, options, activity, host.scope().nowNanos());
+    return new ReplicaTrial(name, id, options, activity, context.scope().nowNanos());
   }
 
   private double percent() {
@@ -194,7 +194,7 @@ final class ServedModel {
 
   private boolean isRetained(String version) {
     return entry.versions().containsKey(version)
-        && loaded(version).filter(own -> own.isRetained(host.scope().nowNanos())).isPresent();
+        && loaded(version).filter(own -> own.isRetained(context.scope().nowNanos())).isPresent();
   }
 
   private boolean mayLoad(String version) {
@@ -207,7 +207,7 @@ final class ServedModel {
                     replica.heartbeats.isHeard()
                         && release
                             .wave()
-                            .admits(host.environment().self(), host.process(), version))
+                            .admits(context.environment().self(), context.process(), version))
             .orElse(true);
     // The file of the last known models may name a version that has just ended this process.
     boolean isSafe = replica.trustsCatalog() || trialOf(version).isEmpty();
@@ -238,7 +238,7 @@ final class ServedModel {
   private boolean succeeds(String next, String present) {
     return entry.isMain(next)
         ? !entry.candidate().equals(Optional.of(present))
-        : replacement().isPresent() && !traffic.isBusy(host.scope().nowNanos());
+        : replacement().isPresent() && !traffic.isBusy(context.scope().nowNanos());
   }
 
   /** The loaded versions that have no users. */
@@ -259,14 +259,14 @@ final class ServedModel {
             .filter(any -> isLoaded(id.stable()))
             .map(sample -> replay(sample, trials.get(id)))
             .orElse(CompletableFuture.allOf());
-    host.scope().then(done, (ended, never) -> replica.onChange());
+    context.scope().then(done, (ended, never) -> replica.onChange());
     return done;
   }
 
   private CompletableFuture<Void> replay(ModelTrafficMonitor.Sample sample, ReplicaTrial trial) {
     ModelRoute route = route();
     return CompletableFuture.allOf()
-        .thenComposeAsync(now -> sample.compare(trial, route), host.timer().executor());
+        .thenComposeAsync(now -> sample.compare(trial, route), context.timer().executor());
   }
 
   /**
@@ -409,7 +409,7 @@ final class ServedModel {
     if (entry.release().isEmpty() || traffic.sample().isEmpty()) {
       return RegistryReplicaState.Calls.NONE;
     }
-    return traffic.isBusy(host.scope().nowNanos())
+    return traffic.isBusy(context.scope().nowNanos())
         ? RegistryReplicaState.Calls.RECENT
         : RegistryReplicaState.Calls.EARLIER;
   }
@@ -431,6 +431,6 @@ final class ServedModel {
 
   void close() {
     slots.values().forEach(ModelVersionSlot::close);
-    host.environment().metrics().remove(FAILING, "model", name);
+    context.environment().metrics().remove(FAILING, "model", name);
   }
 }

@@ -37,7 +37,7 @@ final class TrialCall<T> {
     final CompletableFuture<T> result = new CompletableFuture<>();
     final CompletableFuture<ReplicaTrial.Outcome> outcome = new CompletableFuture<>();
     final AtomicBoolean isBegun = new AtomicBoolean();
-    volatile long beganNanos = host.scope().nowNanos();
+    volatile long beganNanos = context.scope().nowNanos();
 
     Leg(Version<T> version) {
       this.version = version;
@@ -45,7 +45,7 @@ final class TrialCall<T> {
 
     void begin(boolean isCopy) {
       if (!result.isDone() && isBegun.compareAndSet(false, true)) {
-        beganNanos = host.scope().nowNanos();
+        beganNanos = context.scope().nowNanos();
         Optional<BatchTimeTracker.Stopwatch> watch =
             isPair ? Optional.of(version.times.time(input)) : Optional.empty();
         CompletableFuture<T> call = FutureCombinators.begun(() -> version.call(isCopy));
@@ -53,7 +53,7 @@ final class TrialCall<T> {
         call.whenComplete(
             (value, failure) -> {
               // Timed first, since completing the result runs the caller's code.
-              long nowNanos = host.scope().nowNanos();
+              long nowNanos = context.scope().nowNanos();
               outcome.complete(
                   new ReplicaTrial.Outcome(
                       Verdict.of(call),
@@ -74,7 +74,7 @@ final class TrialCall<T> {
     }
   }
 
-  private final RegistryContext host;
+  private final RegistryContext context;
   private final ReplicaTrial trial;
   private final Leg own;
   private final Leg stable;
@@ -83,9 +83,13 @@ final class TrialCall<T> {
   private volatile boolean isPair;
 
   TrialCall(
-      RegistryContext host, ReplicaTrial trial, Object input, Version<T> own, Version<T> stable) {
+      RegistryContext context,
+      ReplicaTrial trial,
+      Object input,
+      Version<T> own,
+      Version<T> stable) {
     this.input = input;
-    this.host = host;
+    this.context = context;
     this.trial = trial;
     this.own = new Leg(own);
     this.stable = new Leg(stable);
@@ -97,7 +101,7 @@ final class TrialCall<T> {
    * @param isTaken true if the user has the version on trial
    */
   CompletableFuture<T> answer(boolean isTaken, boolean isCopy, Deadline deadline) {
-    boolean beginsPair = trial.beginPair(host.scope().nowNanos());
+    boolean beginsPair = trial.beginPair(context.scope().nowNanos());
     if (!beginsPair && !isTaken) {
       return stable.version.call(isCopy);
     }
@@ -132,17 +136,18 @@ final class TrialCall<T> {
 
   private CompletableFuture<Void> pair(boolean isOwnCopy, boolean isStableCopy) {
     isPair = true;
-    long beganNanos = host.scope().nowNanos();
+    long beganNanos = context.scope().nowNanos();
     CompletableFuture<Void> judged =
         own.outcome.thenAcceptBoth(
             stable.outcome,
-            (first, second) -> trial.endPair(first, second, host.scope().nowNanos()));
+            (first, second) -> trial.endPair(first, second, context.scope().nowNanos()));
     answer.whenComplete(
         (value, failure) -> {
           if (!judged.isDone()) {
-            long graceNanos = Math.max(GRACE_NANOS, 10 * (host.scope().nowNanos() - beganNanos));
+            long graceNanos = Math.max(GRACE_NANOS, 10 * (context.scope().nowNanos() - beganNanos));
             judged.thenRun(
-                host.timer()
+                context
+                    .timer()
                     .schedule(
                         graceNanos,
                         () ->
@@ -165,13 +170,13 @@ final class TrialCall<T> {
     own.outcome.thenRun(trial.activity::exit);
     // The model's check is users' code, which must not run on the event loop.
     recorded.thenRunAsync(
-        () -> own.begin(isCopy), recorded.isDone() ? Runnable::run : host.timer().executor());
+        () -> own.begin(isCopy), recorded.isDone() ? Runnable::run : context.timer().executor());
   }
 
   private void preferOwn(boolean isCopy, Deadline deadline) {
     long hedgeNanos = trial.hedgeNanos(deadline);
     StableQueueEstimator.Estimate estimate =
-        trial.beginCall(own.version.times, host.scope().nowNanos());
+        trial.beginCall(own.version.times, context.scope().nowNanos());
     own.outcome.thenAccept(
         outcome -> {
           boolean isMissed =
@@ -188,7 +193,7 @@ final class TrialCall<T> {
           stable.begin(isCopy);
           stable.result.thenAccept(answer::complete);
         };
-    Runnable cancelHedge = host.timer().schedule(hedgeNanos, rescue);
+    Runnable cancelHedge = context.timer().schedule(hedgeNanos, rescue);
     own.result.whenComplete(
         (value, failure) -> {
           cancelHedge.run();

@@ -72,13 +72,13 @@ final class VersionCheckpointStore {
   private CompletableFuture<?> lastSave = CompletableFuture.allOf();
 
   VersionCheckpointStore(
-      RegistryContext host,
+      RegistryContext context,
       LocalModelFileStore local,
       CheckpointStore checkpoints,
       ModelCatalog catalog) {
-    Environment environment = host.environment();
-    this.uploads = host.timer().executor();
-    this.scope = host.scope();
+    Environment environment = context.environment();
+    this.uploads = context.timer().executor();
+    this.scope = context.scope();
     this.local = local;
     this.storage = environment.storage();
     this.disk = environment.blockingExecutor(LocalModelFileStore.WORK);

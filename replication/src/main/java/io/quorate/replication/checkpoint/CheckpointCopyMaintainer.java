@@ -40,7 +40,7 @@ final class CheckpointCopyMaintainer {
   private final Scope scope;
   private final CheckpointFiles files;
   private final CheckpointPeers peers;
-  private final CheckpointZonePolicy spread;
+  private final CheckpointZonePolicy zonePolicy;
   private final Supplier<CheckpointPeerSet> keepers;
   private final IntSupplier keepLast;
 
@@ -61,14 +61,14 @@ final class CheckpointCopyMaintainer {
       Scope scope,
       CheckpointFiles files,
       CheckpointPeers peers,
-      CheckpointZonePolicy spread,
+      CheckpointZonePolicy zonePolicy,
       Supplier<CheckpointPeerSet> keepers,
       IntSupplier keepLast) {
     this.self = self;
     this.scope = scope;
     this.files = files;
     this.peers = peers;
-    this.spread = spread;
+    this.zonePolicy = zonePolicy;
     this.keepers = keepers;
     this.keepLast = keepLast;
     scope.every(ROUND_NANOS, this::restoreUnlessBusy);
@@ -113,7 +113,7 @@ final class CheckpointCopyMaintainer {
       Function<CheckpointHolderSurvey, CompletableFuture<Void>> surveyCheck) {
     return round(
         holders -> {
-          spread.requireWitnesses(holders.answered());
+          zonePolicy.requireWitnesses(holders.answered());
           return peers
               .onDisk(this::damaged)
               .thenCompose(
@@ -174,7 +174,7 @@ final class CheckpointCopyMaintainer {
   private CompletableFuture<Void> round(
       Function<CheckpointHolderSurvey, CompletableFuture<Void>> work) {
     CompletableFuture<Void> round =
-        last.thenCompose(earlier -> spread.learn())
+        last.thenCompose(earlier -> zonePolicy.learn())
             .thenCompose(zones -> survey())
             .thenCompose(work);
     last = round.handle((done, seenByTheCaller) -> null);
@@ -205,11 +205,11 @@ final class CheckpointCopyMaintainer {
         .forEach(
             (id, nodes) -> {
               List<NodeId> candidates =
-                  spread.inTurn(peers.roles().holdersAmong(holders.without(id)), nodes);
+                  zonePolicy.inTurn(peers.roles().holdersAmong(holders.without(id)), nodes);
               int missing =
                   Math.max(
                       keepers.get().copies() - nodes.size(),
-                      spread.isWidenedBy(self, nodes) ? 1 : 0);
+                      zonePolicy.isWidenedBy(self, nodes) ? 1 : 0);
               if (missing > 0 && candidates.contains(self) && !peers.isReceiving(id)) {
                 int earlier = shortRounds.getOrDefault(id, 0);
                 rounds.put(id, earlier + 1);
@@ -347,7 +347,7 @@ final class CheckpointCopyMaintainer {
     files.busy().hold(id);
     Deque<NodeId> candidates = new ArrayDeque<>(holders.of(id));
     candidates.addAll(
-        spread.inTurn(peers.roles().holdersFirst(holders.without(id)), holders.of(id)));
+        zonePolicy.inTurn(peers.roles().holdersFirst(holders.without(id)), holders.of(id)));
     return peers
         .onDisk(
             () ->
@@ -374,7 +374,8 @@ final class CheckpointCopyMaintainer {
     }
 
     CompletableFuture<Void> next() {
-      candidates.removeIf(node -> holders.size() >= copies && !spread.isWidenedBy(node, holders));
+      candidates.removeIf(
+          node -> holders.size() >= copies && !zonePolicy.isWidenedBy(node, holders));
       NodeId node = candidates.poll();
       if (node == null) {
         return holders.isEmpty()

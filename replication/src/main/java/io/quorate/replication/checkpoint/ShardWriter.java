@@ -13,19 +13,19 @@ import java.util.concurrent.CompletableFuture;
 final class ShardWriter {
   private final Scope scope;
   private final CheckpointFiles files;
-  private final StreamThreadAllocator lanes;
+  private final StreamThreadAllocator threadAllocator;
   private final int parallelism;
   private final SaveProgress progress;
 
   ShardWriter(
       Scope scope,
       CheckpointFiles files,
-      StreamThreadAllocator lanes,
+      StreamThreadAllocator threadAllocator,
       int parallelism,
       SaveProgress progress) {
     this.scope = scope;
     this.files = files;
-    this.lanes = lanes;
+    this.threadAllocator = threadAllocator;
     this.parallelism = parallelism;
     this.progress = progress;
   }
@@ -38,7 +38,7 @@ final class ShardWriter {
       CheckpointId id, SortedMap<String, ShardSource> sources) {
     List<Integer> taken = new ArrayList<>();
     for (int i = 0; i < Math.min(parallelism, sources.size()); i++) {
-      taken.add(lanes.take());
+      taken.add(threadAllocator.take());
     }
     SortedMap<String, ShardInfo> written = new TreeMap<>();
     List<CompletableFuture<ShardInfo>> all = new ArrayList<>();
@@ -47,7 +47,7 @@ final class ShardWriter {
       all.add(
           scope
               .blocking(
-                  lanes.executor(lane),
+                  threadAllocator.executor(lane),
                   () -> files.writeShard(id, source.getKey(), source.getValue()))
               .thenApply(
                   shard -> {
@@ -58,7 +58,7 @@ final class ShardWriter {
     }
     // All writes must have ended before the directory may be changed again.
     return FutureCombinators.all(all)
-        .whenComplete((done, failure) -> taken.forEach(lanes::free))
+        .whenComplete((done, failure) -> taken.forEach(threadAllocator::free))
         .thenApply(done -> List.copyOf(written.values()));
   }
 }

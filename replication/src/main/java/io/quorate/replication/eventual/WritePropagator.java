@@ -57,7 +57,7 @@ final class WritePropagator implements Handler, AutoCloseable {
   private final CellTable table;
   private final TagClock clock;
   private final Arrival arrival;
-  private final SkippedValueReporter leftOut;
+  private final SkippedValueReporter skippedValues;
   private final PeerChannel channel;
   private final Map<NodeId, MemberSender> senders = new TreeMap<>();
   private final Metrics.Histogram staleness;
@@ -74,7 +74,7 @@ final class WritePropagator implements Handler, AutoCloseable {
       CellTable table,
       TagClock clock,
       Arrival arrival,
-      SkippedValueReporter leftOut,
+      SkippedValueReporter skippedValues,
       StoreName name,
       String kind) {
     this.environment = environment;
@@ -84,7 +84,7 @@ final class WritePropagator implements Handler, AutoCloseable {
     this.table = table;
     this.clock = clock;
     this.arrival = arrival;
-    this.leftOut = leftOut;
+    this.skippedValues = skippedValues;
     environment
         .metrics()
         .describe("eventual_staleness_millis", "Age of other members' writes when they arrive.");
@@ -103,7 +103,7 @@ final class WritePropagator implements Handler, AutoCloseable {
       return;
     }
     if (bytes > channel.maxPayloadBytes()) {
-      leftOut.tell(key, cell.value().length + " bytes are more than a message carries");
+      skippedValues.tell(key, cell.value().length + " bytes are more than a message carries");
       return;
     }
     if (!others.equals(receivers) || frame.size() + bytes > channel.maxPayloadBytes()) {

@@ -58,8 +58,8 @@ final class OrphanedKeyHandoff implements AutoCloseable {
             (sender, set) -> true,
             sender -> {},
             replica.loop,
-            replica.leftOut,
-            replica.intake,
+            replica.skippedValues,
+            replica.arbiter,
             replica.channel::maxPayloadBytes);
     PeerChannel channel = PeerChannel.open(environment, service, replica.loop, server);
     this.tools =
@@ -69,8 +69,8 @@ final class OrphanedKeyHandoff implements AutoCloseable {
             replica.pending,
             this::take,
             channel,
-            replica.leftOut,
-            replica.intake);
+            replica.skippedValues,
+            replica.arbiter);
   }
 
   private CompletableFuture<Long> take(Key key, Cell cell) {

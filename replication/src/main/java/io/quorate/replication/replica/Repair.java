@@ -281,7 +281,7 @@ public final class Repair implements AutoCloseable {
 
   /** Records an accepted hint. Comparisons yield while many hints arrive. */
   public void hintArrived(int bytes) {
-    tools.intake.hintArrived(bytes);
+    tools.arbiter.hintArrived(bytes);
   }
 
   /** Returns whether this replica may answer for what it holds. */

@@ -345,7 +345,7 @@ final class RepairExchange {
 
   /** Requests the next piece, without the cells that have come from another source meanwhile. */
   private CompletableFuture<Void> fetch() {
-    return tools.intake.turn(set, this).thenCompose(turn -> nextWanted()).thenCompose(this::fetch);
+    return tools.arbiter.turn(set, this).thenCompose(turn -> nextWanted()).thenCompose(this::fetch);
   }
 
   private CompletableFuture<Map<Key, RepairMessage.Version>> nextWanted() {
@@ -399,7 +399,7 @@ final class RepairExchange {
     List<RepairMessage.Held> cells = decode(answer, RepairMessage.Cells.class).cells();
     received += cells.size();
     all.fetched(cells.size(), answer.length);
-    tools.intake.arrived(set, this, answer.length);
+    tools.arbiter.arrived(set, this, answer.length);
     cells.forEach(cell -> batch.remove(cell.key()));
     // The answer may have been full; what is not in an empty one has been forgotten there.
     if (cells.isEmpty()) {
@@ -437,7 +437,8 @@ final class RepairExchange {
               int valueBytes = cell.get().value().length;
               int more = KeyValueConverter.OVERHEAD_BYTES + key.bytes().length + valueBytes;
               if (more > tools.channel.maxPayloadBytes()) {
-                tools.leftOut.tell(key, valueBytes + " bytes are more than a message carries");
+                tools.skippedValues.tell(
+                    key, valueBytes + " bytes are more than a message carries");
                 read(batch, size, read);
               } else if (size + more > tools.channel.maxPayloadBytes()) {
                 offered.addFirst(key);

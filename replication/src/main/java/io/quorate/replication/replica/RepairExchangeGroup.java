@@ -65,8 +65,8 @@ final class RepairExchangeGroup {
     final PendingWriteGuard pending;
     final Arrival arrival;
     final PeerChannel channel;
-    final SkippedValueReporter leftOut;
-    final RepairSourceArbiter intake;
+    final SkippedValueReporter skippedValues;
+    final RepairSourceArbiter arbiter;
     private final RequestTimeouts summaries;
     private final RequestTimeouts cells;
 
@@ -76,16 +76,16 @@ final class RepairExchangeGroup {
         PendingWriteGuard pending,
         Arrival arrival,
         PeerChannel channel,
-        SkippedValueReporter leftOut,
-        RepairSourceArbiter intake) {
+        SkippedValueReporter skippedValues,
+        RepairSourceArbiter arbiter) {
       this.environment = environment;
       this.loop = loop;
       this.table = pending.table();
       this.pending = pending;
       this.arrival = arrival;
       this.channel = channel;
-      this.leftOut = leftOut;
-      this.intake = intake;
+      this.skippedValues = skippedValues;
+      this.arbiter = arbiter;
       this.summaries = new RequestTimeouts(environment.clock(), MIN_TIMEOUT);
       this.cells = new RequestTimeouts(environment.clock(), MIN_TIMEOUT);
     }

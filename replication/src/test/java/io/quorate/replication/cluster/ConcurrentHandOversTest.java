@@ -23,14 +23,14 @@ class ConcurrentHandOversTest {
   void a_former_and_a_new_leader_both_learn_that_a_node_has_finished() {
     NodeId leaving = NodeId.of("leaving");
     List<NodeId> leaders = List.of(NodeId.of("former"), NodeId.of("new"));
-    open(leaving, handOver -> {});
+    open(leaving, decommission -> {});
     List<CompletableFuture<Handoff>> handoffs = new ArrayList<>();
     for (NodeId leader : leaders) {
       open(
           leader,
-          handOver -> {
-            handOver.beginFrom(List.of(leaders.get(0), leaders.get(1), leaving));
-            handoffs.add(handOver.await(leaders));
+          decommission -> {
+            decommission.beginFrom(List.of(leaders.get(0), leaders.get(1), leaving));
+            handoffs.add(decommission.await(leaders));
           });
       // The questions of the two leaders alternate.
       simulation.run(Duration.ofMillis(50));

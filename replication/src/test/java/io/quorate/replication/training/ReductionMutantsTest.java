@@ -29,7 +29,7 @@ class ReductionMutantsTest {
             "an owner adds its own shards first",
             "node.AllReducePeerService",
             "parts.add(\n",
-            "parts.add(holder.equals(channels.self()) ? 0 : shard,\n",
+            "parts.add(holder.equals(sender.self()) ? 0 : shard,\n",
             "bits of the model"),
         bug(
             "a segment is relayed before it has arrived",
@@ -46,7 +46,7 @@ class ReductionMutantsTest {
         bug(
             "the results of a lost worker still count",
             "core.LockStepScheduler",
-            "board.reopen(worker);",
+            "assignments.reopen(worker);",
             "",
             "the master failed"),
         bug(
@@ -64,8 +64,8 @@ class ReductionMutantsTest {
         bug(
             "the segments of a failed gathering stay in the sum",
             "core.LockStepScheduler",
-            "reduction++; board.recall(nowNanos);",
-            "board.recall(nowNanos);",
+            "reduction++; assignments.recall(nowNanos);",
+            "assignments.recall(nowNanos);",
             "bits of the model"),
         bug(
             "the master does not take over from workers that are parted",

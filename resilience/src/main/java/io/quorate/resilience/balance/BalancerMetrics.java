@@ -15,17 +15,17 @@ final class BalancerMetrics<T> implements Measured {
   private final String name;
   private final Roster<T> roster;
   private final ReplicaCallTracker<T> calls;
-  private final ResolverPoller<T> following;
+  private final ResolverPoller<T> poller;
 
   /**
-   * @param following null without a resolver
+   * @param poller null without a resolver
    */
   BalancerMetrics(
-      String name, Roster<T> roster, ReplicaCallTracker<T> calls, ResolverPoller<T> following) {
+      String name, Roster<T> roster, ReplicaCallTracker<T> calls, ResolverPoller<T> poller) {
     this.name = Objects.requireNonNull(name, "name");
     this.roster = roster;
     this.calls = calls;
-    this.following = following;
+    this.poller = poller;
   }
 
   @Override
@@ -35,9 +35,9 @@ final class BalancerMetrics<T> implements Measured {
     figures.add(gauge("availability", () -> roster.fleet().availability));
     figures.add(gauge("panicking", () -> roster.fleet().panicking ? 1 : 0));
     figures.add(counter("leaked", calls::leaked));
-    if (following != null) {
-      figures.add(counter("resolver.failures", following::failures));
-      figures.add(gauge("resolver.age.seconds", () -> following.ageNanos() / 1e9));
+    if (poller != null) {
+      figures.add(counter("resolver.failures", poller::failures));
+      figures.add(gauge("resolver.age.seconds", () -> poller.ageNanos() / 1e9));
     }
     roster.forEach(member -> addReplica(figures, member));
     return List.copyOf(figures);

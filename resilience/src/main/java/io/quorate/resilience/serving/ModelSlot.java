@@ -37,7 +37,7 @@ final class ModelSlot<I, O> extends ModelMemoryAllocator.Share {
   }
 
   final Key key;
-  final ModelPopularity use;
+  final ModelPopularity popularity;
   final CompletableFuture<Batcher<I, O>> ready = new CompletableFuture<>();
   Model<I, O> model;
   Batcher<I, O> batcher;
@@ -73,8 +73,8 @@ final class ModelSlot<I, O> extends ModelMemoryAllocator.Share {
   /** Requests that wait for {@link #ready}. A future could not drop those that have expired. */
   private final Queue<Runnable> waiting = new ConcurrentLinkedQueue<>();
 
-  ModelSlot(Key key, ModelPopularity use, long number) {
-    this.use = use;
+  ModelSlot(Key key, ModelPopularity popularity, long number) {
+    this.popularity = popularity;
     this.number = number;
     this.key = key;
     ready.whenComplete((batcher, failure) -> runWaiting());

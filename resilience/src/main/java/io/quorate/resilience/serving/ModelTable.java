@@ -170,7 +170,10 @@ final class ModelTable<I, O> {
         });
   }
 
-  /** As {@link #use}, for a new version that may close idle models but does not delay readiness. */
+  /**
+   * As {@link #popularity}, for a new version that may close idle models but does not delay
+   * readiness.
+   */
   ModelSlot<I, O> prepare(Key key) {
     ModelSlot<I, O> slot = use(key, false);
     locked(() -> slot.isWanted = true);
@@ -239,7 +242,7 @@ final class ModelTable<I, O> {
         slots.put(key, slot);
         load = true;
       }
-      uses.put(key, slot.use);
+      uses.put(key, slot.popularity);
       slot.isWanted |= isWanted;
       slot.isRequired |= isWanted;
       slot.requests++;
@@ -257,7 +260,7 @@ final class ModelTable<I, O> {
     ModelSlot<I, O> slot;
     lock.lock();
     try {
-      slot = new ModelSlot<>(former.key, former.use, slotCount++);
+      slot = new ModelSlot<>(former.key, former.popularity, slotCount++);
       slot.isWanted = true;
       slot.isRequired = former.isRequired;
       slot.requests++;
@@ -287,7 +290,7 @@ final class ModelTable<I, O> {
     return clock.getAsLong() - failed.failedNanos >= options.retryAfter().toNanos();
   }
 
-  /** Ends a request that began with {@link #use}. */
+  /** Ends a request that began with {@link #popularity}. */
   void release(ModelSlot<I, O> slot) {
     boolean makesRoom;
     boolean isOver;
@@ -499,11 +502,12 @@ final class ModelTable<I, O> {
         }
       }
       // The sort is stable: among models that are out of use, the least recently used go first.
-      idle.sort(Comparator.comparingDouble(slot -> slot.use.popularity(nowNanos)));
+      idle.sort(Comparator.comparingDouble(slot -> slot.popularity.popularity(nowNanos)));
       granted =
           memory.grant(
               idle,
-              (slot, other) -> slot.isWanted || !other.use.outweighs(slot.use, nowNanos),
+              (slot, other) ->
+                  slot.isWanted || !other.popularity.outweighs(slot.popularity, nowNanos),
               evicted);
       againNanos = idle.isEmpty() ? againNanos : Math.min(againNanos, LOOK_NANOS);
       evicted.forEach(this::leave);

@@ -75,7 +75,7 @@ public final class EntryApplier<C, R> {
   private final boolean readAnywhere;
 
   private final LongSupplier clock;
-  private final StateMachineInvoker<C, R> commands;
+  private final StateMachineInvoker<C, R> invoker;
   private final Consumer<RaftStoppedException> onFailure;
   private final StateGate gate = new StateGate();
   private final Queue<Work> waiting = new ConcurrentLinkedQueue<>();
@@ -105,27 +105,27 @@ public final class EntryApplier<C, R> {
       Executor executor,
       boolean readAnywhere,
       LongSupplier clock,
-      StateMachineInvoker<C, R> commands,
+      StateMachineInvoker<C, R> invoker,
       Consumer<RaftStoppedException> onFailure) {
     this.executor = executor;
     this.readAnywhere = readAnywhere;
     this.clock = clock;
-    this.commands = commands;
+    this.invoker = invoker;
     this.onFailure = onFailure;
     this.paused = gate.tryEnter();
   }
 
   public SessionOwners sessionOwners() {
-    return commands.sessionOwners();
+    return invoker.sessionOwners();
   }
 
   public AnswerGate answers() {
-    return commands.answers();
+    return invoker.answers();
   }
 
   /** Passes the outcome of a comparison to the {@link AnswerGate}, after all earlier work. */
   public void review(int generation, long agreedIndex) {
-    measure(() -> commands.answers().review(generation, agreedIndex));
+    measure(() -> invoker.answers().review(generation, agreedIndex));
   }
 
   public long appliedIndex() {
@@ -193,7 +193,7 @@ public final class EntryApplier<C, R> {
     }
     Runnable answer;
     try {
-      answer = commands.answers().isOpen(reader.need()) ? reader.evaluate() : null;
+      answer = invoker.answers().isOpen(reader.need()) ? reader.evaluate() : null;
     } finally {
       if (gate.endRead()) {
         execute();
@@ -215,9 +215,9 @@ public final class EntryApplier<C, R> {
             Capture capture;
             try {
               ByteWriter table = new ByteWriter();
-              Frozen frozen = commands.freeze(appliedIndex, table);
+              Frozen frozen = invoker.freeze(appliedIndex, table);
               capture =
-                  new Capture(appliedIndex, commands.timeMillis(), table.toByteArray(), frozen);
+                  new Capture(appliedIndex, invoker.timeMillis(), table.toByteArray(), frozen);
             } catch (Throwable e) {
               // The state is unchanged: there is no snapshot, and the log continues to grow.
               notTaken.accept(e);
@@ -240,7 +240,7 @@ public final class EntryApplier<C, R> {
         new Work() {
           @Override
           public Progress run(long endNanos) {
-            stateBytes = commands.stateBytes();
+            stateBytes = invoker.stateBytes();
             then.run();
             return Progress.ENDED;
           }
@@ -273,7 +273,7 @@ public final class EntryApplier<C, R> {
   /** Replaces the state. Called while paused, on a thread that may block. */
   public void restore(SnapshotMark mark, byte[] table, InputStream state) {
     try {
-      commands.restore(
+      invoker.restore(
           state, new ByteReader(table), new Applied(mark.index(), mark.term(), mark.timeMillis()));
       appliedIndex = mark.index();
       noteState();
@@ -415,7 +415,7 @@ public final class EntryApplier<C, R> {
     Throwable reason = cause instanceof StateMachineInvoker.Accident ? cause.getCause() : cause;
     RaftStoppedException stopped =
         new RaftStoppedException(
-            commands.group()
+            invoker.group()
                 + ": this node has stopped applying entries: "
                 + what
                 + ": "
@@ -440,7 +440,7 @@ public final class EntryApplier<C, R> {
     }
     queries.values().forEach(all -> all.forEach(query -> query.refuse(why)));
     queries.clear();
-    commands.answers().refuseAll(why.getMessage());
+    invoker.answers().refuseAll(why.getMessage());
   }
 
   private void serveQueries() {
@@ -451,9 +451,9 @@ public final class EntryApplier<C, R> {
   }
 
   private void noteState() {
-    OptionalLong next = commands.nextDeadlineMillis();
+    OptionalLong next = invoker.nextDeadlineMillis();
     nextDeadlineMillis = next.orElse(Long.MAX_VALUE);
-    stateBytes = commands.stateBytes();
+    stateBytes = invoker.stateBytes();
   }
 
   /** Entries that were committed together. */
@@ -483,9 +483,9 @@ public final class EntryApplier<C, R> {
       }
       while (next < entries.size()) {
         if ((next - from) % ENTRIES_PER_LOOK == 0 && entries.size() - next >= FEW_ENTRIES) {
-          commands.expect(entries.subList(next, Math.min(entries.size(), next + ENTRIES_PER_LOOK)));
+          invoker.expect(entries.subList(next, Math.min(entries.size(), next + ENTRIES_PER_LOOK)));
         }
-        commands.apply(firstIndex + next, entries.get(next), completion(next));
+        invoker.apply(firstIndex + next, entries.get(next), completion(next));
         next++;
         appliedIndex = firstIndex + next - 1;
         if (firstIndex + next - 1 == exactIndex) {
@@ -497,7 +497,7 @@ public final class EntryApplier<C, R> {
           break;
         }
       }
-      commands.release();
+      invoker.release();
       noteState();
       serveQueries();
       return next == entries.size() ? Progress.ENDED : Progress.GOES_ON;

@@ -14,7 +14,7 @@ final class CommandBatchDelay {
   /** Larger batches gain more from overlapping with each other than from growing. */
   private static final int MAX_BYTES = 48 << 10;
 
-  private final BatchLingerPolicy gathering = new BatchLingerPolicy();
+  private final BatchLingerPolicy lingerPolicy = new BatchLingerPolicy();
   private final Scope scope;
   private final Runnable resume;
 
@@ -43,17 +43,17 @@ final class CommandBatchDelay {
     long sinceNanos = answeredNanos;
     int count = answers.getAndSet(0);
     if (count > 0) {
-      gathering.answered(count, sinceNanos - tripNanos, sinceNanos);
+      lingerPolicy.answered(count, sinceNanos - tripNanos, sinceNanos);
     }
     long nowNanos = scope.nowNanos();
     for (int i = 0; i < commands; i++) {
-      gathering.arrived(nowNanos);
+      lingerPolicy.arrived(nowNanos);
     }
   }
 
   /** Returns whether a batch of about {@code bytes} should wait, and if so resumes it in time. */
   boolean holds(long bytes) {
-    long waitNanos = bytes < MAX_BYTES ? gathering.waitNanos(scope.nowNanos()) : 0;
+    long waitNanos = bytes < MAX_BYTES ? lingerPolicy.waitNanos(scope.nowNanos()) : 0;
     if (waitNanos > 0 && timer == null) {
       timer = scope.schedule(waitNanos, this::endWait);
     } else if (waitNanos == 0 && timer != null) {

@@ -91,7 +91,7 @@ public final class CommandSubmitter<C, R> {
   /** Commands that are sent before {@link #ready}, even if there is no room. */
   private final List<PendingCommand<R>> urgent = new ArrayList<>();
 
-  private final CommandBatchDelay returning;
+  private final CommandBatchDelay batchDelay;
 
   /** True if commands have returned to {@link #ready}, behind later ones that were held. */
   private boolean unsorted;
@@ -174,7 +174,7 @@ public final class CommandSubmitter<C, R> {
     this.options = options;
     this.timeoutNanos = options.operationTimeout().toNanos();
     this.ready = SendQueue.forWrites(routes.environment(), routes.scope(), new CommandSender());
-    this.returning = new CommandBatchDelay(routes.scope(), this::drain);
+    this.batchDelay = new CommandBatchDelay(routes.scope(), this::drain);
     this.nextSequence = routes.firstSequence();
     this.budget = MemoryBudget.of(routes.environment());
     this.memory = budget.account("waiting commands");
@@ -354,7 +354,7 @@ public final class CommandSubmitter<C, R> {
     }
     memory.release(operation.command.length + MEMORY_BYTES);
     endBatch(operation, successful);
-    returning.answered();
+    batchDelay.answered();
   }
 
   private void endBatch(PendingCommand<R> operation, boolean successful) {
@@ -426,7 +426,7 @@ public final class CommandSubmitter<C, R> {
   private void begin(List<PendingCommand<R>> arrived) {
     arrived.forEach(operation -> operation.sequence = nextSequence++);
     arrived.forEach(this::enqueue);
-    returning.arrived(arrived.size(), ready.expectedNanos() / 2);
+    batchDelay.arrived(arrived.size(), ready.expectedNanos() / 2);
     proceed();
   }
 
@@ -479,7 +479,7 @@ public final class CommandSubmitter<C, R> {
 
     @Override
     public boolean isReady() {
-      boolean isReady = (ready.isHeld() || !returning.holds(ready.bytes())) && canSend();
+      boolean isReady = (ready.isHeld() || !batchDelay.holds(ready.bytes())) && canSend();
       if (isReady && unsorted) {
         List<PendingCommand<R>> all = ready.removeAll();
         all.sort(Comparator.comparingLong(operation -> operation.sequence));

@@ -17,7 +17,7 @@ public final class PendingCommand<R> extends InFlightTable.Operation
   private static final long STEP_NANOS = 100_000_000;
 
   public final byte[] command;
-  private final CommandSubmitter<?, R> client;
+  private final CommandSubmitter<?, R> submitter;
   private final Answer<? super R> answer;
 
   /** The time by which the deadline may still be extended, see {@link LateResultCommand}. */
@@ -51,8 +51,11 @@ public final class PendingCommand<R> extends InFlightTable.Operation
   }
 
   PendingCommand(
-      CommandSubmitter<?, R> client, byte[] command, long deadlineNanos, Answer<? super R> answer) {
-    this.client = client;
+      CommandSubmitter<?, R> submitter,
+      byte[] command,
+      long deadlineNanos,
+      Answer<? super R> answer) {
+    this.submitter = submitter;
     this.command = command;
     this.answer = answer;
     expireAt(deadlineNanos);
@@ -66,7 +69,7 @@ public final class PendingCommand<R> extends InFlightTable.Operation
 
   @Override
   protected long extensionNanos() {
-    if (extraNanos == 0 || !mayHaveTakenEffect() || !client.canAwait(this)) {
+    if (extraNanos == 0 || !mayHaveTakenEffect() || !submitter.canAwait(this)) {
       return 0;
     }
     long step = Math.min(STEP_NANOS, extraNanos);
@@ -81,7 +84,7 @@ public final class PendingCommand<R> extends InFlightTable.Operation
 
   @Override
   public void failed(OperationException cause) {
-    client.attemptFailed(this, cause);
+    submitter.attemptFailed(this, cause);
   }
 
   @Override
@@ -100,7 +103,7 @@ public final class PendingCommand<R> extends InFlightTable.Operation
 
   private void end(R result, OperationException failure) {
     if (end()) {
-      client.ended(this, failure == null);
+      submitter.ended(this, failure == null);
       try {
         answer.settle(result, failure);
       } catch (RuntimeException e) {

@@ -22,7 +22,7 @@ public final class LogView {
   /** The index of the first command since the last reset; 0 if there is none. */
   private long firstCommandIndex;
 
-  private final LogTailCache latest = new LogTailCache();
+  private final LogTailCache tailCache = new LogTailCache();
 
   /** The terms by the index of their first entry; the lowest is at or below the base. */
   private final TreeMap<Long, Long> terms = new TreeMap<>();
@@ -54,8 +54,8 @@ public final class LogView {
     firstCommandIndex = 0;
     terms.clear();
     terms.put(baseIndex, base.term());
-    latest.removeFrom(baseIndex + 1);
-    latest.removeBefore(baseIndex + 1);
+    tailCache.removeFrom(baseIndex + 1);
+    tailCache.removeBefore(baseIndex + 1);
     configurations.clear();
     configurations.put(base.configurationIndex(), base.configuration());
     enforceLast();
@@ -91,26 +91,26 @@ public final class LogView {
 
   /** The first index that is in the heap: {@code baseIndex < heapIndex <= lastIndex + 1}. */
   long heapIndex() {
-    return latest.firstIndex();
+    return tailCache.firstIndex();
   }
 
   /** Encoded bytes of the entries in the heap. */
   long heapBytes() {
-    return latest.bytes();
+    return tailCache.bytes();
   }
 
   /** Encoded bytes of the entries of {@code [from, to)} that are in the heap. */
   long heapBytes(long from, long to) {
     long bytes = 0;
     for (long index = Math.max(from, heapIndex()); index < to; index++) {
-      bytes += latest.get(index).length;
+      bytes += tailCache.get(index).length;
     }
     return bytes;
   }
 
   /** Removes the entries before {@code index} from the heap. They must be durable. */
   void evictBefore(long index) {
-    latest.removeBefore(index);
+    tailCache.removeBefore(index);
   }
 
   /** The term of the entry at {@code index}, or -1 if it is not known here. */
@@ -132,7 +132,7 @@ public final class LogView {
       terms.put(lastIndex, entry.term);
       enforceLast();
     }
-    latest.add(entry);
+    tailCache.add(entry);
     if (firstCommandIndex == 0
         && (entry.kind == RaftEntry.COMMAND || entry.kind == RaftEntry.IMPORT)) {
       firstCommandIndex = lastIndex;
@@ -148,7 +148,7 @@ public final class LogView {
    * caller must append a replacement, which corrects {@link #lastTimeMillis}.
    */
   void truncateFrom(long index) {
-    latest.removeFrom(index);
+    tailCache.removeFrom(index);
     lastIndex = index - 1;
     firstCommandIndex = firstCommandIndex < index ? firstCommandIndex : 0;
     terms.tailMap(index, true).clear();
@@ -163,7 +163,7 @@ public final class LogView {
     }
     configurations.headMap(configurations.floorKey(index), false).clear();
     terms.headMap(terms.floorKey(index), false).clear();
-    latest.removeBefore(index + 1);
+    tailCache.removeBefore(index + 1);
     baseIndex = index;
   }
 
@@ -174,26 +174,26 @@ public final class LogView {
   List<RaftEntry> entries(long from, long to, long maxBytes) {
     long end = from;
     for (long total = 0; end < to; end++) {
-      total += latest.get(end).length;
+      total += tailCache.get(end).length;
       if (total > maxBytes && end > from) {
         break;
       }
     }
     List<RaftEntry> entries = new ArrayList<>((int) (end - from));
     for (long index = from; index < end; index++) {
-      entries.add(latest.get(index));
+      entries.add(tailCache.get(index));
     }
     return entries;
   }
 
   /** Releases the memory that is reserved for later entries. */
   void trim() {
-    latest.trim();
+    tailCache.trim();
   }
 
   /** An estimate of the memory that this log takes. */
   long memoryBytes() {
-    return latest.memoryBytes();
+    return tailCache.memoryBytes();
   }
 
   /** The first index at or before {@code index} of the run of entries that share its term. */

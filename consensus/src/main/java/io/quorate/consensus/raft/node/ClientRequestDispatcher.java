@@ -37,7 +37,7 @@ final class ClientRequestDispatcher implements ClientService.Server {
     RaftDriver<?, ?> driver = drivers.apply(group);
     if (driver == null) {
       return GroupReplicaReport.Log.NOT_OPEN;
-    } else if (driver.board().status().lastIndex() > 0) {
+    } else if (driver.publishedStatus().status().lastIndex() > 0) {
       return GroupReplicaReport.Log.PRESENT;
     }
     return driver.state().isRunning()
@@ -55,7 +55,7 @@ final class ClientRequestDispatcher implements ClientService.Server {
 
   @Override
   public int rosterDigest(long group) {
-    return drivers.apply(group).board().rosterDigest();
+    return drivers.apply(group).publishedStatus().rosterDigest();
   }
 
   @Override
@@ -65,20 +65,21 @@ final class ClientRequestDispatcher implements ClientService.Server {
       return;
     }
     switch (kind) {
-      case ClientService.COMMANDS -> driver.relay().passOn(request, in);
+      case ClientService.COMMANDS -> driver.forwarder().passOn(request, in);
       case ClientService.QUESTION -> answer(driver, request, in);
-      case ClientService.MEMBERS -> changeMembers(driver.relay(), request, in);
+      case ClientService.MEMBERS -> changeMembers(driver.forwarder(), request, in);
       case ClientService.HOSTS -> {
         driver.quiescence().askedForMembers(request.from());
-        request.respond(roster(driver.board()));
+        request.respond(roster(driver.publishedStatus()));
       }
       case ClientService.SUCCESSOR ->
           driver
-              .brokenLinks()
+              .partitionMonitor()
               .whyNotSucceed()
-              .ifPresentOrElse(request::refuse, () -> request.respond(roster(driver.board())));
+              .ifPresentOrElse(
+                  request::refuse, () -> request.respond(roster(driver.publishedStatus())));
       case ClientService.CUT_OFF ->
-          driver.brokenLinks().reported(request, NodeQueryClient.readCutOff(in));
+          driver.partitionMonitor().reported(request, NodeQueryClient.readCutOff(in));
       case ClientService.FILE -> driver.snapshots().sender().sendPart(request, in);
       case ClientService.FULL -> driver.fullDisks().reported(request);
       case ClientService.OUTCOMES, ClientService.REPAIR_SNAPSHOT ->
@@ -87,8 +88,8 @@ final class ClientRequestDispatcher implements ClientService.Server {
     }
   }
 
-  private static byte[] roster(PublishedGroupStatus<?, ?> board) {
-    return GroupRoster.encode(board.status());
+  private static byte[] roster(PublishedGroupStatus<?, ?> publishedStatus) {
+    return GroupRoster.encode(publishedStatus.status());
   }
 
   /** Passes a question to the state machine of {@code driver}, and sends the answer. */
@@ -107,7 +108,7 @@ final class ClientRequestDispatcher implements ClientService.Server {
     }
     byte[] question = in.bytes(in.remaining());
     CompletableFuture<RaftClient.Answer> reply = new CompletableFuture<>();
-    driver.callers().read(reader(state, question, mode, reply));
+    driver.requestRouter().read(reader(state, question, mode, reply));
     reply.whenComplete((answer, error) -> RemoteQueryCodec.respond(request, answer, error));
   }
 
@@ -135,7 +136,8 @@ final class ClientRequestDispatcher implements ClientService.Server {
         mode);
   }
 
-  private static void changeMembers(RequestForwarder<?, ?> relay, Request request, ByteReader in) {
+  private static void changeMembers(
+      RequestForwarder<?, ?> forwarder, Request request, ByteReader in) {
     MemberRequest asked;
     try {
       asked = MemberRequest.read(in);
@@ -143,7 +145,7 @@ final class ClientRequestDispatcher implements ClientService.Server {
       request.refuse(e.getMessage());
       return;
     }
-    relay.members(
+    forwarder.members(
         asked,
         answer ->
             answer.ifPresentOrElse(

@@ -36,7 +36,7 @@ public final class GroupInspection {
   private final GroupState<?, ?> state;
   private final RaftNodeResources node;
   private final LeaderEligibility eligibility;
-  private final PartialPartitionMonitor brokenLinks;
+  private final PartialPartitionMonitor partitionMonitor;
   private final ProposalPipeline<?, ?> proposals;
   private final CompletableFuture<Void> started;
   private final Scope scope;
@@ -44,14 +44,14 @@ public final class GroupInspection {
   GroupInspection(
       GroupState<?, ?> state,
       LeaderEligibility eligibility,
-      PartialPartitionMonitor brokenLinks,
+      PartialPartitionMonitor partitionMonitor,
       ProposalPipeline<?, ?> proposals,
       CompletableFuture<Void> started) {
     this.proposals = proposals;
     this.state = state;
     this.node = state.node();
     this.eligibility = eligibility;
-    this.brokenLinks = brokenLinks;
+    this.partitionMonitor = partitionMonitor;
     this.started = started;
     // A group that has stopped still reports, which its own scope would refuse.
     this.scope = new Scope(node.loop(), node.environment().clock(), "raft");
@@ -76,7 +76,7 @@ public final class GroupInspection {
             CompletableFuture.completedFuture(
                 new Details(
                     state.isRunning() ? Optional.of(driver()) : Optional.empty(),
-                    brokenLinks.unreached())));
+                    partitionMonitor.unreached())));
   }
 
   private ComponentDetail.Driver driver() {

@@ -21,14 +21,14 @@ final class GroupQuiescence implements NodeHeartbeatMonitor.RestingGroup {
 
   private final GroupState<?, ?> state;
   private final ReadStalenessTracker freshness;
-  private final NodeHeartbeatMonitor pulse;
+  private final NodeHeartbeatMonitor heartbeats;
   private boolean resting;
   private EventLoop.Timer alarm = () -> {};
 
   GroupQuiescence(GroupState<?, ?> state, ReadStalenessTracker freshness) {
     this.state = state;
     this.freshness = freshness;
-    this.pulse = state.node().pulse();
+    this.heartbeats = state.node().heartbeats();
   }
 
   /** Returns whether {@code core} has begun or ended a rest since the last {@link #follow}. */
@@ -47,15 +47,15 @@ final class GroupQuiescence implements NodeHeartbeatMonitor.RestingGroup {
     if (resting && core.role() == Role.LEADER) {
       lead(core, nextDeadlineMillis);
     } else if (resting) {
-      pulse.rests(this, List.of(core.leader().orElseThrow()), core.leaderLife());
+      heartbeats.rests(this, List.of(core.leader().orElseThrow()), core.leaderLife());
     }
   }
 
   private void lead(RaftCore core, long nextDeadlineMillis) {
-    pulse.rests(this, core.restingMembers(), 0);
+    heartbeats.rests(this, core.restingMembers(), 0);
     SortedSet<NodeId> missing = core.log().configuration().membersBesides(state.self());
     missing.removeAll(core.restingMembers());
-    pulse.misses(this, missing);
+    heartbeats.misses(this, missing);
     if (nextDeadlineMillis != Long.MAX_VALUE) {
       long delayMillis = Math.min(nextDeadlineMillis - core.logTimeMillis(), MAX_MILLIS);
       alarm = state.scope().schedule(TimeUnit.MILLISECONDS.toNanos(delayMillis), this::endRest);
@@ -92,6 +92,6 @@ final class GroupQuiescence implements NodeHeartbeatMonitor.RestingGroup {
 
   void close() {
     alarm.cancel();
-    pulse.wakes(this);
+    heartbeats.wakes(this);
   }
 }

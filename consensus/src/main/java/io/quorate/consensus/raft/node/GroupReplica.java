@@ -30,11 +30,13 @@ public final class GroupReplica<C, R> implements InternalReplica<C, R> {
   private final Executor writer;
   private final int maxCommandBytes;
   private final GroupState<C, R> state;
-  private final LocalRequestRouter<C, R> callers;
-  private final PublishedGroupStatus<C, R> board;
+  private final LocalRequestRouter<C, R> requestRouter;
+  private final PublishedGroupStatus<C, R> publishedStatus;
 
   GroupReplica(
-      GroupState<C, R> state, LocalRequestRouter<C, R> callers, PublishedGroupStatus<C, R> board) {
+      GroupState<C, R> state,
+      LocalRequestRouter<C, R> requestRouter,
+      PublishedGroupStatus<C, R> publishedStatus) {
     RaftNodeResources node = state.node();
     this.environment = node.environment();
     this.group = state.name();
@@ -42,8 +44,8 @@ public final class GroupReplica<C, R> implements InternalReplica<C, R> {
     this.writer = node.blocking();
     this.maxCommandBytes = node.options().maxCommandBytes();
     this.state = state;
-    this.callers = callers;
-    this.board = board;
+    this.requestRouter = requestRouter;
+    this.publishedStatus = publishedStatus;
   }
 
   @Override
@@ -68,7 +70,7 @@ public final class GroupReplica<C, R> implements InternalReplica<C, R> {
 
   @Override
   public long windowBytes() {
-    return callers.windowBytes();
+    return requestRouter.windowBytes();
   }
 
   @Override
@@ -84,7 +86,7 @@ public final class GroupReplica<C, R> implements InternalReplica<C, R> {
   @Override
   public CompletableFuture<R> submit(C command, long withinNanos) {
     CompletableFuture<R> future = new CompletableFuture<>();
-    callers.submit(
+    requestRouter.submit(
         command,
         withinNanos,
         (result, failure) -> FutureCombinators.settle(future, result, failure));
@@ -94,7 +96,7 @@ public final class GroupReplica<C, R> implements InternalReplica<C, R> {
   @Override
   public <T> CompletableFuture<T> submit(C command, Function<? super R, ? extends T> answer) {
     ReplyFuture<T> reply = new ReplyFuture<>(environment);
-    callers.submit(
+    requestRouter.submit(
         command,
         (result, failure) -> reply.settle(failure == null ? answer.apply(result) : null, failure));
     return reply;
@@ -103,7 +105,7 @@ public final class GroupReplica<C, R> implements InternalReplica<C, R> {
   @Override
   public <T> CompletableFuture<T> readAsync(Supplier<CompletionStage<T>> query, Read mode) {
     ReplyFuture<T> reply = new ReplyFuture<>(environment);
-    callers.read(
+    requestRouter.read(
         PendingQuery.async(reply, query, Supplier::get, Objects.requireNonNull(mode, "mode")));
     return reply;
   }
@@ -125,9 +127,9 @@ public final class GroupReplica<C, R> implements InternalReplica<C, R> {
 
   @Override
   public void follow(Consumer<RaftStatus> follower) {
-    if (!state.scope().offer(() -> board.follow(follower))) {
+    if (!state.scope().offer(() -> publishedStatus.follow(follower))) {
       // The environment is closed, so the status no longer changes.
-      follower.accept(board.status());
+      follower.accept(publishedStatus.status());
     }
   }
 

@@ -62,7 +62,7 @@ final class GroupRights {
       RaftDriver<?, R> driver, Request request, List<Proposal> batch) {
     PeerAuthorizer rights = driver.state().node().rights();
     if (rights.needGrants()
-        && SessionRights.intercept(driver.state(), driver.relay(), request, batch)) {
+        && SessionRights.intercept(driver.state(), driver.forwarder(), request, batch)) {
       return true;
     }
     LocalGroupConfig<?, R> group = driver.state().group();
@@ -86,7 +86,7 @@ final class GroupRights {
       }
     }
     if (!granted.isEmpty()) {
-      driver.relay().passOn(request, granted, waiting);
+      driver.forwarder().passOn(request, granted, waiting);
     }
     return true;
   }
@@ -109,7 +109,8 @@ final class GroupRights {
             || kind == ClientService.COMMANDS
                 && driver.state().group().machine() instanceof InternalStateMachine<?, ?> own
                 && own.holdsNodes();
-    return !changesNodes || driver.board().status().configuration().members().contains(peer);
+    return !changesNodes
+        || driver.publishedStatus().status().configuration().members().contains(peer);
   }
 
   private static List<RequiredRight> needsOf(

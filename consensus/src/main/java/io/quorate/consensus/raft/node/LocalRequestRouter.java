@@ -27,11 +27,11 @@ import java.util.Optional;
  */
 public final class LocalRequestRouter<C, R> implements CommandSubmitter.Routes<R>, ReadQueue.Asker {
   private final GroupState<C, R> state;
-  private final PublishedGroupStatus<C, R> board;
-  private final RequestForwarder<C, R> relay;
+  private final PublishedGroupStatus<C, R> publishedStatus;
+  private final RequestForwarder<C, R> forwarder;
   private final UnavailabilityDiagnosis diagnosis;
   private final LocalGroupConfig<C, R> group;
-  private final CommandSubmitter<C, R> client;
+  private final CommandSubmitter<C, R> submitter;
   private final ReadQueue reads;
   private final ReadStalenessTracker freshness;
   private final GroupMemory memory;
@@ -42,18 +42,18 @@ public final class LocalRequestRouter<C, R> implements CommandSubmitter.Routes<R
 
   LocalRequestRouter(
       GroupState<C, R> state,
-      PublishedGroupStatus<C, R> board,
-      RequestForwarder<C, R> relay,
+      PublishedGroupStatus<C, R> publishedStatus,
+      RequestForwarder<C, R> forwarder,
       UnavailabilityDiagnosis diagnosis) {
     RaftNodeResources node = state.node();
     this.state = state;
-    this.board = board;
-    this.relay = relay;
+    this.publishedStatus = publishedStatus;
+    this.forwarder = forwarder;
     this.diagnosis = diagnosis;
     this.group = state.group();
     this.memory = node.memory();
     RaftOptions options = node.options();
-    this.client =
+    this.submitter =
         new CommandSubmitter<>(this, node.loop(), group.commands(), group.isOwn(), options);
     this.reads = new ReadQueue(node.loop(), this, options.operationTimeout());
     this.freshness = new ReadStalenessTracker(node);
@@ -61,17 +61,17 @@ public final class LocalRequestRouter<C, R> implements CommandSubmitter.Routes<R
 
   /** Submits a command of this node, see {@link CommandSubmitter#submit}. Any thread. */
   public void submit(C command, PendingCommand.Answer<? super R> answer) {
-    client.submit(command, group.frees(command), answer);
+    submitter.submit(command, group.frees(command), answer);
   }
 
   /** As above, for a caller that waits for up to {@code withinNanos}. */
   void submit(C command, long withinNanos, PendingCommand.Answer<? super R> answer) {
-    client.submit(command, group.frees(command), withinNanos, answer);
+    submitter.submit(command, group.frees(command), withinNanos, answer);
   }
 
   /** As {@link CommandSubmitter#windowBytes}. */
   long windowBytes() {
-    return client.windowBytes();
+    return submitter.windowBytes();
   }
 
   /** Serves {@code reader} at once if that is possible, and otherwise later. Any thread. */
@@ -90,9 +90,9 @@ public final class LocalRequestRouter<C, R> implements CommandSubmitter.Routes<R
 
   private boolean mayServeHere(PendingQuery<?, ?> reader) {
     return reader.usesLease()
-        ? board.mayRead(nowNanos())
+        ? publishedStatus.mayRead(nowNanos())
         : reader.mode instanceof Read.AtLeast atLeast
-            && board.hasApplied(VersionRange.indexOf(atLeast.index()));
+            && publishedStatus.hasApplied(VersionRange.indexOf(atLeast.index()));
   }
 
   ReadQueue reads() {
@@ -104,7 +104,7 @@ public final class LocalRequestRouter<C, R> implements CommandSubmitter.Routes<R
   }
 
   boolean isIdle() {
-    return client.isIdle() && reads.isIdle();
+    return submitter.isIdle() && reads.isIdle();
   }
 
   /**
@@ -113,9 +113,9 @@ public final class LocalRequestRouter<C, R> implements CommandSubmitter.Routes<R
    */
   boolean tick() {
     if (waiting) {
-      client.expire();
+      submitter.expire();
       reads.expire(() -> leader().isPresent() ? "" : whyNoLeader(), diagnosis::isStranger);
-      client.retry();
+      submitter.retry();
       reads.retry();
       waiting = !isIdle();
     }
@@ -133,13 +133,13 @@ public final class LocalRequestRouter<C, R> implements CommandSubmitter.Routes<R
 
   private void repeatAll() {
     if (!state.isStopped()) {
-      client.leaderChanged();
+      submitter.leaderChanged();
       reads.retry();
     }
   }
 
   void close(RaftStoppedException why) {
-    client.close(why);
+    submitter.close(why);
     reads.close(why);
   }
 
@@ -147,7 +147,7 @@ public final class LocalRequestRouter<C, R> implements CommandSubmitter.Routes<R
   public void send(
       NodeId leader, List<Proposal> batch, List<? extends ProposalCallback<R>> completions) {
     // A broken connection and a new leader are both reported, so a second copy would only add load.
-    relay.send(leader, batch, completions, state.node().options().operationTimeout());
+    forwarder.send(leader, batch, completions, state.node().options().operationTimeout());
   }
 
   @Override

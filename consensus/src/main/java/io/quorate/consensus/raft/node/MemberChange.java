@@ -27,7 +27,7 @@ final class MemberChange {
   private static final long RETRY_NANOS = 50_000_000;
 
   private final Scope scope;
-  private final RequestForwarder<?, ?> relay;
+  private final RequestForwarder<?, ?> forwarder;
 
   /** Returns the wanted members, given the present ones. */
   private final UnaryOperator<Electorate> target;
@@ -43,12 +43,12 @@ final class MemberChange {
   private boolean begun;
 
   MemberChange(
-      RequestForwarder<?, ?> relay,
+      RequestForwarder<?, ?> forwarder,
       UnaryOperator<Electorate> target,
       Duration patience,
       ReplyFuture<Void> reply) {
-    this.scope = relay.scope();
-    this.relay = relay;
+    this.scope = forwarder.scope();
+    this.forwarder = forwarder;
     this.target = target;
     this.patience = patience;
     this.deadlineNanos = scope.nowNanos() + patience.toNanos();
@@ -60,7 +60,7 @@ final class MemberChange {
   }
 
   private void ask(MemberRequest request) {
-    relay.askMembers(request, (answer, error) -> answered(request, answer, error));
+    forwarder.askMembers(request, (answer, error) -> answered(request, answer, error));
   }
 
   private void answered(MemberRequest request, MemberRequest.Answer answer, Throwable error) {

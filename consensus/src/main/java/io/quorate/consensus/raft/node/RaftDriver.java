@@ -66,18 +66,18 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   private final ChainRouter chains;
   private final SnapshotCoordinator<C, R> snapshots;
   private final LogReader reader;
-  private final PublishedGroupStatus<C, R> board;
+  private final PublishedGroupStatus<C, R> publishedStatus;
   private final RemovalDetector removal;
   private final FullDiskTracker fullDisks;
   private final PendingAdminCalls calls;
   private final LeaderEligibility eligibility;
-  private final PartialPartitionMonitor brokenLinks;
+  private final PartialPartitionMonitor partitionMonitor;
   private final UnavailabilityDiagnosis diagnosis;
   private final OutcomeComparison comparison;
   private final ProposalPipeline<C, R> proposals;
-  private final RequestForwarder<C, R> relay;
-  private final LocalRequestRouter<C, R> callers;
-  private final GroupQuiescence rest;
+  private final RequestForwarder<C, R> forwarder;
+  private final LocalRequestRouter<C, R> requestRouter;
+  private final GroupQuiescence quiescence;
   private final WorkSchedule schedule;
   private final TimeEntryScheduler timeEntries = new TimeEntryScheduler();
   private final LongPredicate tick = this::tick;
@@ -105,27 +105,27 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     this.chains = new ChainRouter(state);
     this.snapshots = new SnapshotCoordinator<>(state, sender);
     this.reader = new LogReader(state, snapshots);
-    this.board = new PublishedGroupStatus<>(environment, group, applier);
+    this.publishedStatus = new PublishedGroupStatus<>(environment, group, applier);
     this.removal = new RemovalDetector(state.scope(), environment, group.name());
     this.fullDisks = new FullDiskTracker(environment, group.id());
     this.calls = new PendingAdminCalls(state, contacts);
     this.eligibility = new LeaderEligibility(state, snapshots, calls);
-    this.brokenLinks = new PartialPartitionMonitor(state, eligibility, calls);
+    this.partitionMonitor = new PartialPartitionMonitor(state, eligibility, calls);
     this.diagnosis = new UnavailabilityDiagnosis(state, contacts, removal, eligibility);
     this.comparison = new OutcomeComparison(state, new DivergenceRepair(state, snapshots));
     this.proposals =
         new ProposalPipeline<>(
             state,
             new CommandAdmission<>(state, () -> fullDisks.shortage(core.log().configuration())));
-    this.relay = new RequestForwarder<>(state, proposals, calls, diagnosis);
-    this.callers = new LocalRequestRouter<>(state, board, relay, diagnosis);
-    this.rest = new GroupQuiescence(state, callers.freshness());
+    this.forwarder = new RequestForwarder<>(state, proposals, calls, diagnosis);
+    this.requestRouter = new LocalRequestRouter<>(state, publishedStatus, forwarder, diagnosis);
+    this.quiescence = new GroupQuiescence(state, requestRouter.freshness());
     this.schedule = new WorkSchedule(node.options());
   }
 
   /** Recovers, then takes part; called once the log of the node is open. */
   void start() {
-    board.meters().open();
+    publishedStatus.meters().open();
     journal.open(node.journal(group.name(), this));
     new GroupStateLoader<>(state, snapshots)
         .run()
@@ -150,8 +150,8 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   }
 
   /** The commands and reads of this node. */
-  public LocalRequestRouter<C, R> callers() {
-    return callers;
+  public LocalRequestRouter<C, R> requestRouter() {
+    return requestRouter;
   }
 
   public PendingAdminCalls calls() {
@@ -160,11 +160,11 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
 
   /** The access of operators to this group. */
   public GroupInspection inspection() {
-    return new GroupInspection(state, eligibility, brokenLinks, proposals, started);
+    return new GroupInspection(state, eligibility, partitionMonitor, proposals, started);
   }
 
-  public PublishedGroupStatus<C, R> board() {
-    return board;
+  public PublishedGroupStatus<C, R> publishedStatus() {
+    return publishedStatus;
   }
 
   /** The reason why the group or its state machine has stopped here; null if both run. */
@@ -177,8 +177,8 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   }
 
   /** Receives the commands of other nodes. */
-  RequestForwarder<C, R> relay() {
-    return relay;
+  RequestForwarder<C, R> forwarder() {
+    return forwarder;
   }
 
   FullDiskTracker fullDisks() {
@@ -189,8 +189,8 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     return snapshots;
   }
 
-  PartialPartitionMonitor brokenLinks() {
-    return brokenLinks;
+  PartialPartitionMonitor partitionMonitor() {
+    return partitionMonitor;
   }
 
   UnavailabilityDiagnosis diagnosis() {
@@ -207,7 +207,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   }
 
   GroupQuiescence quiescence() {
-    return rest;
+    return quiescence;
   }
 
   void receivedInChain(NodeId from, ByteReader in) {
@@ -233,7 +233,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     }
     step(new Input.Receive(new MemberIncarnation(from, birth), message, nowNanos));
     if (message instanceof Message.Append append && from.equals(core.leader().orElse(null))) {
-      callers.freshness().heard(append.commitIndex(), nowNanos);
+      requestRouter.freshness().heard(append.commitIndex(), nowNanos);
     } else if (message instanceof Message.AppendReply reply) {
       reader.answered(from, reply);
       if (reply.success()) {
@@ -250,7 +250,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     if (!state.isStopped() && hasNoWork() && eligibility.obstacle().isEmpty()) {
       // This comes first, since truncating the log would wake a resting group.
       limitMemory();
-      step(new Input.Rest(node.pulse().life(), state.nowNanos()));
+      step(new Input.Rest(node.heartbeats().life(), state.nowNanos()));
     }
   }
 
@@ -261,7 +261,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   /** Begins a {@link MemberChange}. */
   public void changeMembers(
       UnaryOperator<Electorate> target, Duration patience, ReplyFuture<Void> reply) {
-    new MemberChange(relay, target, patience, reply).begin();
+    new MemberChange(forwarder, target, patience, reply).begin();
   }
 
   @Override
@@ -279,16 +279,16 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     }
     // This precedes all messages: no other node may learn of a commit index that local readers do
     // not wait for yet, or learn of the end of a lease before they do.
-    board.stepped(core);
+    publishedStatus.stepped(core);
     if (core.commitIndex() > committedBefore && !(input instanceof Input.SnapshotReceived)) {
-      board.meters().committed(core.commitIndex() - committedBefore);
+      publishedStatus.meters().committed(core.commitIndex() - committedBefore);
     }
     for (int i = 0; i < effects.size() && !state.isStopped(); i++) {
       perform(effects.get(i));
     }
     if (!state.isStopped()) {
       chains.flush();
-      board.update(core);
+      publishedStatus.update(core);
       if (input instanceof Input.Propose
           || input instanceof Input.Receive i && i.message() instanceof Message.Append) {
         schedule.postpone(input.nowNanos(), core.calmNanos(), !ticking);
@@ -363,7 +363,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   void close() {
     if (!state.isStopped()) {
       stop(new RaftStoppedException(group.name() + ": closed", null));
-      board.meters().close();
+      publishedStatus.meters().close();
       started.completeExceptionally(failure());
     }
     state.closed.complete(null);
@@ -373,15 +373,15 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   private void stop(RaftStoppedException why) {
     state.stopped(why);
     proposals.close(why);
-    callers.close(why);
+    requestRouter.close(why);
     applier.close(why);
     group.end(node.applyLoop(group.name()));
     sender.close();
     reader.leadershipLost();
     state.memory().close();
-    rest.close();
+    quiescence.close();
     calls.close();
-    board.stopped();
+    publishedStatus.stopped();
   }
 
   private void begin(RaftCore recovered) {
@@ -399,7 +399,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     if (diagnosis.isStranger()) {
       log.warn("raft member is inactive reason={}", diagnosis.whyNoLeader());
     }
-    board.update(core);
+    publishedStatus.update(core);
     applier.resume();
     comparison.schedule();
     if (applier.failure() == null) {
@@ -420,7 +420,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
 
   /** Does the work that is due; returns false if there will be none until {@link #awake}. */
   private boolean tick(long nowNanos) {
-    boolean called = !state.isStopped() && callers.tick();
+    boolean called = !state.isStopped() && requestRouter.tick();
     if (state.isStopped() || !called && (core == null || core.resting())) {
       ticking = false;
       return false;
@@ -443,14 +443,14 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     }
     step(new Input.Tick(state.nowNanos()));
     if (state.leads()) {
-      state.confirmedNanos().ifPresent(callers.freshness()::contactAt);
+      state.confirmedNanos().ifPresent(requestRouter.freshness()::contactAt);
       eligibility.handOverIfDue(core.log().configuration());
     }
     if (core.role() == Role.LEADER) {
       if (nextEntryMillis() <= core.logTimeMillis()) {
         step(new Input.Propose(List.of(Proposal.noop()), state.nowNanos()));
       } else if (core.mayRest() && hasNoWork()) {
-        step(new Input.Rest(node.pulse().life(), state.nowNanos()));
+        step(new Input.Rest(node.heartbeats().life(), state.nowNanos()));
       }
     }
     limitMemory();
@@ -489,7 +489,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
         group.name(),
         why.getMessage(),
         why);
-    board.meters().applierStopped();
+    publishedStatus.meters().applierStopped();
     ended.completeExceptionally(why);
     scope()
         .execute(
@@ -497,7 +497,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
               if (state.isRunning()) {
                 step(new Input.Wake(false, state.nowNanos()));
                 awake();
-                board.wakeFollowers();
+                publishedStatus.wakeFollowers();
               }
             });
   }
@@ -510,7 +510,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   /** Returns whether this leader would send only heartbeats. */
   private boolean hasNoWork() {
     return group.mayRest()
-        && callers.isIdle()
+        && requestRouter.isIdle()
         && proposals.isIdle()
         && calls.isIdle()
         && nextEntryMillis() - core.logTimeMillis() > node.options().electionTimeout().toMillis()
@@ -518,8 +518,8 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   }
 
   private void noteRest() {
-    if (rest.hasChanged(core)) {
-      rest.follow(core, nextEntryMillis());
+    if (quiescence.hasChanged(core)) {
+      quiescence.follow(core, nextEntryMillis());
       state.countMemory();
       if (!core.resting()) {
         awake();
@@ -548,9 +548,9 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     } else if (effect instanceof Effect.Refused e) {
       proposals.refused("refused: " + e.reason() + diagnosis.trouble());
     } else if (effect instanceof Effect.ReadReady e) {
-      callers.reads().ready(e.id(), e.index());
+      requestRouter.reads().ready(e.id(), e.index());
     } else if (effect instanceof Effect.ReadFailed e) {
-      callers.reads().failed(e.id());
+      requestRouter.reads().failed(e.id());
     } else if (effect instanceof Effect.Became e) {
       became(e);
     } else if (effect instanceof Effect.Reconfigured e) {
@@ -606,13 +606,13 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
         now.leader().map(NodeId::value).orElse("none"));
     if (now.role() == Role.LEADER) {
       timeEntries.elected(core.logTimeMillis());
-      board.meters().elected();
+      publishedStatus.meters().elected();
     } else {
       proposals.leadershipLost();
       reader.leadershipLost();
     }
     schedule.dueAt(state.nowNanos());
     chains.reset();
-    callers.follow(now.leader());
+    requestRouter.follow(now.leader());
   }
 }

@@ -235,7 +235,8 @@ public final class RaftGroupHost {
               + ": use that instance, or close it first");
     }
     if (group.machine() instanceof InternalStateMachine<C, R> own) {
-      own.joined(new GroupReplica<>(driver.state(), driver.callers(), driver.board()));
+      own.joined(
+          new GroupReplica<>(driver.state(), driver.requestRouter(), driver.publishedStatus()));
     }
     joined.whenComplete((done, error) -> onLoop(() -> add(group, driver)));
     return driver;
@@ -310,7 +311,7 @@ public final class RaftGroupHost {
 
   /** The number of resting groups of this node. Any thread. */
   public int restingGroups() {
-    return node.pulse().restingGroups();
+    return node.heartbeats().restingGroups();
   }
 
   public void remove(String group, RaftDriver<?, ?> driver) {
@@ -381,7 +382,7 @@ public final class RaftGroupHost {
       return;
     }
     compaction.add(driver.snapshots());
-    node.pulse().greet(group.members().membersBesides(environment.self()));
+    node.heartbeats().greet(group.members().membersBesides(environment.self()));
     opened.whenComplete(
         (done, error) -> {
           if (error != null) {
@@ -412,7 +413,7 @@ public final class RaftGroupHost {
         ByteReader in = new ByteReader(payload);
         long group = in.int64();
         if (group == NodeHeartbeatMonitor.GROUP) {
-          node.pulse().received(from, in);
+          node.heartbeats().received(from, in);
           return;
         }
         if (group == SlowLinkMonitor.NOTICE) {
@@ -420,7 +421,7 @@ public final class RaftGroupHost {
           return;
         }
         if (group == NodeHeartbeatMonitor.QUESTION) {
-          node.pulse().asked(from);
+          node.heartbeats().asked(from);
           return;
         }
         RaftDriver<?, ?> driver = drivers.get(group == ChainRouter.GROUP ? in.int64() : group);
@@ -442,7 +443,7 @@ public final class RaftGroupHost {
         if (driver == null) {
           request.refuse("no such group here");
         } else if (!GroupRights.refuse(driver, request, ClientService.COMMANDS, in)) {
-          driver.relay().requested(request, in);
+          driver.forwarder().requested(request, in);
         }
       } catch (MalformedException e) {
         log.warn("raft request refused from={} reason={}", request.from(), e.getMessage());

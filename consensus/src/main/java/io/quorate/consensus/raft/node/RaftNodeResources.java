@@ -56,7 +56,7 @@ final class RaftNodeResources {
   private final Storage storage;
   private final GroupTicker ticker;
   private final SlowLinkMonitor slowLinks;
-  private final NodeHeartbeatMonitor pulse;
+  private final NodeHeartbeatMonitor heartbeats;
   private final BusyLeaderDetector busyLeaders;
   private final MessageEncoder encoder = new MessageEncoder();
   private final WalJournal.Syncs syncs = new WalJournal.Syncs();
@@ -90,7 +90,7 @@ final class RaftNodeResources {
             loop, environment.clock()::monotonicNanos, options.electionTimeout().toNanos() / 24);
     this.busyLeaders = new BusyLeaderDetector(environment.clock().monotonicNanos());
     this.slowLinks = new SlowLinkMonitor(environment, options, this::endpoint);
-    this.pulse = new NodeHeartbeatMonitor(environment, options, this::endpoint, slowLinks);
+    this.heartbeats = new NodeHeartbeatMonitor(environment, options, this::endpoint, slowLinks);
   }
 
   /** Opens the endpoint of all groups. */
@@ -155,8 +155,8 @@ final class RaftNodeResources {
     return busyLeaders;
   }
 
-  NodeHeartbeatMonitor pulse() {
-    return pulse;
+  NodeHeartbeatMonitor heartbeats() {
+    return heartbeats;
   }
 
   MessageEncoder encoder() {

@@ -80,7 +80,8 @@ final class ReadStalenessTracker {
       return false;
     }
     Predicate<NodeId> heard =
-        peer -> peer.equals(node.environment().self()) || node.pulse().heardWithin(peer, nanos);
+        peer ->
+            peer.equals(node.environment().self()) || node.heartbeats().heardWithin(peer, nanos);
     SortedSet<NodeId> voters = core.log().configuration().voters();
     return core.role() == Role.LEADER
         ? 2 * voters.stream().filter(heard).count() > voters.size()

@@ -20,7 +20,10 @@ final class SessionRights {
 
   /** Answers {@code request} and returns true if it opens a session or uses a foreign one. */
   static <R> boolean intercept(
-      GroupState<?, R> state, RequestForwarder<?, R> relay, Request request, List<Proposal> batch) {
+      GroupState<?, R> state,
+      RequestForwarder<?, R> forwarder,
+      Request request,
+      List<Proposal> batch) {
     SessionOwners owners = state.applier().sessionOwners();
     long owner = SessionOwners.of(PeerAuthorizer.nameOf(request.from()));
     if (batch.stream().anyMatch(each -> each.kind() == RaftEntry.SESSION)) {
@@ -29,7 +32,7 @@ final class SessionRights {
       } else {
         ProposalCallback<R> answer =
             new Opening<>(answers(state, request, 1).get(0), owners, owner);
-        relay.passOn(request, List.of(Proposal.openSessionFor(owner)), List.of(answer));
+        forwarder.passOn(request, List.of(Proposal.openSessionFor(owner)), List.of(answer));
       }
       return true;
     }

@@ -35,7 +35,7 @@ public final class LocalAccess implements StoreAccess {
 
   private final RaftNode<StoreCommand, StoreResult, StoreMachine> node;
   private final StoreMachine machine;
-  private final StoreRequestHandler member;
+  private final StoreRequestHandler handler;
   private final Set<byte[]> agreed = new ConcurrentSkipListSet<>(Arrays::compareUnsigned);
   private final boolean quick;
 
@@ -46,11 +46,11 @@ public final class LocalAccess implements StoreAccess {
   public LocalAccess(
       RaftNode<StoreCommand, StoreResult, StoreMachine> node,
       StoreMachine machine,
-      StoreRequestHandler member,
+      StoreRequestHandler handler,
       boolean quick) {
     this.node = node;
     this.machine = machine;
-    this.member = member;
+    this.handler = handler;
     this.quick = quick;
   }
 
@@ -131,7 +131,7 @@ public final class LocalAccess implements StoreAccess {
 
   /** The number of callers that wait for {@code key}; only the leader knows any. */
   public int waiting(byte[] key) {
-    return machine.lines().waiting(new KeyFilter(key, true));
+    return machine.waitQueues().waiting(new KeyFilter(key, true));
   }
 
   /** Closes {@code registration} when the store is closed on this node. */
@@ -151,7 +151,7 @@ public final class LocalAccess implements StoreAccess {
 
   @Override
   public Registration watch(long fromIndex, KeyFilter filter, PageReader reader) {
-    Registration reporting = member.reportFailure(reader);
+    Registration reporting = handler.reportFailure(reader);
     LocalWatch watch =
         new LocalWatch(
                 machine.recent(),
@@ -168,17 +168,17 @@ public final class LocalAccess implements StoreAccess {
 
   @Override
   public CompletableFuture<TurnRequest.Answer> turn(TurnRequest turn) {
-    return member.turn(turn);
+    return handler.turn(turn);
   }
 
   @Override
   public void decline(TurnRequest turn) {
-    member.decline(turn, true);
+    handler.decline(turn, true);
   }
 
   @Override
   public CompletableFuture<Long> logId() {
-    return CompletableFuture.completedFuture(member.logId());
+    return CompletableFuture.completedFuture(handler.logId());
   }
 
   @Override
@@ -194,7 +194,7 @@ public final class LocalAccess implements StoreAccess {
   @Override
   public void close() {
 
-    member.close();
+    handler.close();
     node.close();
   }
 

@@ -29,12 +29,12 @@ import java.util.function.Function;
 /** Access to replicas on other nodes, for a process that has none. */
 public final class RemoteAccess implements StoreAccess {
   private final GroupClient<StoreCommand, StoreResult> client;
-  private final LongPollRouter hosts;
+  private final LongPollRouter pollRouter;
   private final ResultDecodingMode decoding;
 
   public RemoteAccess(MemberRouter router, ResultDecodingMode decoding) {
     this.client = new GroupClient<>(router, StoreCommand.CODEC, StoreResult.CODEC);
-    this.hosts = new LongPollRouter(router);
+    this.pollRouter = new LongPollRouter(router);
     this.decoding = decoding;
   }
 
@@ -103,23 +103,23 @@ public final class RemoteAccess implements StoreAccess {
         decoding == ResultDecodingMode.INTERNAL
             ? environment().eventLoop(StoreService.LOOP)
             : CallbackRoutes.of(environment()).extensions();
-    return new RemoteWatch(client, hosts, filter, reader, executor).begin(fromIndex);
+    return new RemoteWatch(client, pollRouter, filter, reader, executor).begin(fromIndex);
   }
 
   @Override
   public CompletableFuture<TurnRequest.Answer> turn(TurnRequest turn) {
-    NodeId host = hosts.host();
+    NodeId host = pollRouter.host();
     CompletableFuture<TurnRequest.Answer> answer = new CompletableFuture<>();
     CompletableFuture<byte[]> request =
-        hosts.request(
-            turn.request(StoreService.header(StoreService.TURN, hosts.group())),
+        pollRouter.request(
+            turn.request(StoreService.header(StoreService.TURN, pollRouter.group())),
             TurnRequest.TIMEOUT);
     request.whenComplete(
         (bytes, error) -> {
           TurnRequest.Answer told = TurnRequest.answer(bytes, error);
           if (told == TurnRequest.Answer.AGAIN) {
             // The member may be disconnected from the others.
-            hosts.leave(host);
+            pollRouter.leave(host);
           }
           answer.complete(told);
         });
@@ -134,8 +134,8 @@ public final class RemoteAccess implements StoreAccess {
 
   @Override
   public void decline(TurnRequest turn) {
-    hosts.request(
-        turn.request(StoreService.header(StoreService.DECLINED, hosts.group())),
+    pollRouter.request(
+        turn.request(StoreService.header(StoreService.DECLINED, pollRouter.group())),
         StoreService.AT_ONCE);
   }
 
@@ -160,8 +160,8 @@ public final class RemoteAccess implements StoreAccess {
   }
 
   private CompletableFuture<Long> askLogId() {
-    byte[] request = StoreService.header(StoreService.LOG, hosts.group()).toByteArray();
-    return hosts
+    byte[] request = StoreService.header(StoreService.LOG, pollRouter.group()).toByteArray();
+    return pollRouter
         .request(request, StoreService.AT_ONCE)
         .thenApply(bytes -> new ByteReader(bytes).varint());
   }
@@ -180,6 +180,6 @@ public final class RemoteAccess implements StoreAccess {
   public void close() {
 
     client.close();
-    hosts.close();
+    pollRouter.close();
   }
 }

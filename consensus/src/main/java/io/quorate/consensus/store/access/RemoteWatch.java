@@ -36,7 +36,7 @@ final class RemoteWatch implements Registration {
   private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   private final GroupClient<StoreCommand, StoreResult> client;
-  private final LongPollRouter hosts;
+  private final LongPollRouter pollRouter;
   private final KeyFilter filter;
   private final StoreAccess.PageReader reader;
   private final Scope scope;
@@ -59,12 +59,12 @@ final class RemoteWatch implements Registration {
 
   RemoteWatch(
       GroupClient<StoreCommand, StoreResult> client,
-      LongPollRouter hosts,
+      LongPollRouter pollRouter,
       KeyFilter filter,
       StoreAccess.PageReader reader,
       Executor executor) {
     this.client = client;
-    this.hosts = hosts;
+    this.pollRouter = pollRouter;
     this.filter = filter;
     this.reader = reader;
     this.executor = executor;
@@ -91,13 +91,13 @@ final class RemoteWatch implements Registration {
     if (closed) {
       return;
     }
-    NodeId host = hosts.host();
-    boolean crowded = hosts.isCrowded();
+    NodeId host = pollRouter.host();
+    boolean crowded = pollRouter.isCrowded();
     // Until the first answer names the log, a new log would not be noticed.
     boolean atOnce = crowded || logId < 0;
-    ByteWriter header = StoreService.header(StoreService.CHANGES, hosts.group());
+    ByteWriter header = StoreService.header(StoreService.CHANGES, pollRouter.group());
     CompletableFuture<byte[]> asked =
-        hosts.watch(
+        pollRouter.watch(
             StoreQueryCodec.watch(header, logId, next, filter),
             atOnce ? StoreService.AT_ONCE : TIMEOUT);
     query = asked;
@@ -130,7 +130,7 @@ final class RemoteWatch implements Registration {
     } else {
       // A member that has unknowingly lost its connection to the others would never report a
       // change.
-      hosts.leave(host);
+      pollRouter.leave(host);
       ask();
     }
   }

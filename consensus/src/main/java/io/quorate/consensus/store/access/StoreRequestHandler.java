@@ -90,7 +90,7 @@ public final class StoreRequestHandler {
 
   private void changed(RaftStatus status) {
     if (status.role() != Role.LEADER) {
-      machine.lines().clear();
+      machine.waitQueues().clear();
     }
     List.copyOf(passedOn.entrySet()).stream()
         .filter(entry -> !status.leader().equals(Optional.of(entry.getValue())))
@@ -206,7 +206,7 @@ public final class StoreRequestHandler {
       caller.answer(TurnRequest.Answer.COMPETE);
     } else if (status.role() == Role.LEADER) {
       withState(
-          replica -> replica.lines().join(turn, caller, replica.records(), scope.nowNanos()),
+          replica -> replica.waitQueues().join(turn, caller, replica.records(), scope.nowNanos()),
           () -> caller.answer(TurnRequest.Answer.COMPETE));
       tickLater();
     } else if (mayPassOn && status.leader().isPresent()) {
@@ -273,7 +273,7 @@ public final class StoreRequestHandler {
             withState(
                 replica ->
                     replica
-                        .lines()
+                        .waitQueues()
                         .decline(turn.resource(), turn.id(), replica.records(), scope.nowNanos()),
                 () -> {});
           } else if (mayPassOn) {
@@ -298,13 +298,13 @@ public final class StoreRequestHandler {
     ticking = false;
     if (node.status().role() != Role.LEADER) {
       // A caller may have joined during the change of the leader.
-      machine.lines().clear();
+      machine.waitQueues().clear();
       return;
     }
     withState(
         replica -> {
-          replica.lines().tick(replica.records(), scope.nowNanos());
-          if (!replica.lines().isEmpty()) {
+          replica.waitQueues().tick(replica.records(), scope.nowNanos());
+          if (!replica.waitQueues().isEmpty()) {
             scope.execute(this::tickLater);
           }
         },

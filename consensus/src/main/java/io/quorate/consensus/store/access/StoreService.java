@@ -103,12 +103,12 @@ public final class StoreService {
   }
 
   /** Answers requests to the group {@code id} from now on; replaces an earlier member. */
-  void serve(long id, StoreRequestHandler member) {
-    members.put(id, member);
+  void serve(long id, StoreRequestHandler handler) {
+    members.put(id, handler);
   }
 
-  public void end(long id, StoreRequestHandler member) {
-    members.remove(id, member);
+  public void end(long id, StoreRequestHandler handler) {
+    members.remove(id, handler);
   }
 
   public static ByteWriter header(int kind, long id) {
@@ -124,21 +124,21 @@ public final class StoreService {
         request.refuse("requests of version " + version + " and kind " + kind + " are not known");
         return;
       }
-      StoreRequestHandler member = members.get(in.int64());
-      if (member == null) {
+      StoreRequestHandler handler = members.get(in.int64());
+      if (handler == null) {
         request.refuse("no such store here");
       } else if (kind == CHANGES) {
         long knownLog = in.varint() - 1;
         long fromIndex = in.varint();
         KeyFilter filter = StoreQueryCodec.filter(in);
-        GrantedRequest.admit(request, rights, scope, () -> member.rights().toRead(filter))
-            .ifPresent(granted -> member.changes(granted, knownLog, fromIndex, filter));
+        GrantedRequest.admit(request, rights, scope, () -> handler.rights().toRead(filter))
+            .ifPresent(granted -> handler.changes(granted, knownLog, fromIndex, filter));
       } else if (kind == LOG) {
-        member.logId(request);
+        handler.logId(request);
       } else {
         TurnRequest turn = TurnRequest.read(in);
-        GrantedRequest.admit(request, rights, scope, () -> member.rights().toWait(turn.resource()))
-            .ifPresent(granted -> takeTurn(member, granted, kind, turn));
+        GrantedRequest.admit(request, rights, scope, () -> handler.rights().toWait(turn.resource()))
+            .ifPresent(granted -> takeTurn(handler, granted, kind, turn));
       }
     } catch (MalformedException e) {
       request.refuse(e.getMessage());
@@ -146,12 +146,12 @@ public final class StoreService {
   }
 
   private static void takeTurn(
-      StoreRequestHandler member, Request request, int kind, TurnRequest turn) {
+      StoreRequestHandler handler, Request request, int kind, TurnRequest turn) {
     if (kind == DECLINED || kind == DECLINED_PASSED_ON) {
-      member.decline(turn, kind == DECLINED);
+      handler.decline(turn, kind == DECLINED);
       request.respond(new byte[0]);
     } else {
-      member.turn(request, turn, kind == PASSED_ON);
+      handler.turn(request, turn, kind == PASSED_ON);
     }
   }
 }

@@ -51,7 +51,7 @@ public final class StoreMachine
   private RecordTable records = new HeapRecordTable(Optional.empty());
 
   /** Kept by the leader, and no part of the replicated state. */
-  private final WaitQueues lines = new WaitQueues();
+  private final WaitQueues waitQueues = new WaitQueues();
 
   /**
    * The space that a snapshot would free although the log has hardly grown. On disk, each expiry
@@ -92,8 +92,8 @@ public final class StoreMachine
     return recent;
   }
 
-  public WaitQueues lines() {
-    return lines;
+  public WaitQueues waitQueues() {
+    return waitQueues;
   }
 
   /** The index of the last command or expiry, in the {@link VersionRange} of this store. */
@@ -279,8 +279,8 @@ public final class StoreMachine
   }
 
   private void settleLines() {
-    if (!lines.isEmpty()) {
-      lines.settle(records, replica.environment().clock().monotonicNanos());
+    if (!waitQueues.isEmpty()) {
+      waitQueues.settle(records, replica.environment().clock().monotonicNanos());
     }
   }
 
@@ -358,8 +358,8 @@ public final class StoreMachine
 
     @Override
     public void put(byte[] key, ByteReader value, long ttlMillis) {
-      if (!lines.isEmpty() && records.get(key) == null) {
-        lines.changed(key, true);
+      if (!waitQueues.isEmpty() && records.get(key) == null) {
+        waitQueues.changed(key, true);
       }
       records.put(key, value, index, ttlMillis == 0 ? 0 : timeMillis + ttlMillis);
       recent.add(index, key, value, false);
@@ -380,8 +380,8 @@ public final class StoreMachine
     }
     removedBytes.addAndGet(removed.value().length);
     records.remove(key);
-    if (!lines.isEmpty()) {
-      lines.changed(key, false);
+    if (!waitQueues.isEmpty()) {
+      waitQueues.changed(key, false);
     }
     recent.add(index, key, null, expired);
     keys.deleted(key);

@@ -79,7 +79,7 @@ class RaftDriverTest {
           .execute(
               () ->
                   driver
-                      .relay()
+                      .forwarder()
                       .send(
                           self,
                           List.of(emptyConfiguration),

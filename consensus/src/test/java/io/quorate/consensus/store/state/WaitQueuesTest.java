@@ -14,7 +14,7 @@ class WaitQueuesTest {
   private static final KeyFilter LOCK = new KeyFilter(bytes("lock"), true);
   private static final KeyFilter PERMITS = new KeyFilter(bytes("permit/"), false);
 
-  private final WaitQueues lines = new WaitQueues();
+  private final WaitQueues waitQueues = new WaitQueues();
   private final RecordTable records = new HeapRecordTable(Optional.empty());
   private final List<String> told = new ArrayList<>();
   private final Set<Long> gone = new HashSet<>();
@@ -51,10 +51,10 @@ class WaitQueuesTest {
     delete("lock");
     assertThat(told).containsExactly("2 GO");
 
-    lines.decline(LOCK, 2, records, nowNanos);
+    waitQueues.decline(LOCK, 2, records, nowNanos);
     assertThat(told).containsExactly("2 GO", "3 GO");
     nowNanos += WaitQueues.GRACE_NANOS;
-    lines.tick(records, nowNanos);
+    waitQueues.tick(records, nowNanos);
 
     assertThat(told).containsExactly("2 GO", "3 GO", "4 GO");
   }
@@ -83,9 +83,9 @@ class WaitQueuesTest {
     lock(1);
     nowNanos += 10;
     lock(2);
-    lines.clear();
+    waitQueues.clear();
     assertThat(told).containsExactly("1 AGAIN", "2 AGAIN");
-    assertThat(lines.isEmpty()).isTrue();
+    assertThat(waitQueues.isEmpty()).isTrue();
     nowNanos += 10;
     lock(3);
     join(LOCK, 1, 1, 2, 10, true);
@@ -97,7 +97,7 @@ class WaitQueuesTest {
     }
 
     assertThat(told).containsExactly("1 GO", "2 GO", "3 GO");
-    assertThat(lines.isEmpty()).isTrue();
+    assertThat(waitQueues.isEmpty()).isTrue();
   }
 
   @Test
@@ -124,7 +124,7 @@ class WaitQueuesTest {
 
   private void join(
       KeyFilter resource, int capacity, int size, long id, long waitedNanos, boolean patient) {
-    lines.join(
+    waitQueues.join(
         new TurnRequest(resource, capacity, size, id, waitedNanos, patient),
         new WaitQueues.Caller() {
           @Override
@@ -144,14 +144,14 @@ class WaitQueuesTest {
 
   private void write(String key) {
     records.put(bytes(key), new StoreRecord(new byte[0], 1, 0));
-    lines.changed(bytes(key), true);
-    lines.settle(records, nowNanos);
+    waitQueues.changed(bytes(key), true);
+    waitQueues.settle(records, nowNanos);
   }
 
   private void delete(String key) {
     records.remove(bytes(key));
-    lines.changed(bytes(key), false);
-    lines.settle(records, nowNanos);
+    waitQueues.changed(bytes(key), false);
+    waitQueues.settle(records, nowNanos);
   }
 
   private static byte[] bytes(String text) {

@@ -18,7 +18,7 @@ final class DeadLetterWriter {
   private static final int MAX_REASON = 4_096;
 
   private final KafkaBus bus;
-  private final UnsettledMessageBuffer shelf;
+  private final UnsettledMessageBuffer buffer;
   private final SubscriberDispatcher dispatcher;
 
   /** Empty text for a subscription without a group. */
@@ -28,9 +28,9 @@ final class DeadLetterWriter {
   private final AtomicBoolean failing = new AtomicBoolean();
 
   DeadLetterWriter(
-      KafkaBus bus, UnsettledMessageBuffer shelf, SubscriberDispatcher dispatcher, String group) {
+      KafkaBus bus, UnsettledMessageBuffer buffer, SubscriberDispatcher dispatcher, String group) {
     this.bus = bus;
-    this.shelf = shelf;
+    this.buffer = buffer;
     this.dispatcher = dispatcher;
     this.group = group;
   }
@@ -64,7 +64,7 @@ final class DeadLetterWriter {
   private void stored(UnsettledMessageBuffer.Item item, String letters, Throwable failure) {
     if (failure == null) {
       failing.set(false);
-      shelf.gone(item);
+      buffer.gone(item);
     } else if (neverFits(failure)) {
       log.warn(
           "dead letter exceeds the limits of its topic and is dropped topic={} source={}"
@@ -79,7 +79,7 @@ final class DeadLetterWriter {
       if (failing.compareAndSet(false, true)) {
         log.warn("dead letters not stored, will retry topic={}", letters, failure);
       }
-      shelf.stays(item, bus.nowNanos() + item.part.redelivery.ackTimeout().toNanos());
+      buffer.stays(item, bus.nowNanos() + item.part.redelivery.ackTimeout().toNanos());
     }
   }
 
@@ -100,6 +100,6 @@ final class DeadLetterWriter {
             item.offset + 1,
             Gap.Reason.GIVEN_UP);
     dispatcher.tell("onGap", subscriber -> subscriber.onGap(gap));
-    shelf.gone(item);
+    buffer.gone(item);
   }
 }

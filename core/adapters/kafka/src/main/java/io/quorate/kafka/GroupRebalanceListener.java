@@ -20,7 +20,7 @@ final class GroupRebalanceListener implements ConsumerRebalanceListener {
 
   private final KafkaTopicCatalog topics;
   private final Consumer<?, ?> consumer;
-  private final UnsettledMessageBuffer shelf;
+  private final UnsettledMessageBuffer buffer;
   private final SubscriberDispatcher dispatcher;
   private final Runnable commit;
 
@@ -30,12 +30,12 @@ final class GroupRebalanceListener implements ConsumerRebalanceListener {
   GroupRebalanceListener(
       KafkaTopicCatalog topics,
       Consumer<?, ?> consumer,
-      UnsettledMessageBuffer shelf,
+      UnsettledMessageBuffer buffer,
       SubscriberDispatcher dispatcher,
       Runnable commit) {
     this.topics = topics;
     this.consumer = consumer;
-    this.shelf = shelf;
+    this.buffer = buffer;
     this.dispatcher = dispatcher;
     this.commit = commit;
   }
@@ -49,7 +49,7 @@ final class GroupRebalanceListener implements ConsumerRebalanceListener {
     int generation = generation();
     for (TopicPartition where : partitions) {
       String topic = topics.names().shown(where);
-      shelf.assign(new UnsettledMessageBuffer.Part(where, topic, generation, redelivery(topic)));
+      buffer.assign(new UnsettledMessageBuffer.Part(where, topic, generation, redelivery(topic)));
     }
     report(partitions, generation);
   }
@@ -72,7 +72,7 @@ final class GroupRebalanceListener implements ConsumerRebalanceListener {
 
   @Override
   public void onPartitionsLost(Collection<TopicPartition> partitions) {
-    partitions.forEach(shelf::revoke);
+    partitions.forEach(buffer::revoke);
     report(partitions, generation());
   }
 
@@ -81,7 +81,7 @@ final class GroupRebalanceListener implements ConsumerRebalanceListener {
     changed.forEach(each -> changedTopics.add(topics.names().shown(each)));
     for (String topic : changedTopics) {
       TreeSet<Integer> mine = new TreeSet<>();
-      shelf.partitions().stream()
+      buffer.partitions().stream()
           .filter(each -> topics.names().shown(each).equals(topic))
           .forEach(each -> mine.add(each.partition()));
       dispatcher.tell(

@@ -30,14 +30,14 @@ final class KafkaDelivery implements Delivery {
     if (!settled.compareAndSet(false, true)) {
       return false;
     }
-    reader.shelf().giveCredit();
+    reader.buffer().giveCredit();
     return true;
   }
 
   /** Acknowledges the message for the subscriber, unless it is already settled. */
   void ackIfOpen() {
     if (settle()) {
-      reader.shelf().settle(turn);
+      reader.buffer().settle(turn);
     }
   }
 
@@ -50,7 +50,7 @@ final class KafkaDelivery implements Delivery {
 
   @Override
   public CompletableFuture<Void> ack() {
-    return settle() && reader.shelf().settle(turn)
+    return settle() && reader.buffer().settle(turn)
         ? reader.whenCommitted(turn.item().part)
         : fenced();
   }
@@ -87,7 +87,7 @@ final class KafkaDelivery implements Delivery {
   @Override
   public void prolong(Duration time) {
     requireTime("time", time);
-    reader.shelf().prolong(turn, reader.nowNanos() + time.toNanos());
+    reader.buffer().prolong(turn, reader.nowNanos() + time.toNanos());
   }
 
   private static void requireTime(String name, Duration time) {

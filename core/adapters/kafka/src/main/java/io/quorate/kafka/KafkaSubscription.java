@@ -62,7 +62,7 @@ final class KafkaSubscription implements Subscription {
   private final KafkaBus bus;
   private final TopicPattern pattern;
   private final SubscribeOptions options;
-  private final UnsettledMessageBuffer shelf;
+  private final UnsettledMessageBuffer buffer;
   private final OffsetCommitter commits;
   private final SubscriberDispatcher dispatcher;
   private final DeadLetterWriter deadLetters;
@@ -90,7 +90,7 @@ final class KafkaSubscription implements Subscription {
   private long againNanos;
 
   /** Null without a group. */
-  private StartOffsetSeeker beginnings;
+  private StartOffsetSeeker seeker;
 
   /** Without a group: partitions that had no leader when the subscription began. */
   private final Set<TopicPartition> late = new HashSet<>();
@@ -108,15 +108,15 @@ final class KafkaSubscription implements Subscription {
     this.bus = bus;
     this.pattern = pattern;
     this.options = options;
-    this.shelf = new UnsettledMessageBuffer(options.credits());
-    this.commits = new OffsetCommitter(bus, shelf);
-    this.dispatcher = new SubscriberDispatcher(this, shelf, options, subscriber, calls);
-    this.deadLetters = new DeadLetterWriter(bus, shelf, dispatcher, options.group().orElse(""));
+    this.buffer = new UnsettledMessageBuffer(options.credits());
+    this.commits = new OffsetCommitter(bus, buffer);
+    this.dispatcher = new SubscriberDispatcher(this, buffer, options, subscriber, calls);
+    this.deadLetters = new DeadLetterWriter(bus, buffer, dispatcher, options.group().orElse(""));
     this.automatic = options.acknowledgement() == SubscribeOptions.Acknowledgement.AUTOMATIC;
   }
 
-  UnsettledMessageBuffer shelf() {
-    return shelf;
+  UnsettledMessageBuffer buffer() {
+    return buffer;
   }
 
   long nowNanos() {
@@ -177,12 +177,12 @@ final class KafkaSubscription implements Subscription {
 
   /** Notifies the subscriber of the end, after the running call. */
   private void leave() {
-    shelf.partitions().forEach(shelf::revoke);
+    buffer.partitions().forEach(buffer::revoke);
     commits.end();
     // Has an effect only if the subscription ends before its member has joined the group.
     ready.completeExceptionally(new RefusedException(end));
     dispatcher.tell("onClosed", subscriber -> subscriber.onClosed(end));
-    shelf.add(() -> over.complete(null));
+    buffer.add(() -> over.complete(null));
     dispatcher.begin();
     dispatcher.serve();
   }
@@ -191,7 +191,7 @@ final class KafkaSubscription implements Subscription {
     if (end == null) {
       return false;
     }
-    boolean working = dispatcher.isBusy() || shelf.hasInHand();
+    boolean working = dispatcher.isBusy() || buffer.hasInHand();
     return !working || nowNanos() - endByNanos >= 0;
   }
 
@@ -208,7 +208,7 @@ final class KafkaSubscription implements Subscription {
       consumer = bus.clients().openMember(settings);
       Map<TopicPartition, Long> first =
           bus.groups().begin(pattern, options.group().get(), options.start(), bus.wallMillis());
-      beginnings = new StartOffsetSeeker(bus, consumer, shelf, options.start(), first);
+      seeker = new StartOffsetSeeker(bus, consumer, buffer, options.start(), first);
       subscribe();
     } else {
       consumer = bus.clients().consumers().open(settings);
@@ -224,7 +224,7 @@ final class KafkaSubscription implements Subscription {
   private void subscribe() {
     TopicNameMapper names = bus.topics().names();
     GroupRebalanceListener rebalance =
-        new GroupRebalanceListener(bus.topics(), consumer, shelf, dispatcher, this::commitNow);
+        new GroupRebalanceListener(bus.topics(), consumer, buffer, dispatcher, this::commitNow);
     if (pattern.isWildcard()) {
       consumer.subscribe(names.outside(pattern), rebalance);
     } else {
@@ -245,10 +245,10 @@ final class KafkaSubscription implements Subscription {
         late.removeAll(consumer.assignment());
       }
     }
-    shelf.seeks().forEach(consumer::seek);
-    Set<TopicPartition> full = new HashSet<>(end == null ? shelf.full() : shelf.partitions());
-    if (beginnings != null) {
-      full.addAll(beginnings.waiting());
+    buffer.seeks().forEach(consumer::seek);
+    Set<TopicPartition> full = new HashSet<>(end == null ? buffer.full() : buffer.partitions());
+    if (seeker != null) {
+      full.addAll(seeker.waiting());
     }
     consumer.pause(full);
     consumer.resume(consumer.paused().stream().filter(each -> !full.contains(each)).toList());
@@ -271,10 +271,10 @@ final class KafkaSubscription implements Subscription {
     }
     try {
       for (ConsumerRecord<byte[], byte[]> record : consumer.poll(POLL)) {
-        shelf.add(record);
+        buffer.add(record);
       }
     } catch (NoOffsetForPartitionException e) {
-      beginnings.begin(e.partitions());
+      seeker.begin(e.partitions());
     } catch (OffsetOutOfRangeException e) {
       overtaken(e.offsetOutOfRangePartitions());
     } catch (RetriableException e) {
@@ -291,12 +291,12 @@ final class KafkaSubscription implements Subscription {
       return;
     }
     passNanos = nowNanos();
-    beginnings.look();
+    seeker.look();
     Set<TopicPartition> begun = new HashSet<>(consumer.assignment());
-    begun.removeAll(beginnings.waiting());
+    begun.removeAll(seeker.waiting());
     for (TopicPartition each : begun) {
       try {
-        shelf.pass(each, consumer.position(each, Duration.ZERO));
+        buffer.pass(each, consumer.position(each, Duration.ZERO));
       } catch (TimeoutException | NoOffsetForPartitionException | OffsetOutOfRangeException e) {
         log.trace("no position yet partition={}", each, e);
       }
@@ -318,9 +318,9 @@ final class KafkaSubscription implements Subscription {
         (where, from) -> {
           long to = first.get(where);
           if (from > to) {
-            shelf.restart(where);
+            buffer.restart(where);
           }
-          shelf.jump(where, to);
+          buffer.jump(where, to);
           Gap gap =
               from < to
                   ? new Gap(
@@ -373,7 +373,7 @@ final class KafkaSubscription implements Subscription {
     fresh.keySet().retainAll(places.keySet());
     compacted.retainAll(places.keySet());
     all.addAll(places.keySet());
-    fresh.values().forEach(shelf::assign);
+    fresh.values().forEach(buffer::assign);
     consumer.assign(all);
     places.forEach(consumer::seek);
     if (start instanceof StartPosition.Retained && !compacted.isEmpty()) {
@@ -387,11 +387,11 @@ final class KafkaSubscription implements Subscription {
     while (end == null
         && compacted.stream().anyMatch(each -> consumer.position(each) < ends.get(each))) {
       fetch();
-      if (shelf.isCrowded()) {
-        shelf.keepNewest();
+      if (buffer.isCrowded()) {
+        buffer.keepNewest();
       }
     }
-    shelf.keepNewest();
+    buffer.keepNewest();
   }
 
   /**
@@ -403,7 +403,7 @@ final class KafkaSubscription implements Subscription {
     if (stuck && !left) {
       commitNow();
       consumer.unsubscribe();
-      shelf.partitions().forEach(shelf::revoke);
+      buffer.partitions().forEach(buffer::revoke);
     } else if (!stuck && left) {
       subscribe();
     }
@@ -421,7 +421,7 @@ final class KafkaSubscription implements Subscription {
       return;
     }
     lateNanos = now;
-    for (UnsettledMessageBuffer.Turn late : shelf.late(now)) {
+    for (UnsettledMessageBuffer.Turn late : buffer.late(now)) {
       fail(late, Duration.ZERO, "not settled in time", false);
     }
   }
@@ -451,7 +451,7 @@ final class KafkaSubscription implements Subscription {
    * subscriber.
    */
   boolean fail(UnsettledMessageBuffer.Turn turn, Duration delay, String reason, boolean forGood) {
-    UnsettledMessageBuffer.Fate fate = shelf.fail(turn, nowNanos() + delay.toNanos(), forGood);
+    UnsettledMessageBuffer.Fate fate = buffer.fail(turn, nowNanos() + delay.toNanos(), forGood);
     if (fate == UnsettledMessageBuffer.Fate.GIVEN_UP) {
       deadLetters.store(turn, reason);
     }

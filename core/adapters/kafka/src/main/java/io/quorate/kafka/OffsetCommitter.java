@@ -31,7 +31,7 @@ final class OffsetCommitter {
   private record Ack(UnsettledMessageBuffer.Part part, CompletableFuture<Void> future) {}
 
   private final KafkaBus bus;
-  private final UnsettledMessageBuffer shelf;
+  private final UnsettledMessageBuffer buffer;
 
   /** Futures that wait for the next commit; guarded by this. */
   private final List<Ack> waiting = new ArrayList<>();
@@ -45,9 +45,9 @@ final class OffsetCommitter {
   /** The positions of the commit in progress. */
   private Map<TopicPartition, Long> placesUnderWay = Map.of();
 
-  OffsetCommitter(KafkaBus bus, UnsettledMessageBuffer shelf) {
+  OffsetCommitter(KafkaBus bus, UnsettledMessageBuffer buffer) {
     this.bus = bus;
-    this.shelf = shelf;
+    this.buffer = buffer;
   }
 
   /** Any thread: completes when all messages settled before this call are committed. */
@@ -72,7 +72,7 @@ final class OffsetCommitter {
       return;
     }
     List<Ack> told = takeWaiting();
-    Map<TopicPartition, Long> moved = shelf.moved();
+    Map<TopicPartition, Long> moved = buffer.moved();
     if (moved.isEmpty()) {
       complete(told, null);
       return;
@@ -91,7 +91,7 @@ final class OffsetCommitter {
     underWay = null;
     placesUnderWay = Map.of();
     if (failure != null) {
-      shelf.notCommitted(moved);
+      buffer.notCommitted(moved);
     }
     if (failure instanceof RetriableException || failure instanceof RebalanceInProgressException) {
       retry(told);
@@ -118,8 +118,8 @@ final class OffsetCommitter {
   boolean now(Consumer<?, ?> consumer, Duration timeout) {
     List<Ack> told = takeWaiting();
     // The commit in progress may still fail.
-    shelf.notCommitted(placesUnderWay);
-    Map<TopicPartition, Long> moved = shelf.moved();
+    buffer.notCommitted(placesUnderWay);
+    Map<TopicPartition, Long> moved = buffer.moved();
     OperationException problem = hasEnded();
     try {
       if (!moved.isEmpty()) {
@@ -129,13 +129,13 @@ final class OffsetCommitter {
     } catch (InterruptException e) {
       throw e;
     } catch (RebalanceInProgressException e) {
-      shelf.notCommitted(moved);
+      buffer.notCommitted(moved);
       retry(told);
       told = List.of();
       return false;
     } catch (KafkaException e) {
       log.debug("group position not committed, messages may be redelivered", e);
-      shelf.notCommitted(moved);
+      buffer.notCommitted(moved);
       problem = reason(e);
     } finally {
       complete(told, problem);
@@ -163,7 +163,7 @@ final class OffsetCommitter {
     }
     List<Ack> taken = new ArrayList<>();
     for (Ack ack : all) {
-      if (shelf.isRevoked(ack.part())) {
+      if (buffer.isRevoked(ack.part())) {
         String reason = "partition " + ack.part().where + " was revoked before the commit";
         bus.complete(ack.future(), null, new FencedException(reason));
       } else {

@@ -18,7 +18,7 @@ import org.apache.kafka.common.TopicPartition;
 final class StartOffsetSeeker {
   private final KafkaBus bus;
   private final Consumer<?, ?> consumer;
-  private final UnsettledMessageBuffer shelf;
+  private final UnsettledMessageBuffer buffer;
   private final StartPosition start;
 
   /** The positions at the time of the subscription, of partitions that the group had not read. */
@@ -30,12 +30,12 @@ final class StartOffsetSeeker {
   StartOffsetSeeker(
       KafkaBus bus,
       Consumer<?, ?> consumer,
-      UnsettledMessageBuffer shelf,
+      UnsettledMessageBuffer buffer,
       StartPosition start,
       Map<TopicPartition, Long> first) {
     this.bus = bus;
     this.consumer = consumer;
-    this.shelf = shelf;
+    this.buffer = buffer;
     this.start = start;
     this.first = first;
   }
@@ -67,7 +67,7 @@ final class StartOffsetSeeker {
     }
     places.forEach(
         (where, place) -> {
-          shelf.jump(where, place);
+          buffer.jump(where, place);
           consumer.seek(where, place);
         });
   }

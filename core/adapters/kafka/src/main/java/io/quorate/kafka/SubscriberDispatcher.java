@@ -21,7 +21,7 @@ final class SubscriberDispatcher {
   private static final int TURN = 256;
 
   private final KafkaSubscription reader;
-  private final UnsettledMessageBuffer shelf;
+  private final UnsettledMessageBuffer buffer;
   private final SubscribeOptions options;
   private final Subscriber subscriber;
   private final Executor thread;
@@ -40,12 +40,12 @@ final class SubscriberDispatcher {
 
   SubscriberDispatcher(
       KafkaSubscription reader,
-      UnsettledMessageBuffer shelf,
+      UnsettledMessageBuffer buffer,
       SubscribeOptions options,
       Subscriber subscriber,
       Executor thread) {
     this.reader = reader;
-    this.shelf = shelf;
+    this.buffer = buffer;
     this.options = options;
     this.subscriber = subscriber;
     this.thread = thread;
@@ -71,7 +71,7 @@ final class SubscriberDispatcher {
 
   /** Calls {@code call} with the subscriber after all messages on the shelf. */
   void tell(String name, Consumer<Subscriber> call) {
-    shelf.add(() -> guard(name, call));
+    buffer.add(() -> guard(name, call));
   }
 
   /** Returns whether a call of the subscriber is running, or about to begin. */
@@ -97,7 +97,7 @@ final class SubscriberDispatcher {
       calledNanos = reader.nowNanos();
       mayTakeNanos = Long.MAX_VALUE;
       caller = Thread.currentThread();
-      Object next = shelf.take(calledNanos, reader.isOpen());
+      Object next = buffer.take(calledNanos, reader.isOpen());
       if (next instanceof UnsettledMessageBuffer.Turn turn) {
         bring(turn);
       } else if (next instanceof Runnable call) {

@@ -16,92 +16,92 @@ import org.junit.jupiter.api.Test;
 class UnsettledMessageBufferTest {
   private static final TopicPartition WHERE = new TopicPartition("t", 0);
 
-  private final UnsettledMessageBuffer shelf = new UnsettledMessageBuffer(100);
+  private final UnsettledMessageBuffer buffer = new UnsettledMessageBuffer(100);
 
   @Test
   void large_messages_do_not_fill_the_heap_while_the_subscriber_is_busy() {
-    shelf.assign(new UnsettledMessageBuffer.Part(WHERE, "t", 1, Redelivery.defaults()));
+    buffer.assign(new UnsettledMessageBuffer.Part(WHERE, "t", 1, Redelivery.defaults()));
 
     for (int i = 0; i < 16; i++) {
-      assertThat(shelf.full()).as("after %d megabytes", i).isEmpty();
+      assertThat(buffer.full()).as("after %d megabytes", i).isEmpty();
       add(i, 1 << 20);
     }
-    assertThat(shelf.full()).containsExactly(WHERE);
+    assertThat(buffer.full()).containsExactly(WHERE);
 
-    shelf.take(0, true);
-    assertThat(shelf.full()).isEmpty();
+    buffer.take(0, true);
+    assertThat(buffer.full()).isEmpty();
   }
 
   /** More data than the heap of this test holds. */
   @Test
   void of_a_compacted_topic_the_newest_alone_take_up_memory() {
-    shelf.assign(new UnsettledMessageBuffer.Part(WHERE, "t", 1, Redelivery.defaults()));
+    buffer.assign(new UnsettledMessageBuffer.Part(WHERE, "t", 1, Redelivery.defaults()));
 
     for (int i = 0; i < 1_500; i++) {
       add(i, 1 << 20);
-      if (shelf.isCrowded()) {
-        shelf.keepNewest();
+      if (buffer.isCrowded()) {
+        buffer.keepNewest();
       }
     }
-    shelf.keepNewest();
+    buffer.keepNewest();
 
-    assertThat(shelf.take(0, true))
+    assertThat(buffer.take(0, true))
         .isInstanceOfSatisfying(
             UnsettledMessageBuffer.Turn.class,
             turn -> assertThat(turn.record().offset()).isEqualTo(1_499));
-    assertThat(shelf.take(0, true)).isNull();
+    assertThat(buffer.take(0, true)).isNull();
   }
 
   @Test
   void failed_messages_leave_the_heap_and_are_fetched_again() {
     int count = 1_500; // More than the heap of this test holds.
-    shelf.assign(new UnsettledMessageBuffer.Part(WHERE, "t", 1, Redelivery.defaults()));
+    buffer.assign(new UnsettledMessageBuffer.Part(WHERE, "t", 1, Redelivery.defaults()));
     for (int i = 0; i < count; i++) {
       add(i, 1 << 20);
-      shelf.fail((UnsettledMessageBuffer.Turn) shelf.take(0, true), 10, false);
-      shelf.giveCredit();
+      buffer.fail((UnsettledMessageBuffer.Turn) buffer.take(0, true), 10, false);
+      buffer.giveCredit();
     }
 
     Set<Long> delivered = new HashSet<>();
     long position = count;
     while (delivered.size() < count) {
-      Object next = shelf.take(10, true);
+      Object next = buffer.take(10, true);
       if (next instanceof UnsettledMessageBuffer.Turn turn) {
         assertThat(turn.attempt()).isEqualTo(2);
         assertThat(turn.record().offset()).isEqualTo(turn.item().offset);
         assertThat(delivered.add(turn.item().offset)).isTrue();
-        assertThat(shelf.settle(turn)).isTrue();
-        shelf.giveCredit();
+        assertThat(buffer.settle(turn)).isTrue();
+        buffer.giveCredit();
       } else {
-        position = shelf.seeks().getOrDefault(WHERE, position);
-        assertThat(shelf.full()).isEmpty();
+        position = buffer.seeks().getOrDefault(WHERE, position);
+        assertThat(buffer.full()).isEmpty();
         assertThat(position).isLessThan(count);
         add(position++, 1 << 20);
       }
     }
-    assertThat(shelf.seeks()).isIn(Map.of(), Map.of(WHERE, (long) count));
-    assertThat(shelf.moved()).isEqualTo(Map.of(WHERE, (long) count));
+    assertThat(buffer.seeks()).isIn(Map.of(), Map.of(WHERE, (long) count));
+    assertThat(buffer.moved()).isEqualTo(Map.of(WHERE, (long) count));
   }
 
   @Test
   void messages_that_are_fetched_again_stay_in_the_order_of_their_key() {
     int count = 100;
-    shelf.assign(new UnsettledMessageBuffer.Part(WHERE, "t", 1, Redelivery.defaults()));
+    buffer.assign(new UnsettledMessageBuffer.Part(WHERE, "t", 1, Redelivery.defaults()));
     add(0, new byte[] {1}, 1 << 20);
-    shelf.fail((UnsettledMessageBuffer.Turn) shelf.take(0, true), 10, false);
-    shelf.giveCredit();
+    buffer.fail((UnsettledMessageBuffer.Turn) buffer.take(0, true), 10, false);
+    buffer.giveCredit();
     for (int i = 1; i < count; i++) {
       add(i, new byte[] {1}, 1 << 20);
     }
 
     long position = count;
     for (long expected = 0; expected < count; ) {
-      if (shelf.take(10, true) instanceof UnsettledMessageBuffer.Turn turn) {
+      if (buffer.take(10, true) instanceof UnsettledMessageBuffer.Turn turn) {
         assertThat(turn.record().offset()).isEqualTo(expected++);
-        shelf.settle(turn);
-        shelf.giveCredit();
+        buffer.settle(turn);
+        buffer.giveCredit();
       } else {
-        position = shelf.seeks().getOrDefault(WHERE, position);
+        position = buffer.seeks().getOrDefault(WHERE, position);
         add(position++, new byte[] {1}, 1 << 20);
       }
     }
@@ -111,10 +111,10 @@ class UnsettledMessageBufferTest {
   void the_backlog_of_a_key_is_fetched_again_in_one_pass_and_waits_if_the_key_fails_again() {
     int count = 1_000;
     int bytes = 80_000;
-    shelf.assign(new UnsettledMessageBuffer.Part(WHERE, "t", 1, Redelivery.defaults()));
+    buffer.assign(new UnsettledMessageBuffer.Part(WHERE, "t", 1, Redelivery.defaults()));
     add(0, new byte[] {1}, bytes);
-    shelf.fail((UnsettledMessageBuffer.Turn) shelf.take(0, true), 10, false);
-    shelf.giveCredit();
+    buffer.fail((UnsettledMessageBuffer.Turn) buffer.take(0, true), 10, false);
+    buffer.giveCredit();
     for (int i = 1; i < count; i++) {
       add(i, new byte[] {1}, bytes);
     }
@@ -122,17 +122,17 @@ class UnsettledMessageBufferTest {
     int seeks = 0;
     long position = count;
     for (long expected = 0; expected < count; ) {
-      if (shelf.take(10, true) instanceof UnsettledMessageBuffer.Turn turn) {
+      if (buffer.take(10, true) instanceof UnsettledMessageBuffer.Turn turn) {
         assertThat(turn.record().offset()).isEqualTo(expected);
         if (expected == 500 && turn.attempt() == 1) {
-          shelf.fail(turn, 10, false);
+          buffer.fail(turn, 10, false);
         } else {
-          shelf.settle(turn);
+          buffer.settle(turn);
           expected++;
         }
-        shelf.giveCredit();
+        buffer.giveCredit();
       } else {
-        Map<TopicPartition, Long> moved = shelf.seeks();
+        Map<TopicPartition, Long> moved = buffer.seeks();
         seeks += moved.size();
         position = moved.getOrDefault(WHERE, position);
         for (long end = Math.min(count, position + 12); position < end; position++) {
@@ -142,33 +142,33 @@ class UnsettledMessageBufferTest {
     }
 
     assertThat(seeks).isLessThan(4);
-    assertThat(shelf.moved()).isEqualTo(Map.of(WHERE, (long) count));
+    assertThat(buffer.moved()).isEqualTo(Map.of(WHERE, (long) count));
   }
 
   /** In UTF-8 both keys are one replacement character. */
   @Test
   void keys_are_compared_by_their_bytes() {
-    shelf.assign(new UnsettledMessageBuffer.Part(WHERE, "t", 1, Redelivery.defaults()));
+    buffer.assign(new UnsettledMessageBuffer.Part(WHERE, "t", 1, Redelivery.defaults()));
     add(0, new byte[] {(byte) 0x80}, 1);
     add(1, new byte[] {(byte) 0x81}, 1);
     add(2, new byte[] {(byte) 0x80}, 1);
 
-    shelf.keepNewest();
+    buffer.keepNewest();
 
-    assertThat(((UnsettledMessageBuffer.Turn) shelf.take(0, true)).record().offset()).isEqualTo(1);
-    assertThat(((UnsettledMessageBuffer.Turn) shelf.take(0, true)).record().offset()).isEqualTo(2);
+    assertThat(((UnsettledMessageBuffer.Turn) buffer.take(0, true)).record().offset()).isEqualTo(1);
+    assertThat(((UnsettledMessageBuffer.Turn) buffer.take(0, true)).record().offset()).isEqualTo(2);
   }
 
   @Test
   void offsets_without_messages_count_as_settled() {
-    shelf.assign(new UnsettledMessageBuffer.Part(WHERE, "t", 1, Redelivery.defaults()));
+    buffer.assign(new UnsettledMessageBuffer.Part(WHERE, "t", 1, Redelivery.defaults()));
     add(0, 1);
-    shelf.pass(WHERE, 5);
-    assertThat(shelf.moved()).isEqualTo(Map.of(WHERE, 0L));
+    buffer.pass(WHERE, 5);
+    assertThat(buffer.moved()).isEqualTo(Map.of(WHERE, 0L));
 
-    shelf.settle((UnsettledMessageBuffer.Turn) shelf.take(0, true));
+    buffer.settle((UnsettledMessageBuffer.Turn) buffer.take(0, true));
 
-    assertThat(shelf.moved()).isEqualTo(Map.of(WHERE, 5L));
+    assertThat(buffer.moved()).isEqualTo(Map.of(WHERE, 5L));
   }
 
   private void add(long offset, int bytes) {
@@ -176,7 +176,7 @@ class UnsettledMessageBufferTest {
   }
 
   private void add(long offset, byte[] key, int bytes) {
-    shelf.add(
+    buffer.add(
         new ConsumerRecord<>(
             WHERE.topic(),
             WHERE.partition(),

@@ -116,7 +116,7 @@ final class BatchingPublisher {
 
     long inFlightBytes;
 
-    final BatchLingerPolicy gathering = new BatchLingerPolicy();
+    final BatchLingerPolicy lingerPolicy = new BatchLingerPolicy();
 
     /** Ends the wait for more messages; null if there is no such wait. */
     EventLoop.Timer timer;
@@ -258,7 +258,7 @@ final class BatchingPublisher {
     for (Waiting next : arrived) {
       Lane lane = lanes.computeIfAbsent(next.topic, Lane::new);
       lane.add(next);
-      lane.gathering.arrived(now);
+      lane.lingerPolicy.arrived(now);
       if (!lane.touched) {
         lane.touched = true;
         touched.add(lane);
@@ -285,7 +285,7 @@ final class BatchingPublisher {
       flush(lane, limitBytes);
     }
     if (lane.inFlight.isEmpty() && lane.timer == null) {
-      long waitNanos = lane.gathering.waitNanos(bus.nowNanos());
+      long waitNanos = lane.lingerPolicy.waitNanos(bus.nowNanos());
       if (waitNanos == 0) {
         lanes.remove(lane.topic, lane);
       } else {
@@ -321,7 +321,7 @@ final class BatchingPublisher {
             ? 0
             : pacer.waitNanos(
                 lane.inFlight.getFirst().sentNanos, lane.inFlight.getLast().sentNanos, now);
-    return Math.max(pacedNanos, lane.gathering.waitNanos(now));
+    return Math.max(pacedNanos, lane.lingerPolicy.waitNanos(now));
   }
 
   /** Any broker has room for the size of one batch, even if that is spread over several. */
@@ -399,7 +399,7 @@ final class BatchingPublisher {
     long now = bus.nowNanos();
     batchLimit.ended(batch.ofLaneBytes, now - batch.sentNanos, lanes.size() == 1);
     pacer.answered(batch.sentNanos, now);
-    lane.gathering.answered(batch.messages.size(), batch.sentNanos, now);
+    lane.lingerPolicy.answered(batch.messages.size(), batch.sentNanos, now);
     batch.ending =
         () -> {
           complete(lane, batch, outcomes);

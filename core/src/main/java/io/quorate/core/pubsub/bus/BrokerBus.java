@@ -72,7 +72,7 @@ public final class BrokerBus implements MessageBus {
   private final BusRequests requests;
   private final BusMeters meters;
   private final BusSubscriptionRegistry subscriptions;
-  private final PoisonMessageGate suspects;
+  private final PoisonMessageGate poisonGate;
   private final TopicCatalog catalog;
   private final BusShutdownLatch closing;
 
@@ -115,7 +115,7 @@ public final class BrokerBus implements MessageBus {
     this.settler = new Settler(this, loop, options);
     this.requests = new BusRequests(this, loop, options.maxPending());
     this.subscriptions = new BusSubscriptionRegistry(this, environment, loop, options.name());
-    this.suspects = new PoisonMessageGate(this, loop);
+    this.poisonGate = new PoisonMessageGate(this, loop);
     this.catalog = new TopicCatalog(this, broker, options, publisher.kinds());
     this.closing = new BusShutdownLatch(environment, scope);
     scope.execute(session::open);
@@ -198,8 +198,8 @@ public final class BrokerBus implements MessageBus {
     return settler;
   }
 
-  PoisonMessageGate suspects() {
-    return suspects;
+  PoisonMessageGate poisonGate() {
+    return poisonGate;
   }
 
   TopicCatalog catalog() {
@@ -261,7 +261,7 @@ public final class BrokerBus implements MessageBus {
   void sessionOver(String reason) {
     catalog.forgetAll();
     settler.fail("session is over: " + reason);
-    suspects.over();
+    poisonGate.over();
     requests.failAll("session is over: " + reason);
   }
 

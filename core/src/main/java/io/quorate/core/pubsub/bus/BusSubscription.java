@@ -81,7 +81,7 @@ final class BusSubscription implements Subscription {
   /** True as soon as the subscription is to end: then no call begins, except the last one. */
   private volatile boolean leaving;
 
-  private final SubscriberInvoker calls = new SubscriberInvoker();
+  private final SubscriberInvoker invoker = new SubscriberInvoker();
 
   /** The last admitted delivery that had failed before; owned by the calling thread. */
   private HeldDelivery admitted;
@@ -282,7 +282,7 @@ final class BusSubscription implements Subscription {
 
   private void forgetSuspicion(HeldDelivery delivery) {
     if (delivery == admitted || renewals.mayBeDeadly(delivery)) {
-      bus.onLoop(() -> bus.suspects().done(delivery));
+      bus.onLoop(() -> bus.poisonGate().done(delivery));
     }
   }
 
@@ -349,12 +349,12 @@ final class BusSubscription implements Subscription {
           && item instanceof HeldDelivery delivery
           && admitted != delivery
           && renewals.mayBeDeadly(delivery)) {
-        bus.onLoop(() -> bus.suspects().admit(delivery, () -> goOnWith(delivery)));
+        bus.onLoop(() -> bus.poisonGate().admit(delivery, () -> goOnWith(delivery)));
         return;
       }
-      calls.begin();
+      invoker.begin();
       bring(item);
-      calls.end();
+      invoker.end();
       // Not earlier, so that the delivery is always found in one of the two places.
       queue.removeFirst();
       if (Thread.currentThread().isInterrupted()) {
@@ -439,12 +439,12 @@ final class BusSubscription implements Subscription {
 
   /** Any thread: whether the subscriber is being called, or about to be. */
   boolean isCalled() {
-    return calls.isUnderWay();
+    return invoker.isUnderWay();
   }
 
   /** Returns whether the calling thread is the subscriber's. */
   boolean isCalledHere() {
-    return calls.isHere();
+    return invoker.isHere();
   }
 
   /** Any thread: prevents further calls of the subscriber, except the final one. */

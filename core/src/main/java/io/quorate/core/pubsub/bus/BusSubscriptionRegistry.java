@@ -33,7 +33,7 @@ final class BusSubscriptionRegistry {
   private final Environment environment;
   private final EventLoop loop;
   private final String busName;
-  private final SubscriptionDrainer departures;
+  private final SubscriptionDrainer drainer;
 
   /** The subscriptions by number; also read by other threads. */
   private final SortedMap<Long, BusSubscription> all = new ConcurrentSkipListMap<>();
@@ -58,7 +58,7 @@ final class BusSubscriptionRegistry {
     this.environment = environment;
     this.loop = loop;
     this.busName = busName;
-    this.departures = new SubscriptionDrainer(bus.scope());
+    this.drainer = new SubscriptionDrainer(bus.scope());
   }
 
   /** Any thread: all present subscriptions. */
@@ -208,8 +208,8 @@ final class BusSubscriptionRegistry {
   }
 
   private void move(BusSubscription each, String session) {
-    if (departures.isLeaving(each)) {
-      departures.leave(each);
+    if (drainer.isLeaving(each)) {
+      drainer.leave(each);
     } else if (has(each) && !beginning.contains(each.number) && !each.session().equals(session)) {
       submitAgain(each, each.moveTo(session, false));
     }
@@ -217,7 +217,7 @@ final class BusSubscriptionRegistry {
 
   /** Lets {@code member}, whose subscriber only fails, leave its group; false if it cannot. */
   boolean leaveGroup(BusSubscription member) {
-    if (!member.isAway() || !has(member) || departures.isLeaving(member)) {
+    if (!member.isAway() || !has(member) || drainer.isLeaving(member)) {
       return false;
     }
     long former = member.number;
@@ -233,10 +233,7 @@ final class BusSubscriptionRegistry {
   /** Ends the pause in which {@code member} has {@code number}. */
   void rejoin(BusSubscription member, long number) {
     // A member that is moved to a new session is back already.
-    if (member.isAway()
-        && member.number == number
-        && has(member)
-        && !departures.isLeaving(member)) {
+    if (member.isAway() && member.number == number && has(member) && !drainer.isLeaving(member)) {
       submitAgain(member, member.moveTo(member.session(), false));
     }
   }
@@ -288,8 +285,7 @@ final class BusSubscriptionRegistry {
       future.settle(null, null);
       return;
     }
-    departures.begin(
-        subscription, "unsubscribed", patienceNanos, () -> leave(subscription, future));
+    drainer.begin(subscription, "unsubscribed", patienceNanos, () -> leave(subscription, future));
   }
 
   private void leave(BusSubscription subscription, ReplyFuture<Void> future) {
@@ -305,20 +301,19 @@ final class BusSubscriptionRegistry {
    * Records that the subscriber of {@code subscription} gets no more calls, except the final one.
    */
   void callsOver(BusSubscription subscription) {
-    departures.callsOver(subscription);
+    drainer.callsOver(subscription);
   }
 
   /** Records that the subscriber of an ending subscription has no unsettled delivery left. */
   void settledAll(BusSubscription subscription) {
-    departures.leaveIfDone(subscription);
+    drainer.leaveIfDone(subscription);
   }
 
   /** Ends all subscriptions; runs {@code then} when each subscriber has finished its deliveries. */
   void endAll(String reason, long patienceNanos, Runnable then) {
     closing = true;
-    List.copyOf(all.values())
-        .forEach(each -> departures.begin(each, reason, patienceNanos, () -> {}));
-    departures.whenEmpty(then);
+    List.copyOf(all.values()).forEach(each -> drainer.begin(each, reason, patienceNanos, () -> {}));
+    drainer.whenEmpty(then);
   }
 
   /** As {@link #endAll}, in a session that stays open for subscriptions without a group. */
@@ -326,9 +321,9 @@ final class BusSubscriptionRegistry {
     hasLeftGroups = true;
     closing = true;
     for (BusSubscription each : List.copyOf(all.values())) {
-      departures.begin(each, reason, patienceNanos, () -> leave(each, bus.newReply()));
+      drainer.begin(each, reason, patienceNanos, () -> leave(each, bus.newReply()));
     }
-    departures.whenEmpty(
+    drainer.whenEmpty(
         () -> {
           closing = false;
           then.run();

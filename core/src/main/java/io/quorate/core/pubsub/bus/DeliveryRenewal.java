@@ -214,7 +214,7 @@ final class DeliveryRenewal {
     delivery.renewed(message, nowNanos);
     remember(delivery, true);
     if (mayBeDeadly(delivery) && delivery.isTaken()) {
-      bus.suspects().tellBegun(delivery, () -> {});
+      bus.poisonGate().tellBegun(delivery, () -> {});
     }
     if (delivery == current) {
       subscription.queue().giveBack(each -> true);

@@ -18,7 +18,7 @@ public final class TransportBackgroundExecutor implements AutoCloseable {
   private static final long PATIENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
   private final ScheduledThreadPoolExecutor periodic;
-  private final AsyncHostResolver lookUps;
+  private final AsyncHostResolver hostResolver;
 
   public TransportBackgroundExecutor(String threadName) {
     this(threadName, InetAddress::getAllByName);
@@ -26,7 +26,7 @@ public final class TransportBackgroundExecutor implements AutoCloseable {
 
   /** Asks {@code names} instead of the system. */
   TransportBackgroundExecutor(String threadName, AsyncHostResolver.NameService names) {
-    this.lookUps = new AsyncHostResolver(threadName + "-dns", names);
+    this.hostResolver = new AsyncHostResolver(threadName + "-dns", names);
     this.periodic =
         new ScheduledThreadPoolExecutor(
             1,
@@ -71,8 +71,8 @@ public final class TransportBackgroundExecutor implements AutoCloseable {
       return;
     }
     Answer answer = new Answer(host, loop, resolved);
-    boolean known = !lookUps.known(host).isEmpty();
-    lookUps.ask(host, answer::give);
+    boolean known = !hostResolver.known(host).isEmpty();
+    hostResolver.ask(host, answer::give);
     if (known) {
       answer.giveKnownLater();
     }
@@ -101,7 +101,7 @@ public final class TransportBackgroundExecutor implements AutoCloseable {
     }
 
     private void giveKnownLater() {
-      loop.schedule(PATIENCE_NANOS, () -> giveNow(lookUps.known(host), ""));
+      loop.schedule(PATIENCE_NANOS, () -> giveNow(hostResolver.known(host), ""));
     }
 
     private void giveNow(List<InetAddress> addresses, String problem) {
@@ -128,7 +128,7 @@ public final class TransportBackgroundExecutor implements AutoCloseable {
   @Override
   public void close() {
     periodic.shutdownNow();
-    lookUps.close();
+    hostResolver.close();
   }
 
   /** Parses {@code host} as a literal address; null if it is a name. */

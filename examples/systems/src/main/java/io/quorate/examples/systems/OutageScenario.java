@@ -43,7 +43,7 @@ final class OutageScenario {
   private final Map<Integer, Integer> acknowledged = new LinkedHashMap<>();
 
   private final List<RegionService> regions = new ArrayList<>();
-  private RegionSelector door;
+  private RegionSelector selector;
   private RecommendationClient client;
   private int asked;
   private int version;
@@ -78,8 +78,8 @@ final class OutageScenario {
       for (String name : REGIONS) {
         regions.add(new RegionService(name, systems, first));
       }
-      door = systems.door(regions);
-      client = new RecommendationClient(regions, door);
+      selector = systems.door(regions);
+      client = new RecommendationClient(regions, selector);
       out.println(SceneOutcomes.title());
       scene("all healthy");
       List<Part> parts = new ArrayList<>(systems.servers());
@@ -90,12 +90,12 @@ final class OutageScenario {
         scene(part.name() + " is killed");
         part.restart();
       }
-      await("all regions take their clients", door::isSettled);
+      await("all regions take their clients", selector::isSettled);
       scene("all restored");
       return isNothingLost() && complete;
     } finally {
-      if (door != null) {
-        door.close();
+      if (selector != null) {
+        selector.close();
       }
       regions.forEach(RegionService::close);
     }

@@ -28,11 +28,11 @@ final class RecommendationClient {
                   .withBackoff(Backoff.fullJitter(Duration.ofMillis(200), Duration.ofSeconds(1))))
           .build();
   private final List<RegionService> regions;
-  private final RegionSelector door;
+  private final RegionSelector selector;
 
-  RecommendationClient(List<RegionService> regions, RegionSelector door) {
+  RecommendationClient(List<RegionService> regions, RegionSelector selector) {
     this.regions = regions;
-    this.door = door;
+    this.selector = selector;
   }
 
   /** Returns the region's answer; fails after 15 s. */
@@ -52,7 +52,7 @@ final class RecommendationClient {
 
   private String get(int user, String question) throws Exception {
     String home = regions.get(user % regions.size()).name();
-    String found = door.regionFor(home);
+    String found = selector.regionFor(home);
     URI address =
         regions.stream()
             .filter(region -> region.name().equals(found))

@@ -74,7 +74,7 @@ public final class CassandraKeyValue<K, V> implements KeyValue<K, V> {
   private final Codec<K> keys;
   private final Codec<V> values;
   private final VersionClock clock;
-  private final SessionRequestLimiter places;
+  private final SessionRequestLimiter limiter;
   private final PreparedStatement select;
   private final PreparedStatement insert;
   private final PreparedStatement insertForATime;
@@ -97,7 +97,7 @@ public final class CassandraKeyValue<K, V> implements KeyValue<K, V> {
           "table must be KEYSPACE.TABLE of letters, digits and underscores, was \"" + table + "\"");
     }
     this.session = Objects.requireNonNull(session, "session");
-    this.places = SessionRequestLimiter.of(session);
+    this.limiter = SessionRequestLimiter.of(session);
     this.keys = Objects.requireNonNull(keys, "keys");
     this.values = Objects.requireNonNull(values, "values");
     Objects.requireNonNull(writer, "writer");
@@ -172,7 +172,7 @@ public final class CassandraKeyValue<K, V> implements KeyValue<K, V> {
           new RefusedException("the Cassandra session of this store is closed"));
     }
     BoundStatement whole = statement.setConsistencyLevel(level).setTimeout(timeout).build();
-    return places.take(timeout, () -> session.executeAsync(whole));
+    return limiter.take(timeout, () -> session.executeAsync(whole));
   }
 
   /** Reads at {@code QUORUM}, within the session's time-out. */

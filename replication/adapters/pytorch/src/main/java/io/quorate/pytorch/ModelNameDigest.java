@@ -14,12 +14,12 @@ final class ModelNameDigest {
   private ModelNameDigest() {}
 
   /** A digest of the names and shapes of parameters, in their order. */
-  static String of(NetworkInstance lane) {
+  static String of(NetworkInstance instance) {
     StringBuilder text = new StringBuilder();
-    for (NetworkInstance.Weight weight : lane.weights()) {
+    for (NetworkInstance.Weight weight : instance.weights()) {
       text.append(weight.name()).append(weight.array().getShape()).append('\n');
     }
-    lane.frozen().forEach(text::append);
+    instance.frozen().forEach(text::append);
     return digest(text.toString().getBytes(StandardCharsets.UTF_8));
   }
 

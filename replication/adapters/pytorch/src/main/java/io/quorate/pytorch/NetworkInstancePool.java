@@ -74,12 +74,12 @@ final class NetworkInstancePool implements AutoCloseable {
 
   /** Creates a lane that the caller closes, with initial parameters that follow from the seed. */
   NetworkInstance create(long seed) {
-    NetworkInstance lane = TorchRandomSeeder.seeded(seed, () -> read(source::create));
+    NetworkInstance instance = TorchRandomSeeder.seeded(seed, () -> read(source::create));
     try {
-      weights.ifPresent(lane.tensors()::load);
-      return lane;
+      weights.ifPresent(instance.tensors()::load);
+      return instance;
     } catch (RuntimeException e) {
-      lane.close();
+      instance.close();
       throw e;
     }
   }
@@ -88,14 +88,14 @@ final class NetworkInstancePool implements AutoCloseable {
    * Creates a lane that the caller closes, with all tensors of {@code complete}, even statistics.
    */
   NetworkInstance restore(Weights complete) {
-    NetworkInstance lane =
+    NetworkInstance instance =
         TorchRandomSeeder.seeded(0, () -> read(manager -> source.create(manager, complete)));
     try {
-      lane.tensors().load(complete);
-      lane.tensors().loadStatistics(complete);
-      return lane;
+      instance.tensors().load(complete);
+      instance.tensors().loadStatistics(complete);
+      return instance;
     } catch (RuntimeException e) {
-      lane.close();
+      instance.close();
       throw e;
     }
   }
@@ -127,17 +127,17 @@ final class NetworkInstancePool implements AutoCloseable {
     return create(0);
   }
 
-  void putBack(NetworkInstance lane) {
+  void putBack(NetworkInstance instance) {
     lock.lock();
     try {
       if (!closed) {
-        idle.push(lane);
+        idle.push(instance);
         return;
       }
     } finally {
       lock.unlock();
     }
-    lane.close();
+    instance.close();
   }
 
   /** Closes the idle lanes; those in use follow when they are put back. */

@@ -18,7 +18,7 @@ import java.util.stream.IntStream;
  * scripts.
  */
 final class NetworkTensorIndex {
-  private final NetworkInstance lane;
+  private final NetworkInstance instance;
   private final TensorNameMapper names;
   private final FrozenBlockWrapper frozen;
 
@@ -28,12 +28,12 @@ final class NetworkTensorIndex {
   /** The statistics of frozen layers, which must keep these values. */
   private final Map<Parameter, float[]> fixed = new IdentityHashMap<>();
 
-  NetworkTensorIndex(NetworkInstance lane) {
-    this.lane = lane;
+  NetworkTensorIndex(NetworkInstance instance) {
+    this.instance = instance;
     // The wrappers of frozen parts would hide the types of the blocks.
-    this.names = new TensorNameMapper(lane.block());
-    this.frozen = new FrozenBlockWrapper(lane.block(), lane::isTrained);
-    this.parameters = lane.block().getParameters().values().stream().distinct().toList();
+    this.names = new TensorNameMapper(instance.block());
+    this.frozen = new FrozenBlockWrapper(instance.block(), instance::isTrained);
+    this.parameters = instance.block().getParameters().values().stream().distinct().toList();
     rememberFixed();
   }
 
@@ -92,7 +92,7 @@ final class NetworkTensorIndex {
   /** The trained tensors. */
   ParameterLayout layout() {
     return new ParameterLayout(
-        lane.weights().stream()
+        instance.weights().stream()
             .map(
                 weight ->
                     new ParameterLayout.Entry(
@@ -106,7 +106,7 @@ final class NetworkTensorIndex {
     parameters.stream()
         .filter(
             parameter ->
-                !lane.isTrained(parameter)
+                !instance.isTrained(parameter)
                     && (frozen.contains(parameter)
                         || (!BatchNormCalibration.isStatistic(parameter)
                             && !isConstant(parameter))))
@@ -159,16 +159,16 @@ final class NetworkTensorIndex {
 
   /** Sets all tensors but the statistics that calibration computes. */
   void load(Weights weights) {
-    lane.set(weights.parameters(layout()));
+    instance.set(weights.parameters(layout()));
     List<Parameter> computed = statistics();
     for (Parameter parameter : parameters) {
       String name = names.of(parameter);
       boolean optional =
           !weights.contains(name)
-              && !lane.isTrained(parameter)
+              && !instance.isTrained(parameter)
               && !frozen.contains(parameter)
               && isConstant(parameter);
-      if (!lane.isTrained(parameter) && !computed.contains(parameter) && !optional) {
+      if (!instance.isTrained(parameter) && !computed.contains(parameter) && !optional) {
         float[] values =
             weights.parameters(
                 new ParameterLayout(List.of(new ParameterLayout.Entry(name, shape(parameter), 0))));

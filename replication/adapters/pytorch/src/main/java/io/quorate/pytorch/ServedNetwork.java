@@ -15,13 +15,13 @@ import java.util.stream.IntStream;
 
 /** A trained network that computes the rows of several requests together. */
 final class ServedNetwork implements Model<Tensor, Tensor> {
-  private final NetworkInstance lane;
+  private final NetworkInstance instance;
 
   /** The shape of inputs. The first dimension, and those of -1, may have any size. */
   private final long[] shape;
 
-  ServedNetwork(NetworkInstance lane, Shape input) {
-    this.lane = lane;
+  ServedNetwork(NetworkInstance instance, Shape input) {
+    this.instance = instance;
     this.shape = input.getShape();
   }
 
@@ -54,7 +54,7 @@ final class ServedNetwork implements Model<Tensor, Tensor> {
   /** The memory for parameters, including those that are not trained. */
   @Override
   public long bytes() {
-    return lane.bytes();
+    return instance.bytes();
   }
 
   @Override
@@ -67,7 +67,7 @@ final class ServedNetwork implements Model<Tensor, Tensor> {
     }
     Tensor all = Tensor.joined(inputs);
     Tensor output =
-        lane.compute(
+        instance.compute(
             false,
             (network, arrays) ->
                 toTensor(withRows(apply(network, toArray(arrays, all)), all.rows())));
@@ -131,6 +131,6 @@ final class ServedNetwork implements Model<Tensor, Tensor> {
 
   @Override
   public void close() {
-    lane.close();
+    instance.close();
   }
 }

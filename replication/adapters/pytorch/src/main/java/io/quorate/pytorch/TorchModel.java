@@ -50,7 +50,7 @@ public final class TorchModel<B> implements AutoCloseable {
 
   private final Shape input;
   private final Objective<B> objective;
-  private final NetworkInstancePool lanes;
+  private final NetworkInstancePool instances;
   private final TorchRandomSeeder randomness = new TorchRandomSeeder();
   private final int size;
   private final ParameterLayout tensors;
@@ -60,16 +60,17 @@ public final class TorchModel<B> implements AutoCloseable {
 
   private final String identity;
 
-  private TorchModel(NetworkInstancePool lanes, Shape input, Objective<B> objective) {
-    this.lanes = lanes;
+  private TorchModel(NetworkInstancePool instances, Shape input, Objective<B> objective) {
+    this.instances = instances;
     this.input = Objects.requireNonNull(input, "input");
     this.objective = Objects.requireNonNull(objective, "objective");
-    NetworkInstance first = lanes.take();
+    NetworkInstance first = instances.take();
     size = first.size();
     layout = ModelNameDigest.of(first);
-    identity = lanes.ties() ? ModelNameDigest.of(layout, first.tensors().frozenValues()) : layout;
+    identity =
+        instances.ties() ? ModelNameDigest.of(layout, first.tensors().frozenValues()) : layout;
     tensors = first.tensors().layout();
-    lanes.putBack(first);
+    instances.putBack(first);
   }
 
   /**
@@ -119,7 +120,7 @@ public final class TorchModel<B> implements AutoCloseable {
               + device
               + ": GPUs need a CUDA build of the native library and a driver");
     }
-    return new TorchModel<>(lanes.on(device, device.isGpu()), input, objective);
+    return new TorchModel<>(instances.on(device, device.isGpu()), input, objective);
   }
 
   /**
@@ -130,7 +131,7 @@ public final class TorchModel<B> implements AutoCloseable {
    * @throws IllegalArgumentException if a tensor is missing or has another shape
    */
   public TorchModel<B> withWeights(Weights weights) {
-    return new TorchModel<>(lanes.tied().with(weights), input, objective);
+    return new TorchModel<>(instances.tied().with(weights), input, objective);
   }
 
   /**
@@ -139,7 +140,7 @@ public final class TorchModel<B> implements AutoCloseable {
    * a job cannot resume the checkpoints that it wrote without this method.
    */
   public TorchModel<B> withStrictLayout() {
-    return new TorchModel<>(lanes.tied(), input, objective);
+    return new TorchModel<>(instances.tied(), input, objective);
   }
 
   /**
@@ -159,8 +160,8 @@ public final class TorchModel<B> implements AutoCloseable {
    * @param calibration as for {@link #open(float[], List)}
    */
   public Weights weights(float[] parameters, List<B> calibration) {
-    try (NetworkInstance lane = trained(parameters, calibration)) {
-      return lane.tensors().export();
+    try (NetworkInstance instance = trained(parameters, calibration)) {
+      return instance.tensors().export();
     }
   }
 
@@ -187,7 +188,7 @@ public final class TorchModel<B> implements AutoCloseable {
   }
 
   Weights withNetwork(Weights weights) {
-    if (!(lanes.source() instanceof ScriptSource source)) {
+    if (!(instances.source() instanceof ScriptSource source)) {
       throw new IllegalStateException(
           "a network in Java cannot be stored with its weights: load a script, or call weights");
     }
@@ -200,7 +201,7 @@ public final class TorchModel<B> implements AutoCloseable {
 
   /** The same model, whose parameters are copied as for a GPU. */
   TorchModel<B> copying() {
-    return new TorchModel<>(lanes.on(lanes.device(), true), input, objective);
+    return new TorchModel<>(instances.on(instances.device(), true), input, objective);
   }
 
   /** The number of trained parameters, that is, of single numbers. */
@@ -228,16 +229,16 @@ public final class TorchModel<B> implements AutoCloseable {
    *     does not take a single input of the model's shape
    */
   public String exactName(String version) {
-    if (lanes.device().isGpu()) {
+    if (instances.device().isGpu()) {
       throw new IllegalStateException(
           "an exact name needs a CPU, since results on "
-              + lanes.device()
+              + instances.device()
               + " are not reproducible");
     }
     float[] gradient = new float[size];
     Shape batch = sample(input);
-    try (NetworkInstance lane = lanes.create(0)) {
-      lane.compute(
+    try (NetworkInstance instance = instances.create(0)) {
+      instance.compute(
           true,
           (network, arrays) -> {
             NDArray values = arrays.create(pattern(batch.size()), batch);
@@ -248,7 +249,7 @@ public final class TorchModel<B> implements AutoCloseable {
                   sum.add(
                       arrays.create(pattern(output.size()), output.getShape()).mul(output).sum());
             }
-            lane.addGradients(sum, gradient);
+            instance.addGradients(sum, gradient);
             return gradient;
           });
     }
@@ -295,8 +296,8 @@ public final class TorchModel<B> implements AutoCloseable {
 
   /** The initial parameters, drawn by the initializers of the network; equal for equal seeds. */
   public float[] initial(long seed) {
-    try (NetworkInstance lane = lanes.create(seed)) {
-      return lane.values();
+    try (NetworkInstance instance = instances.create(seed)) {
+      return instance.values();
     }
   }
 
@@ -318,10 +319,10 @@ public final class TorchModel<B> implements AutoCloseable {
     if (isEmpty(batch)) {
       return Loss.NONE;
     }
-    NetworkInstance lane = lanes.take();
+    NetworkInstance instance = instances.take();
     try {
-      lane.set(parameters);
-      return lane.compute(
+      instance.set(parameters);
+      return instance.compute(
           true,
           (network, arrays) -> {
             long seed = context.random().nextLong();
@@ -332,11 +333,11 @@ public final class TorchModel<B> implements AutoCloseable {
             if (loss.weight() == 0) {
               return Loss.NONE;
             }
-            lane.addGradients(loss.sum(), sum);
+            instance.addGradients(loss.sum(), sum);
             return new Loss(loss.sum().toType(DataType.FLOAT64, false).getDouble(), loss.weight());
           });
     } finally {
-      lanes.putBack(lane);
+      instances.putBack(instance);
     }
   }
 
@@ -352,7 +353,7 @@ public final class TorchModel<B> implements AutoCloseable {
    */
   public Model<Tensor, Tensor> open(float[] parameters, List<B> calibration) {
     Optional<Weights> complete =
-        calibration.isEmpty() ? lanes.weightsWith(tensors, parameters) : Optional.empty();
+        calibration.isEmpty() ? instances.weightsWith(tensors, parameters) : Optional.empty();
     return complete.isPresent()
         ? open(complete.get())
         : serve(trained(parameters, calibration), input);
@@ -379,7 +380,7 @@ public final class TorchModel<B> implements AutoCloseable {
               + " them with weightsWithNetwork model={}",
           trained);
     }
-    return serve(lanes.tied().restore(weights), input);
+    return serve(instances.tied().restore(weights), input);
   }
 
   /** Returns whether {@code name} is the {@link #name} or {@link #exactName} of another network. */
@@ -388,7 +389,8 @@ public final class TorchModel<B> implements AutoCloseable {
       return false;
     }
     try {
-      return !name.contains(identity) || (!lanes.device().isGpu() && !name.endsWith(exactName("")));
+      return !name.contains(identity)
+          || (!instances.device().isGpu() && !name.endsWith(exactName("")));
     } catch (IllegalStateException | EngineException noExactName) {
       return true;
     }
@@ -400,7 +402,8 @@ public final class TorchModel<B> implements AutoCloseable {
       try {
         Shape shape = EmbeddedScript.extract(weights, script);
         NetworkInstancePool own = new NetworkInstancePool(new ScriptSource(script));
-        return serve(own.on(lanes.device(), lanes.device().isGpu()).tied().restore(weights), shape);
+        return serve(
+            own.on(instances.device(), instances.device().isGpu()).tied().restore(weights), shape);
       } finally {
         Files.delete(script);
       }
@@ -409,22 +412,22 @@ public final class TorchModel<B> implements AutoCloseable {
     }
   }
 
-  private static Model<Tensor, Tensor> serve(NetworkInstance lane, Shape input) {
-    Optional<float[]> first = trial(lane, input, 1);
+  private static Model<Tensor, Tensor> serve(NetworkInstance instance, Shape input) {
+    Optional<float[]> first = trial(instance, input, 1);
     if (first.isPresent()
-        && !BatchNormCalibration.isClose(first.get(), trial(lane, input, 2).orElseThrow())) {
-      lane.close();
+        && !BatchNormCalibration.isClose(first.get(), trial(instance, input, 2).orElseThrow())) {
+      instance.close();
       throw new IllegalArgumentException(
           "the network gives different answers to the same input. If it was traced in training"
               + " mode, its dropout is always on: use torch.jit.script instead");
     }
-    return new ServedNetwork(lane, input);
+    return new ServedNetwork(instance, input);
   }
 
   /** The answer to a fixed input; empty if the network does not take that input. */
-  private static Optional<float[]> trial(NetworkInstance lane, Shape input, long seed) {
+  private static Optional<float[]> trial(NetworkInstance instance, Shape input, long seed) {
     Shape batch = sample(input);
-    return lane.compute(
+    return instance.compute(
         false,
         (network, arrays) -> {
           NDArray values = arrays.create(pattern(batch.size()), batch);
@@ -444,17 +447,17 @@ public final class TorchModel<B> implements AutoCloseable {
    * @throws IllegalArgumentException if the file cannot be read, or contains another network
    */
   public Model<Tensor, Tensor> open(Path file) {
-    NetworkInstance lane = lanes.read(manager -> read(manager, file));
-    if (!ModelNameDigest.of(lane).equals(layout)) {
-      lane.close();
+    NetworkInstance instance = instances.read(manager -> read(manager, file));
+    if (!ModelNameDigest.of(instance).equals(layout)) {
+      instance.close();
       throw new IllegalArgumentException("file " + file + " contains another network");
     }
-    return serve(lane, input);
+    return serve(instance, input);
   }
 
   private Block read(NDManager manager, Path file) {
     try {
-      return lanes.source().read(manager, file);
+      return instances.source().read(manager, file);
     } catch (IOException | MalformedModelException | RuntimeException e) {
       throw new IllegalArgumentException("file " + file + " is no model of this network: " + e, e);
     }
@@ -468,7 +471,7 @@ public final class TorchModel<B> implements AutoCloseable {
    * @param calibration as for {@link #open(float[], List)}
    */
   public void save(float[] parameters, List<B> calibration, Path file) throws IOException {
-    try (NetworkInstance lane = trained(parameters, calibration)) {
+    try (NetworkInstance instance = trained(parameters, calibration)) {
       Path parent = file.toAbsolutePath().getParent();
       if (!Files.isDirectory(parent)) {
         throw new NoSuchFileException(file.toString(), null, "its directory does not exist");
@@ -476,7 +479,7 @@ public final class TorchModel<B> implements AutoCloseable {
       Path directory = Files.createTempDirectory(parent, ".model");
       Path written = directory.resolve("model");
       try {
-        lanes.source().write(lane.block(), written);
+        instances.source().write(instance.block(), written);
         sync(written, StandardOpenOption.WRITE);
         Files.move(
             written, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
@@ -499,23 +502,23 @@ public final class TorchModel<B> implements AutoCloseable {
 
   /** A network of its own with these parameters. */
   private NetworkInstance trained(float[] parameters, List<B> calibration) {
-    NetworkInstance lane = lanes.create(0);
+    NetworkInstance instance = instances.create(0);
     try {
-      lane.set(parameters);
+      instance.set(parameters);
       List<B> batches = calibration.stream().filter(batch -> !isEmpty(batch)).toList();
       // Each batch has its own seed, so that dropout does not always drop the same inputs.
       BatchNormCalibration.run(
-          lane.tensors(),
+          instance.tensors(),
           IntStream.range(0, batches.size()).boxed().toList(),
           index ->
-              lane.compute(
+              instance.compute(
                   true,
                   (network, arrays) ->
                       randomness.compute(
                           index, arrays, () -> loss(network, batches.get(index), arrays))));
-      return lane;
+      return instance;
     } catch (RuntimeException | Error e) {
-      lane.close();
+      instance.close();
       throw e;
     }
   }
@@ -523,11 +526,11 @@ public final class TorchModel<B> implements AutoCloseable {
   /** Releases the memory of all networks; those in use follow as soon as they are idle. */
   @Override
   public void close() {
-    lanes.close();
+    instances.close();
   }
 
   @Override
   public String toString() {
-    return "network " + layout + " with " + size + " parameters on " + lanes.device();
+    return "network " + layout + " with " + size + " parameters on " + instances.device();
   }
 }

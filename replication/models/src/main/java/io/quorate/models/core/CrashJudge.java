@@ -45,13 +45,13 @@ public final class CrashJudge {
    */
   private double otherRate;
 
-  CrashJudge(String name, TrialId id, ReplicaLeaseTable roster) {
+  CrashJudge(String name, TrialId id, ReplicaLeaseTable leases) {
     this.suspect = new CrashLog.Suspect(name, id);
-    this.beganNanos = roster.nowNanos();
+    this.beganNanos = leases.nowNanos();
     this.lastNanos = beganNanos;
     this.otherNanos =
-        (double) roster.running().size()
-            * Math.min(roster.ageNanos(), ReplicaLeaseTable.MEMORY_NANOS);
+        (double) leases.running().size()
+            * Math.min(leases.ageNanos(), ReplicaLeaseTable.MEMORY_NANOS);
   }
 
   /** The fewest events that are a reason. Without a stable version, a mistake is an outage. */
@@ -64,11 +64,11 @@ public final class CrashJudge {
    *
    * @param isInWaves true while only chosen replicas may load the version
    */
-  public Optional<String> objection(ReplicaLeaseTable roster, CrashLog log, boolean isInWaves) {
-    measure(roster, log);
+  public Optional<String> objection(ReplicaLeaseTable leases, CrashLog log, boolean isInWaves) {
+    measure(leases, log);
     List<CrashLog.Event> events = log.eventsOf(Optional.of(suspect));
-    List<CrashLog.Event> outages = outages(events, roster);
-    Predicate<String> hasOthers = machine -> servesElsewhere(roster, machine);
+    List<CrashLog.Event> outages = outages(events, leases);
+    Predicate<String> hasOthers = machine -> servesElsewhere(leases, machine);
     if (!suspect.trial().stable().isEmpty()
         && causes(outages, hasOthers.or(machine -> servedElsewhere(outages, machine))) >= 2) {
       return Optional.of(describe(outages));
@@ -77,7 +77,7 @@ public final class CrashJudge {
     // A trial may last for weeks. The limit shrinks, so that the errors of all windows stay
     // bounded.
     double windows =
-        Math.max(1, (double) (roster.nowNanos() - beganNanos) / ReplicaLeaseTable.MEMORY_NANOS);
+        Math.max(1, (double) (leases.nowNanos() - beganNanos) / ReplicaLeaseTable.MEMORY_NANOS);
     if (causes < (isInWaves ? 2 : fewestEvents(suspect.trial()))
         || probabilityOfAtLeast(causes, expectedEvents) >= COINCIDENCE / windows / windows) {
       return Optional.empty();
@@ -92,14 +92,14 @@ public final class CrashJudge {
   }
 
   /** The events that have each ended most of the model's replicas. */
-  private List<CrashLog.Event> outages(List<CrashLog.Event> recent, ReplicaLeaseTable roster) {
+  private List<CrashLog.Event> outages(List<CrashLog.Event> recent, ReplicaLeaseTable leases) {
     recent.stream()
         .filter(event -> event.ends.size() > 1)
-        .forEach(event -> fleets.computeIfAbsent(event, first -> machines(event, roster)));
+        .forEach(event -> fleets.computeIfAbsent(event, first -> machines(event, leases)));
     fleets
         .keySet()
         .removeIf(
-            event -> !event.isChargedTo(suspect) || event.ageNanos(roster) > OUTAGE_MEMORY_NANOS);
+            event -> !event.isChargedTo(suspect) || event.ageNanos(leases) > OUTAGE_MEMORY_NANOS);
     return fleets.entrySet().stream()
         .filter(fleet -> fleet.getValue().size() >= SMALLEST_FLEET)
         .filter(fleet -> 2 * endedReplicas(fleet.getKey()) > fleet.getValue().size())
@@ -107,8 +107,8 @@ public final class CrashJudge {
         .toList();
   }
 
-  private List<String> machines(CrashLog.Event event, ReplicaLeaseTable roster) {
-    return roster.all().stream()
+  private List<String> machines(CrashLog.Event event, ReplicaLeaseTable leases) {
+    return leases.all().stream()
         .filter(lease -> event.fallsWithin(lease) && lease.state.mayServe(suspect.name()))
         .map(lease -> lease.state.address().host())
         .toList();
@@ -148,18 +148,18 @@ public final class CrashJudge {
     return events.size();
   }
 
-  private boolean servesElsewhere(ReplicaLeaseTable roster, String machine) {
-    return roster.running().stream()
+  private boolean servesElsewhere(ReplicaLeaseTable leases, String machine) {
+    return leases.running().stream()
         .filter(lease -> lease.state.mayServe(suspect.name()))
         .anyMatch(lease -> !lease.state.address().host().equals(machine));
   }
 
-  private void measure(ReplicaLeaseTable roster, CrashLog log) {
-    List<ReplicaLeaseTable.Lease> running = roster.running();
+  private void measure(ReplicaLeaseTable leases, CrashLog log) {
+    List<ReplicaLeaseTable.Lease> running = leases.running();
     long exposed = running.stream().filter(this::isExposed).count();
-    double passedNanos = roster.nowNanos() - lastNanos;
+    double passedNanos = leases.nowNanos() - lastNanos;
     double kept = Math.exp(-passedNanos / ReplicaLeaseTable.MEMORY_NANOS);
-    lastNanos = roster.nowNanos();
+    lastNanos = leases.nowNanos();
     otherNanos = kept * otherNanos + (running.size() - exposed) * passedNanos;
     if (2 * exposed <= running.size() && otherNanos > 0) {
       int others = log.eventsOf(Optional.empty()).size();

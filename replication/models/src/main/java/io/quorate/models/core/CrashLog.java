@@ -55,8 +55,8 @@ public final class CrashLog {
       return suspect.equals(Optional.of(trial));
     }
 
-    long ageNanos(ReplicaLeaseTable roster) {
-      return roster.nowNanos() - noticedNanos;
+    long ageNanos(ReplicaLeaseTable leases) {
+      return leases.nowNanos() - noticedNanos;
     }
 
     /** Returns whether the process was running at this event; false if the time is unknown. */
@@ -88,28 +88,28 @@ public final class CrashLog {
   }
 
   /** Records new ends, and drops old ones. */
-  public void update(ReplicaLeaseTable roster, List<ModelEntry> entries) {
-    updateSuspects(entries, roster.nowNanos());
+  public void update(ReplicaLeaseTable leases, List<ModelEntry> entries) {
+    updateSuspects(entries, leases.nowNanos());
     Set<Long> reported = new HashSet<>();
-    for (ReplicaLeaseTable.Lease lease : roster.all()) {
+    for (ReplicaLeaseTable.Lease lease : leases.all()) {
       if (lease.hasEnded() && reported.add(lease.process) && recorded.add(lease.process)) {
         Event event =
-            find(each -> each.covers(lease), OptionalLong.of(lease.heardNanos), roster.nowNanos());
+            find(each -> each.covers(lease), OptionalLong.of(lease.heardNanos), leases.nowNanos());
         add(event, lease, lease.process, RegistryReplicaState.OfTrial::active);
       }
     }
-    for (ReplicaLeaseTable.Lease lease : roster.all()) {
+    for (ReplicaLeaseTable.Lease lease : leases.all()) {
       for (long process : lease.state.markedProcesses()) {
         reported.add(process);
-        recordMark(roster, lease, process);
+        recordMark(leases, lease, process);
       }
     }
-    entries.forEach(entry -> recordPilots(roster, entry, reported));
+    entries.forEach(entry -> recordPilots(leases, entry, reported));
     recorded.retainAll(reported);
     // A process whose connection was only interrupted has returned.
-    events.forEach(event -> event.ends.removeIf(end -> isRunning(roster, end.process)));
+    events.forEach(event -> event.ends.removeIf(end -> isRunning(leases, end.process)));
     events.removeIf(
-        event -> event.ends.isEmpty() || event.ageNanos(roster) > ReplicaLeaseTable.MEMORY_NANOS);
+        event -> event.ends.isEmpty() || event.ageNanos(leases) > ReplicaLeaseTable.MEMORY_NANOS);
   }
 
   /** A release that is under way is younger than any split or probation. */
@@ -126,7 +126,7 @@ public final class CrashLog {
   }
 
   /** A mark on disk is exact, while a process can end before it has reported its activity. */
-  private void recordMark(ReplicaLeaseTable roster, ReplicaLeaseTable.Lease lease, long process) {
+  private void recordMark(ReplicaLeaseTable leases, ReplicaLeaseTable.Lease lease, long process) {
     Predicate<RegistryReplicaState.OfTrial> isMarked = trial -> trial.crashes().contains(process);
     if (recorded.add(process)) {
       // Marks have no time, so those of different nodes are assumed to share their moment.
@@ -136,7 +136,7 @@ public final class CrashLog {
                   each.nanos.isEmpty()
                       && each.ends.stream().noneMatch(end -> end.node.equals(lease.node)),
               OptionalLong.empty(),
-              roster.nowNanos());
+              leases.nowNanos());
       add(event, lease, process, isMarked);
     } else {
       events.stream()
@@ -146,17 +146,17 @@ public final class CrashLog {
   }
 
   /** Pilots try a candidate one after another, so the loss of each is an event of its own. */
-  private void recordPilots(ReplicaLeaseTable roster, ModelEntry entry, Set<Long> reported) {
+  private void recordPilots(ReplicaLeaseTable leases, ModelEntry entry, Set<Long> reported) {
     for (RolloutWave.Pilot pilot :
         entry.release().map(now -> now.wave().pilots()).orElse(List.of())) {
       Optional<Suspect> suspect = entry.candidateTrial().map(id -> new Suspect(entry.name(), id));
-      if (roster
+      if (leases
           .find(pilot.process())
           .map(ReplicaLeaseTable.Lease::isLost)
-          .orElse(roster.isComplete())) {
+          .orElse(leases.isComplete())) {
         reported.add(pilot.process());
         if (recorded.add(pilot.process())) {
-          Event event = find(any -> false, OptionalLong.empty(), roster.nowNanos());
+          Event event = find(any -> false, OptionalLong.empty(), leases.nowNanos());
           event.ends.add(
               new End(pilot.node(), pilot.process(), pilot.node().value(), Optional.empty()));
         }
@@ -203,7 +203,7 @@ public final class CrashLog {
                     each -> Objects.requireNonNull(suspects.get(each)).beganMillis));
   }
 
-  private static boolean isRunning(ReplicaLeaseTable roster, long process) {
-    return roster.find(process).filter(ReplicaLeaseTable.Lease::isRunning).isPresent();
+  private static boolean isRunning(ReplicaLeaseTable leases, long process) {
+    return leases.find(process).filter(ReplicaLeaseTable.Lease::isRunning).isPresent();
   }
 }

@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Decides one trial from the roster: its waves, its steps and its probation. A new driver begins
+ * Decides one trial from the leases: its waves, its steps and its probation. A new driver begins
  * with a new core, and repeats the wait of the present phase. Pure, and not thread-safe.
  */
 public final class ReleaseCore {
@@ -43,21 +43,21 @@ public final class ReleaseCore {
   private long loadingNanos;
   private long calledNanos;
 
-  public ReleaseCore(String name, TrialId id, NodeId driver, ReplicaLeaseTable roster) {
+  public ReleaseCore(String name, TrialId id, NodeId driver, ReplicaLeaseTable leases) {
     this.name = name;
     this.id = id;
     this.driver = driver;
-    this.crashes = new CrashJudge(name, id, roster);
-    this.phaseNanos = roster.nowNanos();
+    this.crashes = new CrashJudge(name, id, leases);
+    this.phaseNanos = leases.nowNanos();
   }
 
   /** Decides for an entry that has this trial. */
-  public TrialDecision decide(ModelEntry entry, ReplicaLeaseTable roster, CrashLog log) {
-    long nowNanos = roster.nowNanos();
+  public TrialDecision decide(ModelEntry entry, ReplicaLeaseTable leases, CrashLog log) {
+    long nowNanos = leases.nowNanos();
     Optional<VersionRollout> release =
         entry.release().filter(now -> now.version().equals(id.version()));
     // The time-out is paused while a model's replicas are all stopped, as at night.
-    boolean isPaused = release.isPresent() && entry.main().isPresent() && !isServed(roster);
+    boolean isPaused = release.isPresent() && entry.main().isPresent() && !isServed(leases);
     if (!release.equals(phase) || isPaused) {
       phase = release;
       beforePhase = total;
@@ -65,19 +65,19 @@ public final class ReleaseCore {
       loadingNanos = nowNanos;
       calledNanos = nowNanos;
     }
-    collect(roster);
+    collect(leases);
     if (release.isEmpty() && id.stable().isEmpty() && mostAnswers() >= Probation.FIRST_ANSWERS) {
       return new TrialDecision.Pass();
     }
     Optional<String> objection =
         crashes
-            .objection(roster, log, release.filter(VersionRollout::loading).isPresent())
+            .objection(leases, log, release.filter(VersionRollout::loading).isPresent())
             .or(() -> objection(total, CanaryJudge.ODDS))
             .or(() -> objection(total.since(older), CanaryJudge.RECENT_ODDS));
     if (objection.isPresent()) {
       return new TrialDecision.RollBack(objection.get());
     } else if (release.isEmpty()) {
-      return onProbation(entry.probation().orElseThrow(), roster);
+      return onProbation(entry.probation().orElseThrow(), leases);
     }
     VersionRollout now = release.get();
     boolean isOverdue = nowNanos - phaseNanos >= now.options().patience().toNanos();
@@ -88,8 +88,8 @@ public final class ReleaseCore {
           : new TrialDecision.Wait(CanaryJudge.failures(total));
     }
     return now.loading()
-        ? inWave(new RolloutWavePlanner(entry, roster), now.options(), nowNanos)
-        : inStep(now, roster, isOverdue);
+        ? inWave(new RolloutWavePlanner(entry, leases), now.options(), nowNanos)
+        : inStep(now, leases, isOverdue);
   }
 
   /** The answers of the process that has given the most. */
@@ -97,8 +97,8 @@ public final class ReleaseCore {
     return counted.values().stream().mapToLong(TrialTally::answers).max().orElse(0);
   }
 
-  private boolean isServed(ReplicaLeaseTable roster) {
-    return roster.all().stream().anyMatch(lease -> lease.isRunning() && lease.state.mayServe(name));
+  private boolean isServed(ReplicaLeaseTable leases) {
+    return leases.all().stream().anyMatch(lease -> lease.isRunning() && lease.state.mayServe(name));
   }
 
   /** Withdrawing a first version would fail all calls, instead of some. */
@@ -110,19 +110,19 @@ public final class ReleaseCore {
             .or(() -> CanaryJudge.latencyObjection(tally, odds));
   }
 
-  private void collect(ReplicaLeaseTable roster) {
+  private void collect(ReplicaLeaseTable leases) {
     if (total.since(newer).get(Count.PAIRS) >= RECENT_PAIRS) {
       older = newer;
       newer = total;
     }
-    for (ReplicaLeaseTable.Lease lease : roster.all()) {
+    for (ReplicaLeaseTable.Lease lease : leases.all()) {
       TrialTally last = counted.getOrDefault(lease.process, TrialTally.NONE);
       TrialTally now =
           lease.state.trial(name, id).map(RegistryReplicaState.OfTrial::tally).orElse(last);
       if (!now.equals(last)) {
         counted.put(lease.process, now);
         total = total.plus(now.since(last));
-        calledNanos = roster.nowNanos();
+        calledNanos = leases.nowNanos();
         lease
             .state
             .trial(name, id)
@@ -130,7 +130,7 @@ public final class ReleaseCore {
             .ifPresent(trial -> quote = "; for example: " + trial.reason());
       }
     }
-    counted.keySet().removeIf(process -> roster.find(process).isEmpty());
+    counted.keySet().removeIf(process -> leases.find(process).isEmpty());
   }
 
   private static boolean hasServed(ReleaseOptions options, TrialTally tally, long nanos) {
@@ -150,24 +150,24 @@ public final class ReleaseCore {
     return waves.decide(isTried, nowNanos - phaseNanos, driver);
   }
 
-  private TrialDecision inStep(VersionRollout step, ReplicaLeaseTable roster, boolean isOverdue) {
-    long nowNanos = roster.nowNanos();
+  private TrialDecision inStep(VersionRollout step, ReplicaLeaseTable leases, boolean isOverdue) {
+    long nowNanos = leases.nowNanos();
     long shortestNanos = step.options().stepTime().toNanos();
     // A step without calls proves nothing. It still ends, since the probation waits for calls.
     boolean isOver =
         total.get(Count.CALLS) >= step.neededCalls()
             || nowNanos - calledNanos >= shortestNanos
             || isOverdue;
-    return !step.stays() && isOver && roster.isComplete() && nowNanos - phaseNanos >= shortestNanos
+    return !step.stays() && isOver && leases.isComplete() && nowNanos - phaseNanos >= shortestNanos
         ? new TrialDecision.Advance()
         : new TrialDecision.Wait(
             total.get(Count.CALLS) + " calls, " + total.get(Count.FAILED_ALONE) + " failed");
   }
 
-  private TrialDecision onProbation(Probation probation, ReplicaLeaseTable roster) {
+  private TrialDecision onProbation(Probation probation, ReplicaLeaseTable leases) {
     TrialTally own = total.since(beforePhase);
-    if (roster.isComplete()
-        && hasServed(probation.options(), own, roster.nowNanos() - phaseNanos)) {
+    if (leases.isComplete()
+        && hasServed(probation.options(), own, leases.nowNanos() - phaseNanos)) {
       return new TrialDecision.Pass();
     }
     int needed = probation.options().probationCalls();

@@ -9,7 +9,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** Decides which replicas load a candidate next, from one view of the roster. Pure. */
+/** Decides which replicas load a candidate next, from one view of the leases. Pure. */
 final class RolloutWavePlanner {
   /** The shares of the replicas after the pilot. */
   private static final double[] SHARES = {0.01, 0.1, 0.25, 0.5, 0.75};
@@ -26,16 +26,16 @@ final class RolloutWavePlanner {
   private final String name;
   private final TrialId id;
   private final VersionRollout release;
-  private final ReplicaLeaseTable roster;
+  private final ReplicaLeaseTable leases;
   private final List<ReplicaLeaseTable.Lease> replicas;
   private final List<ReplicaLeaseTable.Lease> admitted;
 
-  RolloutWavePlanner(ModelEntry entry, ReplicaLeaseTable roster) {
+  RolloutWavePlanner(ModelEntry entry, ReplicaLeaseTable leases) {
     this.name = entry.name();
     this.id = entry.candidateTrial().orElseThrow();
     this.release = entry.release().orElseThrow();
-    this.roster = roster;
-    this.replicas = roster.running().stream().filter(lease -> lease.state.mayServe(name)).toList();
+    this.leases = leases;
+    this.replicas = leases.running().stream().filter(lease -> lease.state.mayServe(name)).toList();
     this.admitted = replicas.stream().filter(this::isAdmitted).toList();
   }
 
@@ -92,7 +92,7 @@ final class RolloutWavePlanner {
     int loaded = at(Stage.LOADED).size();
     List<ReplicaLeaseTable.Lease> failed = at(Stage.FAILED);
     String progress = "loaded on " + loaded + " of " + replicas.size() + " replicas";
-    if (!roster.isComplete()) {
+    if (!leases.isComplete()) {
       return new TrialDecision.Wait(progress);
     }
     boolean isOverdue = waitedNanos >= release.options().patience().toNanos();
@@ -135,7 +135,7 @@ final class RolloutWavePlanner {
     return release.wave().pilots().stream()
         .filter(
             pilot ->
-                roster
+                leases
                     .find(pilot.process())
                     .filter(lease -> lease.fate == ReplicaLeaseTable.Fate.LEFT)
                     .isEmpty())
@@ -150,7 +150,7 @@ final class RolloutWavePlanner {
             && former.stream()
                 .anyMatch(
                     node ->
-                        roster.isMember(node)
+                        leases.isMember(node)
                             && replicas.stream().noneMatch(lease -> lease.node.equals(node)));
     List<ReplicaLeaseTable.Lease> informed =
         replicas.stream().filter(lease -> lease.state.trial(name, id).isPresent()).toList();
@@ -159,9 +159,9 @@ final class RolloutWavePlanner {
     }
     return informed.stream()
         .filter(lease -> lease.isConnected && !isAdmitted(lease))
-        .filter(lease -> !awaitsMember || !roster.isMember(lease.node))
+        .filter(lease -> !awaitsMember || !leases.isMember(lease.node))
         .min(
-            Comparator.comparing((ReplicaLeaseTable.Lease lease) -> roster.isMember(lease.node))
+            Comparator.comparing((ReplicaLeaseTable.Lease lease) -> leases.isMember(lease.node))
                 .thenComparing(lease -> !former.contains(lease.node))
                 .thenComparing(this::callsOf)
                 .thenComparing(lease -> !modelOf(lease).serving().equals(id.stable()))

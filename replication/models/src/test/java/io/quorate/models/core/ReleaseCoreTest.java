@@ -34,7 +34,7 @@ class ReleaseCoreTest {
   private static final ModelEntry PROBATION = CANARY.advanced(0).advanced(0).advanced(0);
   private static final TrialId TRIAL = LOADING.candidateTrial().orElseThrow();
 
-  private final ReplicaLeaseTable roster = new ReplicaLeaseTable(-600 * SECOND);
+  private final ReplicaLeaseTable leases = new ReplicaLeaseTable(-600 * SECOND);
   private final Map<Integer, RegistryReplicaState> replicas = new TreeMap<>();
   private final Map<Integer, Long> restarts = new TreeMap<>();
   private final CrashLog crashes = new CrashLog();
@@ -78,16 +78,16 @@ class ReleaseCoreTest {
     TrialDecision decision;
     long end = second + seconds;
     do {
-      roster.tick(second++ * SECOND);
+      leases.tick(second++ * SECOND);
       replicas.forEach(
           (i, state) ->
-              roster.renew(
+              leases.renew(
                   NodeId.of("n" + i),
                   i + 10_000 * restarts.getOrDefault(i, 0L),
                   Optional.of(state)));
-      core = core == null ? new ReleaseCore("m", TRIAL, NodeId.of("a"), roster) : core;
-      crashes.update(roster, List.of(entry));
-      decision = core.decide(entry, roster, crashes);
+      core = core == null ? new ReleaseCore("m", TRIAL, NodeId.of("a"), leases) : core;
+      crashes.update(leases, List.of(entry));
+      decision = core.decide(entry, leases, crashes);
     } while (second < end && decision instanceof TrialDecision.Wait);
     return decision;
   }
@@ -161,7 +161,7 @@ class ReleaseCoreTest {
     TrialDecision decision = run(LOADING, 1);
     while (decision instanceof TrialDecision.Widen next) {
       sizes.add(
-          roster.running().stream()
+          leases.running().stream()
               .filter(lease -> next.wave().admits(lease.node, lease.process, "2"))
               .count());
       decision = run(in(next.wave()), 1);
@@ -253,7 +253,7 @@ class ReleaseCoreTest {
     for (int i = 0; i < 3 && decision instanceof TrialDecision.Wait; i++) {
       replicas.remove(i);
       if (closes) {
-        roster.disconnect(NodeId.of("n" + i));
+        leases.disconnect(NodeId.of("n" + i));
       }
       decision = run(PROBATION, 17);
     }
@@ -320,9 +320,9 @@ class ReleaseCoreTest {
     ReleaseOptions plan = ReleaseOptions.defaults();
     ModelEntry begun = entry.releasing(version, plan, false);
     begun = begun.withRelease(begun.release().orElseThrow().with(plan, wave));
-    roster.tick(0);
+    leases.tick(0);
     TrialDecision decision =
-        new RolloutWavePlanner(begun, roster).decide(true, 600 * SECOND, NodeId.of("a"));
+        new RolloutWavePlanner(begun, leases).decide(true, 600 * SECOND, NodeId.of("a"));
     return begun.rolledBack(version, ((TrialDecision.RollBack) decision).reason(), 0);
   }
 

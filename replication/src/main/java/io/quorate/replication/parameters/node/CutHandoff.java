@@ -60,29 +60,30 @@ final class CutHandoff implements Handler, AutoCloseable {
   private final Environment environment;
   private final Storage storage;
   private final Scope scope;
-  private final RowServerDriver host;
+  private final RowServerDriver driver;
   private final Executor disk;
   private final PeerChannel channel;
 
   CutHandoff(
-      Environment environment, String job, EventLoop loop, Scope scope, RowServerDriver host) {
+      Environment environment, String job, EventLoop loop, Scope scope, RowServerDriver driver) {
     this.environment = environment;
     this.storage = environment.storage();
     this.scope = scope;
-    this.host = host;
+    this.driver = driver;
     this.disk = environment.blockingExecutor("parameters-cuts-" + job);
     this.channel = PeerChannel.open(environment, "parameter-cuts." + job, loop, this);
   }
 
   /** Fails if some rows of a cut are on none of {@code nodes} afterwards. */
   CompletableFuture<Void> give(List<NodeId> nodes) {
-    return host.with(RowServer::filesOfCuts)
+    return driver
+        .with(RowServer::filesOfCuts)
         .thenCompose(
             cuts -> {
               CompletableFuture<Void> all = DONE;
               for (CutId cut : cuts.keySet()) {
                 all =
-                    all.thenCompose(earlier -> host.with(rows -> rows.slotsOf(cut)))
+                    all.thenCompose(earlier -> driver.with(rows -> rows.slotsOf(cut)))
                         .thenCompose(own -> new Giving(cut, cuts.get(cut), own).run(nodes));
               }
               return all;
@@ -238,15 +239,15 @@ final class CutHandoff implements Handler, AutoCloseable {
     CutId cut = CutId.parse(in.text());
     String name = "from-" + from + "-";
     return switch (kind) {
-      case SLOTS -> host.with(rows -> rows.slotsOf(cut).toByteArray());
+      case SLOTS -> driver.with(rows -> rows.slotsOf(cut).toByteArray());
       case PIECE -> {
-        String path = host.temporary(name + in.varint(MAX_FILES, "file"));
+        String path = driver.temporary(name + in.varint(MAX_FILES, "file"));
         yield scope.blocking(disk, () -> write(path, in.varint(), in.bytes(in.remaining())));
       }
       case MERGE -> {
         List<String> paths =
             IntStream.range(0, in.varint(MAX_FILES, "files"))
-                .mapToObj(file -> host.temporary(name + file))
+                .mapToObj(file -> driver.temporary(name + file))
                 .toList();
         yield merge(cut, name + "merged", paths, BitSet.valueOf(in.bytes(in.remaining())));
       }
@@ -266,7 +267,8 @@ final class CutHandoff implements Handler, AutoCloseable {
 
   private CompletableFuture<byte[]> merge(
       CutId cut, String name, List<String> paths, BitSet slots) {
-    return host.with(rows -> rows.merge(cut, name))
+    return driver
+        .with(rows -> rows.merge(cut, name))
         .thenCompose(
             merge ->
                 scope.<CutMerge>blocking(
@@ -281,7 +283,7 @@ final class CutHandoff implements Handler, AutoCloseable {
                     }))
         .thenCompose(
             merge ->
-                host.with(
+                driver.with(
                     rows -> {
                       merge.install();
                       return new byte[0];

@@ -25,7 +25,7 @@ final class InitialRowsCheck {
   private static final int TIMEOUTS_FOR_NODES = 20;
 
   private final ParameterJobSettings job;
-  private final ParameterMessenger exchange;
+  private final ParameterMessenger messenger;
   private final SlotLeaderCore core;
   private final boolean trains;
   private final long patienceNanos;
@@ -45,12 +45,12 @@ final class InitialRowsCheck {
 
   InitialRowsCheck(
       ParameterJobSettings job,
-      ParameterMessenger exchange,
+      ParameterMessenger messenger,
       SlotLeaderCore core,
       boolean trains,
       Duration stepTimeout) {
     this.job = job;
-    this.exchange = exchange;
+    this.messenger = messenger;
     this.core = core;
     this.trains = trains;
     this.patienceNanos = stepTimeout.toNanos();
@@ -177,7 +177,7 @@ final class InitialRowsCheck {
     asking = true;
     int[] left = {nodes.size()};
     for (NodeId node : nodes) {
-      exchange
+      messenger
           .ask(node, new ParameterRequest.Describe(base))
           .whenComplete(
               (answer, failure) -> {

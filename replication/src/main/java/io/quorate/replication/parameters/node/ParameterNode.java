@@ -80,7 +80,7 @@ public final class ParameterNode {
   private final ParameterOptions options;
   private final ParameterJobSettings job;
   private final Scope loop;
-  private final ParameterMessenger exchange;
+  private final ParameterMessenger messenger;
   private final PlanLookup plans;
   private final RowClient client;
   private final Optional<RowServerDriver> host;
@@ -116,12 +116,12 @@ public final class ParameterNode {
     this.job = new ParameterJobSettings(training, options.tables(), options.slots());
     EventLoop events = environment.eventLoop("parameters");
     this.loop = new Scope(events, environment.clock(), "parameter store");
-    this.exchange = new ParameterMessenger(environment, job, events);
+    this.messenger = new ParameterMessenger(environment, job, events);
     LeaderLookup lookup =
         new LeaderLookup(
             loop, environment.blockingExecutor("parameters-leader-" + job.name), leader);
-    this.plans = new PlanLookup(job, loop, exchange, lookup);
-    this.client = new RowClient(job, loop, exchange, plans);
+    this.plans = new PlanLookup(job, loop, messenger, lookup);
+    this.client = new RowClient(job, loop, messenger, plans);
     this.host =
         options.memoryBytes() == 0
             ? Optional.empty()
@@ -130,7 +130,7 @@ public final class ParameterNode {
                     environment,
                     job,
                     loop,
-                    exchange,
+                    messenger,
                     plans,
                     options.directory(),
                     options.memoryBytes()));
@@ -139,7 +139,7 @@ public final class ParameterNode {
         Optional.of(leader)
             .filter(AgreedTableLeader.class::isInstance)
             .map(AgreedTableLeader.class::cast);
-    this.leadership = new TableLeadership(environment.self(), loop, exchange, agreed);
+    this.leadership = new TableLeadership(environment.self(), loop, messenger, agreed);
   }
 
   /** Opens this node's part on a cluster; waits for the disk. */
@@ -228,9 +228,9 @@ public final class ParameterNode {
             node.host
                 .filter(any -> !claim.isForMaintenance())
                 .ifPresent(
-                    host -> {
-                      node.exchange.serve(host);
-                      host.begin();
+                    driver -> {
+                      node.messenger.serve(driver);
+                      driver.begin();
                     }));
     Registration ending = ClosingStage.COMPONENTS.add(environment, node::close);
     node.registrations.add(
@@ -282,7 +282,7 @@ public final class ParameterNode {
         environment,
         job,
         loop,
-        exchange,
+        messenger,
         core,
         trains,
         training.limits().stepTimeout(),
@@ -304,7 +304,8 @@ public final class ParameterNode {
         all =
             all.thenCompose(
                 done ->
-                    new RowImport(job, table, step, next.getValue(), loop, exchange, plans, files())
+                    new RowImport(
+                            job, table, step, next.getValue(), loop, messenger, plans, files())
                         .begin()
                         .thenAccept(
                             rows ->
@@ -348,7 +349,7 @@ public final class ParameterNode {
             .within(training.limits().stepTimeout().toNanos());
     return loop.repeat(() -> plans.served(ended.get().step()), waiting)
         .thenComposeAsync(
-            cut -> new RowExport(job, table, cut, loop, exchange, plans, files(), out).begin(),
+            cut -> new RowExport(job, table, cut, loop, messenger, plans, files(), out).begin(),
             loop::finish);
   }
 
@@ -364,7 +365,7 @@ public final class ParameterNode {
       return CompletableFuture.failedFuture(new RefusedException("there is no checkpoint yet"));
     }
     leader.get().hold(cut);
-    return new RowExport(job, table, cut, loop, exchange, plans, files(), out)
+    return new RowExport(job, table, cut, loop, messenger, plans, files(), out)
         .begin()
         .whenComplete((rows, failure) -> loop.execute(() -> leader.get().release(cut)));
   }
@@ -543,7 +544,7 @@ public final class ParameterNode {
 
   private void releaseNames() {
     if (!namesReleased.getAndSet(true)) {
-      exchange.close();
+      messenger.close();
       operations.close();
       registrations.forEach(Registration::close);
     }

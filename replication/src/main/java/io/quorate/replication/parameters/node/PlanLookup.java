@@ -29,7 +29,7 @@ final class PlanLookup {
 
   private final ParameterJobSettings job;
   private final EventLoop loop;
-  private final ParameterMessenger exchange;
+  private final ParameterMessenger messenger;
   private final LeaderLookup leader;
   private SlotRoutingTable routes;
   private long plansReceived;
@@ -43,10 +43,10 @@ final class PlanLookup {
   private Optional<CompletableFuture<SlotRoutingTable>> asking = Optional.empty();
 
   PlanLookup(
-      ParameterJobSettings job, EventLoop loop, ParameterMessenger exchange, LeaderLookup leader) {
+      ParameterJobSettings job, EventLoop loop, ParameterMessenger messenger, LeaderLookup leader) {
     this.job = job;
     this.loop = loop;
-    this.exchange = exchange;
+    this.messenger = messenger;
     this.leader = leader;
     this.routes = new SlotRoutingTable(SlotAssignmentPlan.NONE, job);
   }
@@ -118,7 +118,7 @@ final class PlanLookup {
         .ask()
         .thenCompose(
             node ->
-                node.map(known -> exchange.ask(known, hello))
+                node.map(known -> messenger.ask(known, hello))
                     .orElseGet(
                         () ->
                             CompletableFuture.completedFuture(

@@ -30,14 +30,14 @@ public final class RowClient {
 
   private final ParameterJobSettings job;
   private final EventLoop loop;
-  private final ParameterMessenger exchange;
+  private final ParameterMessenger messenger;
   private final PlanLookup plans;
 
   RowClient(
-      ParameterJobSettings job, EventLoop loop, ParameterMessenger exchange, PlanLookup plans) {
+      ParameterJobSettings job, EventLoop loop, ParameterMessenger messenger, PlanLookup plans) {
     this.job = job;
     this.loop = loop;
-    this.exchange = exchange;
+    this.messenger = messenger;
     this.plans = plans;
   }
 
@@ -279,7 +279,7 @@ public final class RowClient {
     private void ask(NodeId node, int[] places) {
       long[] some = new long[places.length];
       Arrays.setAll(some, i -> keys[places[i]]);
-      exchange
+      messenger
           .ask(node, question(some))
           .whenComplete(
               (answer, failure) -> {
@@ -360,7 +360,7 @@ public final class RowClient {
       int[] now = slots.stream().mapToInt(slot -> attempts[slot]).toArray();
       ParameterRequest question =
           gradients.question(work.term, routes.epoch, work.step, work.shard, weight, slots);
-      exchange
+      messenger
           .ask(node, question)
           .whenComplete(
               (answer, failure) -> {

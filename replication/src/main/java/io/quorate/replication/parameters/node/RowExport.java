@@ -26,7 +26,7 @@ final class RowExport {
   private final int table;
   private final CutId cut;
   private final EventLoop loop;
-  private final ParameterMessenger exchange;
+  private final ParameterMessenger messenger;
   private final PlanLookup plans;
   private final Executor thread;
   private final OutputStream out;
@@ -42,7 +42,7 @@ final class RowExport {
       int table,
       CutId cut,
       EventLoop loop,
-      ParameterMessenger exchange,
+      ParameterMessenger messenger,
       PlanLookup plans,
       Executor thread,
       OutputStream out) {
@@ -50,7 +50,7 @@ final class RowExport {
     this.table = table;
     this.cut = cut;
     this.loop = loop;
-    this.exchange = exchange;
+    this.messenger = messenger;
     this.plans = plans;
     this.thread = thread;
     this.out = out;
@@ -81,7 +81,7 @@ final class RowExport {
       again("nobody has slot " + slot);
       return;
     }
-    exchange
+    messenger
         .ask(source.get(), new ParameterRequest.Scan(cut, table, slot, from))
         .whenComplete(
             (answer, failure) -> {

@@ -37,7 +37,7 @@ final class RowImport {
   private final long step;
   private final Callable<InputStream> source;
   private final EventLoop loop;
-  private final ParameterMessenger exchange;
+  private final ParameterMessenger messenger;
   private final PlanLookup plans;
   private final Executor thread;
   private final CompletableFuture<Long> done = new CompletableFuture<>();
@@ -58,7 +58,7 @@ final class RowImport {
       long step,
       Callable<InputStream> source,
       EventLoop loop,
-      ParameterMessenger exchange,
+      ParameterMessenger messenger,
       PlanLookup plans,
       Executor thread) {
     this.job = job;
@@ -66,7 +66,7 @@ final class RowImport {
     this.step = step;
     this.source = source;
     this.loop = loop;
-    this.exchange = exchange;
+    this.messenger = messenger;
     this.plans = plans;
     this.thread = thread;
   }
@@ -143,7 +143,7 @@ final class RowImport {
     byNode.forEach(
         (node, places) ->
             all.add(
-                exchange
+                messenger
                     .ask(node, question(routes, batch, places))
                     .handle(
                         (answer, failure) ->

@@ -56,7 +56,7 @@ final class RowServerDriver implements ParameterMessenger.Role {
   private final Environment environment;
   private final ParameterJobSettings job;
   private final Scope loop;
-  private final ParameterMessenger exchange;
+  private final ParameterMessenger messenger;
   private final PlanLookup plans;
   private final Executor thread;
   private final Executor disk;
@@ -94,14 +94,14 @@ final class RowServerDriver implements ParameterMessenger.Role {
       Environment environment,
       ParameterJobSettings job,
       Scope loop,
-      ParameterMessenger exchange,
+      ParameterMessenger messenger,
       PlanLookup plans,
       String directory,
       long memoryBytes) {
     this.environment = environment;
     this.job = job;
     this.loop = loop;
-    this.exchange = exchange;
+    this.messenger = messenger;
     this.plans = plans;
     this.thread = environment.blockingExecutor("parameters-" + job.name);
     this.disk = environment.blockingExecutor("parameters-disk-" + job.name);
@@ -208,7 +208,7 @@ final class RowServerDriver implements ParameterMessenger.Role {
     ParameterRequest next = new ParameterRequest.Copy(term, epoch, slot, content.size());
     // On a busy link, a copy that began again after each late part would never end.
     return loop.repeat(
-            () -> exchange.ask(source, next),
+            () -> messenger.ask(source, next),
             RESUMING.after(failure -> plan.term() == term && isSource(source, slot)))
         .thenCompose(
             answer -> {
@@ -294,7 +294,7 @@ final class RowServerDriver implements ParameterMessenger.Role {
         .leader()
         .ifPresent(
             to ->
-                exchange
+                messenger
                     .ask(to, new ParameterRequest.GaveUp(FailureInspector.text(problem)))
                     .whenComplete(
                         (answer, failure) ->

@@ -49,10 +49,10 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
   private final Environment environment;
   private final ParameterJobSettings job;
   private final EventLoop loop;
-  private final ParameterMessenger exchange;
+  private final ParameterMessenger messenger;
   private final SlotLeaderCore core;
   private final Consumer<CutId> announcement;
-  private final InitialRowsCheck start;
+  private final InitialRowsCheck initialRowsCheck;
   private final CompletableFuture<Void> running = new CompletableFuture<>();
   private final Set<NodeId> pinged = new TreeSet<>();
   private final Map<NodeId, Integer> refusals = new TreeMap<>();
@@ -80,7 +80,7 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
       Environment environment,
       ParameterJobSettings job,
       EventLoop loop,
-      ParameterMessenger exchange,
+      ParameterMessenger messenger,
       SlotLeaderCore core,
       boolean trains,
       Duration stepTimeout,
@@ -89,9 +89,9 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
     this.environment = environment;
     this.job = job;
     this.loop = loop;
-    this.exchange = exchange;
+    this.messenger = messenger;
     this.core = core;
-    this.start = new InitialRowsCheck(job, exchange, core, trains, stepTimeout);
+    this.initialRowsCheck = new InitialRowsCheck(job, messenger, core, trains, stepTimeout);
   }
 
   /**
@@ -104,7 +104,7 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
     saidNanos = nowNanos();
     zonesAskedNanos = saidNanos;
     core.begin(base, kept, nowNanos());
-    start.begin(base, nowNanos());
+    initialRowsCheck.begin(base, nowNanos());
     tick();
     return running;
   }
@@ -129,7 +129,7 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
   }
 
   private CompletableFuture<?> locate(List<NodeId> servers) {
-    return exchange.zones().ask(servers).thenAccept(core::inZones);
+    return messenger.zones().ask(servers).thenAccept(core::inZones);
   }
 
   /**
@@ -141,7 +141,7 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
     if (!pinged.add(node)) {
       return;
     }
-    exchange
+    messenger
         .ask(node, new ParameterRequest.Ping())
         .whenComplete(
             (answer, failure) -> {
@@ -163,8 +163,8 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
   private void look() {
     if (!running.isDone()) {
       term = core.term();
-      start.look(nowNanos());
-      start
+      initialRowsCheck.look(nowNanos());
+      initialRowsCheck
           .outcome()
           .ifPresent(
               problem -> {
@@ -204,7 +204,7 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
               + hello.description()
               + "; expected "
               + job.description();
-      start.refused(from, reason);
+      initialRowsCheck.refused(from, reason);
       reply.accept(new ParameterResponse.Refused(reason));
       return;
     }
@@ -236,7 +236,7 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
     boolean[] busy = {false};
     for (NodeId member : members) {
       all.add(
-          exchange
+          messenger
               .ask(member, core.question(cut, member))
               .handle(
                   (answer, failure) -> {
@@ -317,7 +317,7 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
 
   /** Returns whether the initial checkpoint has rows of {@code table}. */
   boolean hasStored(String table) {
-    return start.hasStored(table);
+    return initialRowsCheck.hasStored(table);
   }
 
   void kept(List<CutId> cuts) {

@@ -41,7 +41,7 @@ final class TableOperations implements Operable {
   private final Optional<RowServerDriver> host;
   private final Optional<CutHandoff> cuts;
   private final Optional<TableRecovery> recovery;
-  private final DecommissionProtocol handOver;
+  private final DecommissionProtocol decommission;
 
   /** The list of the cluster; empty for tables that were opened without one. */
   private volatile List<NodeId> listed = List.of();
@@ -64,7 +64,7 @@ final class TableOperations implements Operable {
     this.host = host;
     this.recovery = host.map(rows -> new TableRecovery(environment, job, scope, rows));
     this.cuts = host.map(rows -> new CutHandoff(environment, job, loop, scope, rows));
-    this.handOver =
+    this.decommission =
         new DecommissionProtocol(environment, "tables-handover." + job, loop, this::finish);
   }
 
@@ -143,8 +143,8 @@ final class TableOperations implements Operable {
   private CompletableFuture<Handoff> moveTo(List<ListedNode> nodes, List<NodeId> former) {
     return scope.call(
         () -> {
-          handOver.beginFrom(former);
-          return handOver.await(StoreNodeListCodec.idsOf(nodes));
+          decommission.beginFrom(former);
+          return decommission.await(StoreNodeListCodec.idsOf(nodes));
         });
   }
 
@@ -162,7 +162,7 @@ final class TableOperations implements Operable {
   }
 
   void close() {
-    handOver.close();
+    decommission.close();
     cuts.ifPresent(CutHandoff::close);
   }
 

@@ -48,7 +48,7 @@ final class TableRecovery implements Recoverable {
 
   private final Storage storage;
   private final Scope scope;
-  private final RowServerDriver host;
+  private final RowServerDriver driver;
   private final String job;
   private final Environment environment;
 
@@ -58,12 +58,12 @@ final class TableRecovery implements Recoverable {
   /** A cut with its files, the oldest first. */
   private record Cut(CutId id, BitSet slots, List<String> paths) {}
 
-  TableRecovery(Environment environment, String job, Scope scope, RowServerDriver host) {
+  TableRecovery(Environment environment, String job, Scope scope, RowServerDriver driver) {
     this.environment = environment;
     this.storage = environment.storage();
     this.job = job;
     this.scope = scope;
-    this.host = host;
+    this.driver = driver;
   }
 
   /** Opens the files, which stay readable even if the job deletes them. */
@@ -73,7 +73,7 @@ final class TableRecovery implements Recoverable {
   }
 
   private <T> CompletableFuture<T> with(Function<RowServer, T> work) {
-    return scope.call(() -> host.with(work));
+    return scope.call(() -> driver.with(work));
   }
 
   private <T> CompletableFuture<T> blocking(Callable<T> work) {
@@ -150,12 +150,12 @@ final class TableRecovery implements Recoverable {
           if (arguments.flag("idle")) {
             requireIdle();
           }
-          return host.with(rows -> (long) rows.filesOfCuts().size());
+          return driver.with(rows -> (long) rows.filesOfCuts().size());
         });
   }
 
   private void requireIdle() {
-    if (host.isLed()) {
+    if (driver.isLed()) {
       throw new RefusedException(
           "the tables of job "
               + job
@@ -174,7 +174,7 @@ final class TableRecovery implements Recoverable {
     return scope.call(
         () -> {
           requireIdle();
-          return host.with(RowServer::deleteCuts);
+          return driver.with(RowServer::deleteCuts);
         });
   }
 
@@ -192,7 +192,7 @@ final class TableRecovery implements Recoverable {
             blocking(
                 () -> {
                   paths.forEach(storage::delete);
-                  storage.delete(host.temporary(name));
+                  storage.delete(driver.temporary(name));
                   return null;
                 });
     CompletableFuture<Long> merged =
@@ -211,7 +211,7 @@ final class TableRecovery implements Recoverable {
       throw new IOException("a backup of tables of version " + version + ", not " + VERSION);
     }
     for (int left = in.readInt(); left > 0; left--) {
-      paths.add(host.temporary(name + paths.size()));
+      paths.add(driver.temporary(name + paths.size()));
       store(in, paths.get(paths.size() - 1));
     }
     List<Cut> cuts = new ArrayList<>();

@@ -31,7 +31,7 @@ final class QuorumFrameBatcher implements AutoCloseable {
 
   private final EventLoop loop;
   private final long incarnation;
-  private final SkippedValueReporter leftOut;
+  private final SkippedValueReporter skippedValues;
   private final PeerChannel channel;
   private final Map<NodeId, Lane> lanes = new TreeMap<>();
   private boolean planned;
@@ -48,11 +48,11 @@ final class QuorumFrameBatcher implements AutoCloseable {
       EventLoop loop,
       StoreName name,
       long incarnation,
-      SkippedValueReporter leftOut,
+      SkippedValueReporter skippedValues,
       Handler handler) {
     this.loop = loop;
     this.incarnation = incarnation;
-    this.leftOut = leftOut;
+    this.skippedValues = skippedValues;
     this.channel = name.open(environment, SERVICE, loop, handler);
   }
 
@@ -70,7 +70,7 @@ final class QuorumFrameBatcher implements AutoCloseable {
       bytes += write.cell().value().length;
     }
     if (bytes > maxPayloadBytes()) {
-      leftOut.tell(request.key(), bytes + " bytes are more than a message carries");
+      skippedValues.tell(request.key(), bytes + " bytes are more than a message carries");
       return;
     }
     Lane lane = lane(to);

@@ -101,8 +101,8 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, BackgroundSt
   private final StoreCallRunner calls;
   private final QuorumPageReader pages;
   private final PeerZoneExchange zones;
-  private final PersistentZoneMap zoneMemory;
-  private final UnreachableReplicaProbe silences;
+  private final PersistentZoneMap zoneMap;
+  private final UnreachableReplicaProbe replicaProbe;
   private final ClockComparison comparison;
   private final Registration environmentEnd;
 
@@ -190,7 +190,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, BackgroundSt
     repair.neighbours(plans::isNeighbour);
     this.replica = new Replica(table, clock, new Standing(), this::repairDamaged);
     this.zones = new PeerZoneExchange(environment, name.service("quorum-zones"), loop);
-    this.zoneMemory =
+    this.zoneMap =
         new PersistentZoneMap(
             environment,
             scope,
@@ -218,7 +218,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, BackgroundSt
             scope, self, zones, () -> topology().state(), placing.map(PlacementSubsystem::changes))
         .begin();
     this.pages = new QuorumPageReader(environment, loop, name, this, table, options);
-    this.silences = new UnreachableReplicaProbe(environment.clock(), pages::ping);
+    this.replicaProbe = new UnreachableReplicaProbe(environment.clock(), pages::ping);
     this.comparison =
         new ClockComparison(clock, scope, this::topology, frames::request, this::newOperation);
     Metrics metrics = environment.metrics();
@@ -263,7 +263,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, BackgroundSt
   }
 
   private StatedZones statedZones() {
-    return zoneMemory.stated();
+    return zoneMap.stated();
   }
 
   /** The requests for which other nodes may rely on this replica, according to its repair. */
@@ -284,7 +284,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, BackgroundSt
     topology().state().nodes().forEach(environment.transport()::reserveConnection);
     hints.placementChanged();
     queues.retain(topology().state().nodes());
-    zoneMemory.placementChanged();
+    zoneMap.placementChanged();
     nodeChanges.ifPresent(QuorumReconfigurer::placementChanged);
     coordinator.replan(topology().epoch(), scope.nowNanos());
     settle();
@@ -299,12 +299,12 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, BackgroundSt
 
   @Override
   public void isSilent(NodeId replica) {
-    silences.ask(replica);
+    replicaProbe.ask(replica);
   }
 
   @Override
   public String whySilent(NodeId replica) {
-    return silences.reasonOf(replica);
+    return replicaProbe.reasonOf(replica);
   }
 
   Repair repair() {

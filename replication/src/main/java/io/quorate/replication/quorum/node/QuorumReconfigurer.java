@@ -44,7 +44,7 @@ final class QuorumReconfigurer implements AutoCloseable {
   private final QuorumNode node;
   private final CellTable table;
   private final HintLog hints;
-  private final DecommissionProtocol handOver;
+  private final DecommissionProtocol decommission;
 
   /** True from this node's hand-over until it is added again. */
   private boolean hasLeft;
@@ -67,7 +67,7 @@ final class QuorumReconfigurer implements AutoCloseable {
     this.node = node;
     this.table = table;
     this.hints = hints;
-    this.handOver =
+    this.decommission =
         new DecommissionProtocol(environment, name.service("quorum-handover"), loop, this::finish);
     table.store().onFailure(failure -> hasFailed = true);
     placementChanged();
@@ -95,7 +95,7 @@ final class QuorumReconfigurer implements AutoCloseable {
 
   void placementChanged() {
     List<NodeId> nodes = table.topology().nodes();
-    handOver.track(nodes);
+    decommission.track(nodes);
     hasLeft &= !nodes.contains(self);
   }
 
@@ -145,8 +145,8 @@ final class QuorumReconfigurer implements AutoCloseable {
         .use(nodes, onNodes)
         .thenCompose(
             settled -> {
-              handOver.beginFrom(former);
-              return handOver.await(nodes, other -> !nodes.contains(other));
+              decommission.beginFrom(former);
+              return decommission.await(nodes, other -> !nodes.contains(other));
             });
   }
 
@@ -204,6 +204,6 @@ final class QuorumReconfigurer implements AutoCloseable {
   @Override
   public void close() {
     scope.close();
-    handOver.close();
+    decommission.close();
   }
 }

@@ -44,7 +44,7 @@ final class LockStepScheduler extends TrainingStepScheduler {
     REDUCING
   }
 
-  private final ShardAssignmentTable board;
+  private final ShardAssignmentTable assignments;
   private final boolean stateful;
 
   /** Present if the codec is stateful. */
@@ -87,7 +87,7 @@ final class LockStepScheduler extends TrainingStepScheduler {
     this.stateful = options.codec().isStateful();
     this.anchors = stateful ? Optional.of(new ResidualAnchorTracker(state)) : Optional.empty();
     this.savedStep = state.step();
-    this.board = new ShardAssignmentTable(options);
+    this.assignments = new ShardAssignmentTable(options);
     endIfDone();
   }
 
@@ -110,9 +110,9 @@ final class LockStepScheduler extends TrainingStepScheduler {
       return Optional.empty();
     }
     int fairShare = (options.shards() + available - 1) / Math.max(1, available);
-    board.limit(roomForResults());
+    assignments.limit(roomForResults());
     boolean checkpoint = stateful && isAnchor(state.step() + 1);
-    return board
+    return assignments
         .assign(worker, lane, term, state.step(), fairShare, nowNanos)
         .map(
             given -> {
@@ -155,22 +155,22 @@ final class LockStepScheduler extends TrainingStepScheduler {
 
   @Override
   void forgetLane(NodeId worker, int lane) {
-    board.forgetLane(worker, lane);
+    assignments.forgetLane(worker, lane);
   }
 
   @Override
   boolean isWanted(NodeId worker, Work work) {
-    return isNow(work) && board.isWanted(worker, work);
+    return isNow(work) && assignments.isWanted(worker, work);
   }
 
   @Override
   boolean isKnown(Work work) {
-    return phase == Phase.SENDING && isNow(work) && board.isKnown(work);
+    return phase == Phase.SENDING && isNow(work) && assignments.isKnown(work);
   }
 
   @Override
   boolean isDone(Work work) {
-    return board.isDone(work.shard());
+    return assignments.isDone(work.shard());
   }
 
   private boolean isNow(Work work) {
@@ -190,8 +190,8 @@ final class LockStepScheduler extends TrainingStepScheduler {
   @Override
   void deliver(Work work, ShardResult result, long nowNanos) {
     if (counts(work, result, nowNanos)) {
-      boolean last = board.done() == shardsThatEndAStep();
-      for (ShardResult next : board.inOrder(last)) {
+      boolean last = assignments.done() == shardsThatEndAStep();
+      for (ShardResult next : assignments.inOrder(last)) {
         tally.counted(next.loss(), 0);
         accumulating++;
         effects.add(new MasterCore.Accumulate(reduction, next, isResidualExact()));
@@ -204,18 +204,20 @@ final class LockStepScheduler extends TrainingStepScheduler {
 
   /** Records a result that stays at its worker; returns false if it must not stay there. */
   boolean hold(Work work, ShardResult result, long nowNanos) {
-    if (!isNow(work) || !board.isKnown(work)) {
+    if (!isNow(work) || !assignments.isKnown(work)) {
       return false;
     }
     choice.times().computed(new Place(result.worker(), work.lane()), nowNanos);
-    if (phase == Phase.SENDING && board.isWanted(result.worker(), work)) {
-      board.recall(result.worker(), work, nowNanos);
+    if (phase == Phase.SENDING && assignments.isWanted(result.worker(), work)) {
+      assignments.recall(result.worker(), work, nowNanos);
     }
     if (phase != Phase.HOLDING) {
       return false;
     }
     if (counts(work, result, nowNanos)) {
-      if (!choice.pays(workers, lanes) && !isMasterFull() && board.done() < options.shards()) {
+      if (!choice.pays(workers, lanes)
+          && !isMasterFull()
+          && assignments.done() < options.shards()) {
         recall(nowNanos);
       } else {
         gatherIfReady(nowNanos);
@@ -240,7 +242,7 @@ final class LockStepScheduler extends TrainingStepScheduler {
     phase = Phase.SENDING;
     // The segments that have arrived must not stay in the sum.
     reduction++;
-    board.recall(nowNanos);
+    assignments.recall(nowNanos);
   }
 
   /** Recalls the results, and leaves the next steps to the master too. */
@@ -254,7 +256,7 @@ final class LockStepScheduler extends TrainingStepScheduler {
   }
 
   private boolean counts(Work work, ShardResult result, long nowNanos) {
-    ShardAssignmentTable.Verdict verdict = board.deliver(work, result, nowNanos);
+    ShardAssignmentTable.Verdict verdict = assignments.deliver(work, result, nowNanos);
     if (verdict == ShardAssignmentTable.Verdict.COUNTS) {
       tally.arrived(result);
       return true;
@@ -267,13 +269,13 @@ final class LockStepScheduler extends TrainingStepScheduler {
   }
 
   private void gatherIfReady(long nowNanos) {
-    if (board.done() == options.shards()) {
+    if (assignments.done() == options.shards()) {
       choice.beginGathering(nowNanos);
       phase = Phase.GATHERING;
       PeerMessage.Roster roster = peers.roster();
       Map<NodeId, Integer> indexes = new TreeMap<>();
       roster.members().forEach(member -> indexes.put(member.id(), indexes.size()));
-      List<Integer> holders = board.holders().stream().map(indexes::get).toList();
+      List<Integer> holders = assignments.holders().stream().map(indexes::get).toList();
       effects.add(new MasterCore.Gather(++reduction, state.step(), roster, holders));
     }
   }
@@ -287,7 +289,7 @@ final class LockStepScheduler extends TrainingStepScheduler {
   void gathered(MasterCore.Gathered sum) {
     if (phase == Phase.GATHERING && sum.number() == reduction && !isOver()) {
       choice.succeeded();
-      board.inOrder(true).forEach(held -> tally.counted(held.loss(), 0));
+      assignments.inOrder(true).forEach(held -> tally.counted(held.loss(), 0));
       tally.gathered((long) Float.BYTES * parameters());
       reduce();
     }
@@ -301,7 +303,7 @@ final class LockStepScheduler extends TrainingStepScheduler {
 
   private void reduce() {
     phase = Phase.REDUCING;
-    dropped = options.shards() - board.done();
+    dropped = options.shards() - assignments.done();
     double weight = tally.loss().weight();
     effects.add(new MasterCore.Reduce(reduction, state, weight, shown, stateful && isComplete()));
   }
@@ -327,14 +329,14 @@ final class LockStepScheduler extends TrainingStepScheduler {
     show(state.step());
     if (anchor) {
       // The master has all residuals now, so shards may move, even to workers that joined later.
-      board.disown();
+      assignments.disown();
       int every = options.limits().checkpointEvery();
       anchors.ifPresent(known -> known.reach(state, allowsExtraAnchors(), every));
     }
     if (isScheduled(state.step())) {
       save();
     }
-    board.nextStep();
+    assignments.nextStep();
     beginStep(reduced.nowNanos());
     serveRequest();
     endIfDone();
@@ -446,7 +448,7 @@ final class LockStepScheduler extends TrainingStepScheduler {
 
   @Override
   void fail(NodeId worker, Work work, String reason, long nowNanos) {
-    board.fail(worker, work);
+    assignments.fail(worker, work);
     if (survives(worker, work.shard(), reason, nowNanos) && stateful) {
       rollBack("work of worker " + worker + " failed", nowNanos);
     }
@@ -465,37 +467,37 @@ final class LockStepScheduler extends TrainingStepScheduler {
 
   /** Ends the work of a leaving worker, and returns the results or residuals that only it has. */
   List<Work> leave(NodeId worker, long nowNanos) {
-    board.interrupt(worker);
-    if (isHeld() && board.isHolder(worker)) {
+    assignments.interrupt(worker);
+    if (isHeld() && assignments.isHolder(worker)) {
       recall(nowNanos);
     }
-    board.limit(roomForResults());
-    List<Work> wanted = board.deliveries(worker, term, state.step(), nowNanos);
-    for (int shard : board.shardsOf(worker)) {
+    assignments.limit(roomForResults());
+    List<Work> wanted = assignments.deliveries(worker, term, state.step(), nowNanos);
+    for (int shard : assignments.shardsOf(worker)) {
       long step = nextStepOf(shard);
       if (anchors.filter(known -> known.residual(shard, step).isEmpty()).isPresent()) {
         wanted.add(Work.handover(term, step, shard));
       } else {
-        board.release(shard);
+        assignments.release(shard);
       }
     }
     return wanted;
   }
 
   private long nextStepOf(int shard) {
-    return board.isDone(shard) ? state.step() + 1 : state.step();
+    return assignments.isDone(shard) ? state.step() + 1 : state.step();
   }
 
   /** Takes over a residual, unless the job has returned to an anchor meanwhile. */
   void handOver(NodeId worker, Work work, ByteArraySlice floats) {
     if (anchors.isPresent()
-        && board.shardsOf(worker).contains(work.shard())
+        && assignments.shardsOf(worker).contains(work.shard())
         && work.step() == nextStepOf(work.shard())
         && floats.floats() == parameters()) {
       float[] residual = new float[parameters()];
       floats.toFloats(residual, 0);
       anchors.get().handOver(work.shard(), work.step(), residual);
-      board.release(work.shard());
+      assignments.release(work.shard());
     }
   }
 
@@ -508,16 +510,16 @@ final class LockStepScheduler extends TrainingStepScheduler {
 
   @Override
   void lose(NodeId worker, long nowNanos) {
-    boolean owned = board.abandon(worker);
+    boolean owned = assignments.abandon(worker);
     if (isOver()) {
       return;
     }
     if (owned && stateful) {
       rollBack("worker " + worker + " was lost", nowNanos);
     } else if (isHeld()) {
-      boolean holder = board.isHolder(worker);
+      boolean holder = assignments.isHolder(worker);
       stopGather();
-      board.reopen(worker);
+      assignments.reopen(worker);
       if (holder && lostHolder) {
         fallBack("workers keep getting lost with their results, last " + worker, nowNanos);
       } else if (peers.suffice()) {
@@ -554,7 +556,7 @@ final class LockStepScheduler extends TrainingStepScheduler {
     return switch (phase) {
       case REDUCING -> "reducing on the master";
       case GATHERING -> "reducing among the workers" + repetition;
-      default -> "missing: " + board.culprits() + repetition;
+      default -> "missing: " + assignments.culprits() + repetition;
     };
   }
 
@@ -572,8 +574,8 @@ final class LockStepScheduler extends TrainingStepScheduler {
         abort("the job has returned to step " + state.step() + times + ". Lower checkpointEvery");
       }
     }
-    board.disown();
-    board.nextStep();
+    assignments.disown();
+    assignments.nextStep();
     // A repeated step keeps its start time, or it might never time out.
     beginStep(far ? nowNanos : tally.beganNanos());
     serveRequest();

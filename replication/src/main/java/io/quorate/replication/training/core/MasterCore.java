@@ -68,8 +68,8 @@ public final class MasterCore implements MasterInputs, MasterEffects {
 
   private final ResultBuffers buffers;
   private final List<Effect> effects = new ArrayList<>();
-  private final TrainingStepScheduler progress;
-  private final WorkerFailureDetector silence;
+  private final TrainingStepScheduler scheduler;
+  private final WorkerFailureDetector failureDetector;
 
   /** Workers that have heard that the job is over. */
   private final Set<NodeId> told = new TreeSet<>();
@@ -117,15 +117,15 @@ public final class MasterCore implements MasterInputs, MasterEffects {
     this.term = settings.term();
     this.options = settings.options();
     this.keepsWorkers = settings.saves() != MasterSettings.Saves.NEVER;
-    this.silence = new WorkerFailureDetector(options.limits().workerTimeout(), nowNanos);
+    this.failureDetector = new WorkerFailureDetector(options.limits().workerTimeout(), nowNanos);
     this.aloneNanos = nowNanos;
     this.saidAloneNanos = nowNanos;
-    this.progress =
+    this.scheduler =
         options.sync().isLockStep()
             ? new LockStepScheduler(settings, state, effects, nowNanos)
             : new FreeRun(settings, state, effects, nowNanos);
-    this.admission = new WorkerAdmissionCheck(options, progress.parameters());
-    this.buffers = new ResultBuffers(9L * progress.parameters() + 1_024);
+    this.admission = new WorkerAdmissionCheck(options, scheduler.parameters());
+    this.buffers = new ResultBuffers(9L * scheduler.parameters() + 1_024);
   }
 
   public List<Effect> step(Input input) {
@@ -139,42 +139,42 @@ public final class MasterCore implements MasterInputs, MasterEffects {
       admission.requireRun(numbered.run());
     } else if (input instanceof UsedUp used) {
       buffers.usedUp(used.results());
-      if (progress instanceof LockStepScheduler steps) {
+      if (scheduler instanceof LockStepScheduler steps) {
         steps.usedUp(used.results().size());
         handOut(lastNanos);
       }
     } else if (input instanceof Transferred piece) {
-      silence.piece(piece.nowNanos());
-      if (progress instanceof LockStepScheduler steps) {
+      failureDetector.piece(piece.nowNanos());
+      if (scheduler instanceof LockStepScheduler steps) {
         steps.transferred(piece);
       }
     } else if (input instanceof Checkpoint checkpoint) {
-      progress.request(checkpoint.factor());
+      scheduler.request(checkpoint.factor());
     } else if (input instanceof Disconnected gone) {
-      progress.peers.disconnect(gone.worker());
+      scheduler.peers.disconnect(gone.worker());
       // An answer to a parked request would be lost with the connection.
       unpark(gone.worker(), new TrainingMessage.Idle());
       if (heardNanos.containsKey(gone.worker())) {
-        progress.disconnect(gone.worker(), gone.nowNanos());
+        scheduler.disconnect(gone.worker(), gone.nowNanos());
         handOut(gone.nowNanos());
       }
-    } else if (input instanceof Gathered gathered && progress instanceof LockStepScheduler steps) {
+    } else if (input instanceof Gathered gathered && scheduler instanceof LockStepScheduler steps) {
       steps.gathered(gathered);
     } else if (input instanceof GatherFailed failed
-        && progress instanceof LockStepScheduler steps) {
+        && scheduler instanceof LockStepScheduler steps) {
       steps.gatherFailed(failed);
       handOut(failed.nowNanos());
     } else if (input instanceof Reduced reduced) {
-      progress.reduced(reduced, heardNanos.size());
-      progress.failing.reduced();
+      scheduler.reduced(reduced, heardNanos.size());
+      scheduler.suspensions.reduced();
       handOut(reduced.nowNanos());
     } else if (input instanceof Spoiled spoiled) {
-      progress.spoiled(spoiled);
+      scheduler.spoiled(spoiled);
       handOut(spoiled.nowNanos());
     } else if (input instanceof ReduceFailed failed) {
-      progress.broken(failed);
+      scheduler.broken(failed);
     } else if (input instanceof Finish finish) {
-      progress.finish();
+      scheduler.finish();
       handOut(finish.nowNanos());
     } else if (input instanceof Settled settled) {
       keepsWorkers = false;
@@ -182,7 +182,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
     } else {
       throw new AssertionError("unhandled input " + input);
     }
-    if (progress.isOver()) {
+    if (scheduler.isOver()) {
       buffers.release();
     }
     if (isOver() && !dismissed && told.containsAll(heardNanos.keySet())) {
@@ -196,7 +196,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
 
   /** Returns whether the job has ended and the workers are no longer needed. */
   private boolean isOver() {
-    return progress.isOver() && !keepsWorkers;
+    return scheduler.isOver() && !keepsWorkers;
   }
 
   private void asked(Asked asked) {
@@ -214,7 +214,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
       return;
     }
     heardNanos.put(asked.from(), asked.nowNanos());
-    progress.peers.hear(asked.from());
+    scheduler.peers.hear(asked.from());
     if (message instanceof TrainingMessage.Leave) {
       answer(asked, new TrainingMessage.Taken());
       lose(asked.from(), asked.nowNanos());
@@ -225,12 +225,12 @@ public final class MasterCore implements MasterInputs, MasterEffects {
     } else if (message instanceof TrainingMessage.Poll poll) {
       poll(asked, poll.lane());
     } else if (message instanceof PeerMessage.Next next) {
-      if (progress.isWanted(asked.from(), next.done())) {
+      if (scheduler.isWanted(asked.from(), next.done())) {
         answer(asked, new TrainingMessage.Idle());
       } else {
         poll(asked, next.done().lane());
       }
-    } else if (progress.isOver()) {
+    } else if (scheduler.isOver()) {
       answer(asked, new TrainingMessage.Stale());
     } else if (message instanceof PeerMessage peer) {
       answer(asked, peerRequest(asked, peer));
@@ -240,7 +240,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
     } else if (message instanceof TrainingMessage.Part part) {
       part(asked, part);
     } else if (message instanceof TrainingMessage.Busy busy) {
-      boolean wanted = progress.isWanted(asked.from(), busy.work());
+      boolean wanted = scheduler.isWanted(asked.from(), busy.work());
       answer(asked, wanted ? new TrainingMessage.Taken() : new TrainingMessage.Stale());
     } else if (message instanceof TrainingMessage.Failed failed) {
       answer(asked, new TrainingMessage.Taken());
@@ -253,23 +253,23 @@ public final class MasterCore implements MasterInputs, MasterEffects {
   private TrainingMessage peerRequest(Asked asked, PeerMessage message) {
     NodeId worker = asked.from();
     if (message instanceof PeerMessage.Offer offer) {
-      progress.peers.offer(worker, offer.address());
+      scheduler.peers.offer(worker, offer.address());
       return new TrainingMessage.Taken();
     } else if (message instanceof PeerMessage.AskRoster ask) {
-      Optional<TrainingMessage> roster = progress.peers.find(ask.roster()).map(found -> found);
+      Optional<TrainingMessage> roster = scheduler.peers.find(ask.roster()).map(found -> found);
       return roster.orElseGet(TrainingMessage.Stale::new);
     } else if (message instanceof PeerMessage.Leaving
-        && progress instanceof LockStepScheduler steps) {
+        && scheduler instanceof LockStepScheduler steps) {
       leaving.add(worker);
       return new PeerMessage.Handover(term, steps.leave(worker, asked.nowNanos()));
     } else if (message instanceof PeerMessage.Held held
-        && progress instanceof LockStepScheduler steps
-        && progress.peers.contains(worker)
+        && scheduler instanceof LockStepScheduler steps
+        && scheduler.peers.contains(worker)
         && PartBuffer.isLoss(held.lossSum(), held.weight())) {
       Loss loss = new Loss(held.lossSum(), held.weight());
       ShardResult result = ShardResult.header(held.work().shard(), worker, loss, held.crc());
       if (steps.hold(held.work(), result, asked.nowNanos())) {
-        progress.failing.delivered(worker);
+        scheduler.suspensions.delivered(worker);
         buffers.release();
         return new TrainingMessage.Taken();
       }
@@ -309,21 +309,21 @@ public final class MasterCore implements MasterInputs, MasterEffects {
         lose(asked.from(), asked.nowNanos());
       }
       heardNanos.put(asked.from(), asked.nowNanos());
-      progress.workers = heardNanos.size();
+      scheduler.workers = heardNanos.size();
       effects.add(new Joined(asked.from(), admission.admit(asked.from(), join)));
       answer(asked, new TrainingMessage.Welcome(term));
       if (heardNanos.size() == 1) {
-        progress.begin(asked.nowNanos());
+        scheduler.begin(asked.nowNanos());
       }
     }
   }
 
   private void poll(Asked asked, int lane) {
-    progress.forgetLane(asked.from(), lane);
+    scheduler.forgetLane(asked.from(), lane);
     int known = lanes.getOrDefault(asked.from(), 0);
     if (lane >= known && lane < MAX_LANES) {
       lanes.put(asked.from(), lane + 1);
-      progress.lanes += lane + 1 - known;
+      scheduler.lanes += lane + 1 - known;
     }
     Place place = new Place(asked.from(), lane);
     Parked before = parked.put(place, new Parked(asked.id(), asked.nowNanos()));
@@ -336,8 +336,8 @@ public final class MasterCore implements MasterInputs, MasterEffects {
   /** Assigns work to parked requests, and answers the requests that have waited long enough. */
   private void handOut(long nowNanos) {
     lastNanos = nowNanos;
-    progress.failing.retain(heardNanos.keySet());
-    progress.failing.readmit(progress::hasFailures, nowNanos);
+    scheduler.suspensions.retain(heardNanos.keySet());
+    scheduler.suspensions.readmit(scheduler::hasFailures, nowNanos);
     for (Place place : List.copyOf(parked.keySet())) {
       Optional<TrainingMessage.Task> task = assign(place, nowNanos);
       boolean over = isOver();
@@ -355,33 +355,33 @@ public final class MasterCore implements MasterInputs, MasterEffects {
   }
 
   private Optional<TrainingMessage.Task> assign(Place place, long nowNanos) {
-    WorkerSuspensionPolicy failing = progress.failing;
+    WorkerSuspensionPolicy suspensions = scheduler.suspensions;
     int workers = heardNanos.size();
-    if (!failing.admits(place.worker(), workers) || leaving.contains(place.worker())) {
+    if (!suspensions.admits(place.worker(), workers) || leaving.contains(place.worker())) {
       return Optional.empty();
     }
     Optional<TrainingMessage.Task> task =
-        progress.assign(place.worker(), place.lane(), failing.available(workers), nowNanos);
-    task.ifPresent(given -> failing.assigned(place.worker()));
+        scheduler.assign(place.worker(), place.lane(), suspensions.available(workers), nowNanos);
+    task.ifPresent(given -> suspensions.assigned(place.worker()));
     return task;
   }
 
   /** Adds the parameters of a small model to {@code task}, which saves a round trip. */
   private TrainingMessage supply(NodeId worker, TrainingMessage.Task task) {
-    if (progress.parameters() > MAX_SUPPLIED_PARAMETERS || !progress.peers.contains(worker)) {
+    if (scheduler.parameters() > MAX_SUPPLIED_PARAMETERS || !scheduler.peers.contains(worker)) {
       return task;
     }
-    Optional<float[]> parameters = progress.vector(task.version(), 0);
+    Optional<float[]> parameters = scheduler.vector(task.version(), 0);
     if (parameters.isEmpty()
         || Objects.equals(supplied.put(worker, task.version()), task.version())) {
       return task;
     }
-    progress.sent(Float.BYTES * progress.parameters());
+    scheduler.sent(Float.BYTES * scheduler.parameters());
     return new PeerMessage.Supplied(task, ByteArraySlice.of(parameters.get()));
   }
 
   private void fetch(Asked asked, TrainingMessage.Fetch fetch) {
-    Optional<float[]> vector = progress.vector(fetch.version(), fetch.vector());
+    Optional<float[]> vector = scheduler.vector(fetch.version(), fetch.vector());
     if (vector.isEmpty()) {
       answer(asked, new TrainingMessage.Stale());
     } else if (fetch.from() > vector.get().length
@@ -391,11 +391,11 @@ public final class MasterCore implements MasterInputs, MasterEffects {
               asked.id(),
               "no parameters " + fetch.from() + " to " + ((long) fetch.from() + fetch.count())));
     } else {
-      if (fetch.count() < progress.parameters()) {
-        silence.piece(asked.nowNanos());
+      if (fetch.count() < scheduler.parameters()) {
+        failureDetector.piece(asked.nowNanos());
       }
-      progress.choice.times().fetched(asked.from(), 4L * fetch.count(), asked.nowNanos());
-      progress.sent(Float.BYTES * fetch.count());
+      scheduler.choice.times().fetched(asked.from(), 4L * fetch.count(), asked.nowNanos());
+      scheduler.sent(Float.BYTES * fetch.count());
       effects.add(
           new AnswerFloats(asked.id(), vector.get(), fetch.from(), fetch.count(), fetch.order()));
     }
@@ -405,25 +405,25 @@ public final class MasterCore implements MasterInputs, MasterEffects {
     Work work = part.work();
     boolean piece = part.content().length() < part.total();
     if (piece) {
-      silence.piece(asked.nowNanos());
+      failureDetector.piece(asked.nowNanos());
     }
-    if (part.from() == 0 && progress instanceof LockStepScheduler steps) {
+    if (part.from() == 0 && scheduler instanceof LockStepScheduler steps) {
       steps.beginDelivery(asked.from(), work, asked.nowNanos());
     }
     boolean expected =
         leaving.contains(asked.from())
-            ? work.isHandover() || progress.isWanted(asked.from(), work)
-            : progress.isKnown(work);
+            ? work.isHandover() || scheduler.isWanted(asked.from(), work)
+            : scheduler.isKnown(work);
     if (!expected) {
       answer(asked, new TrainingMessage.Stale());
       return;
     }
     Place place = new Place(asked.from(), work.lane());
-    if (!work.isHandover() && progress.isDone(work) && piece) {
+    if (!work.isHandover() && scheduler.isDone(work) && piece) {
       // The checksum suffices to compare a large copy, which therefore needs no memory.
       if (buffers.drop(place) || part.from() == 0) {
         ShardResult copy = ShardResult.header(work.shard(), asked.from(), Loss.NONE, part.crc());
-        progress.deliver(work, copy, asked.nowNanos());
+        scheduler.deliver(work, copy, asked.nowNanos());
       }
       answer(asked, new TrainingMessage.Stale());
       return;
@@ -438,19 +438,19 @@ public final class MasterCore implements MasterInputs, MasterEffects {
           "result came in pieces that do not fit or has a bad checksum",
           asked.nowNanos());
     } else if (outcome == PartBuffer.Outcome.WHOLE && work.isHandover()) {
-      if (progress instanceof LockStepScheduler steps) {
+      if (scheduler instanceof LockStepScheduler steps) {
         steps.handOver(asked.from(), work, buffers.take(place).gradient());
       }
     } else if (outcome == PartBuffer.Outcome.WHOLE) {
-      progress.failing.delivered(asked.from());
-      progress.deliver(work, buffers.take(place), asked.nowNanos());
+      scheduler.suspensions.delivered(asked.from());
+      scheduler.deliver(work, buffers.take(place), asked.nowNanos());
       handOut(asked.nowNanos());
     }
   }
 
   private void fail(NodeId worker, Work work, String reason, long nowNanos) {
-    if (progress.isWanted(worker, work)) {
-      progress.fail(worker, work, reason, nowNanos);
+    if (scheduler.isWanted(worker, work)) {
+      scheduler.fail(worker, work, reason, nowNanos);
       handOut(nowNanos);
     }
   }
@@ -458,16 +458,16 @@ public final class MasterCore implements MasterInputs, MasterEffects {
   private void tick(long nowNanos) {
     List<NodeId> silent =
         heardNanos.keySet().stream()
-            .filter(worker -> silence.isLost(heardNanos.get(worker), nowNanos))
+            .filter(worker -> failureDetector.isLost(heardNanos.get(worker), nowNanos))
             .toList();
-    if (progress.isOver()) {
+    if (scheduler.isOver()) {
       // Unreachable workers cannot be notified.
       told.addAll(silent);
     } else {
       silent.forEach(worker -> lose(worker, nowNanos));
       sayIfAlone(nowNanos);
-      progress.tick(nowNanos, heardNanos.size());
-      buffers.forget(work -> !work.isHandover() && !progress.isKnown(work));
+      scheduler.tick(nowNanos, heardNanos.size());
+      buffers.forget(work -> !work.isHandover() && !scheduler.isKnown(work));
     }
     handOut(nowNanos);
   }
@@ -489,14 +489,14 @@ public final class MasterCore implements MasterInputs, MasterEffects {
     admission.remove(worker);
     supplied.remove(worker);
     leaving.remove(worker);
-    progress.peers.remove(worker);
-    progress.workers = heardNanos.size();
-    progress.lanes -= lanes.getOrDefault(worker, 0);
+    scheduler.peers.remove(worker);
+    scheduler.workers = heardNanos.size();
+    scheduler.lanes -= lanes.getOrDefault(worker, 0);
     lanes.remove(worker);
     effects.add(new Gone(worker));
     unpark(worker, new TrainingMessage.JoinAgain());
     buffers.forget(worker);
-    progress.lose(worker, nowNanos);
+    scheduler.lose(worker, nowNanos);
   }
 
   private void unpark(NodeId worker, TrainingMessage answer) {

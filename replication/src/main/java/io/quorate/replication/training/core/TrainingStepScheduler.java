@@ -29,7 +29,7 @@ abstract sealed class TrainingStepScheduler permits LockStepScheduler, FreeRun {
   /** Effects that are to be carried out; the owner empties the list. */
   final List<MasterCore.Effect> effects;
 
-  final WorkerSuspensionPolicy failing;
+  final WorkerSuspensionPolicy suspensions;
 
   TrainingState state;
 
@@ -76,7 +76,7 @@ abstract sealed class TrainingStepScheduler permits LockStepScheduler, FreeRun {
     this.choice = new ReductionChoice(options.shards(), state.parameters().length);
     this.noticeNanos = nowNanos;
     this.effects = effects;
-    this.failing = new WorkerSuspensionPolicy(options.limits().stepTimeout());
+    this.suspensions = new WorkerSuspensionPolicy(options.limits().stepTimeout());
     this.tally = new StepTally(nowNanos);
   }
 
@@ -109,7 +109,7 @@ abstract sealed class TrainingStepScheduler permits LockStepScheduler, FreeRun {
     if (times > 1) {
       repeated = failed;
     }
-    failing.failed(failed.worker(), failed.shard(), times, nowNanos);
+    suspensions.failed(failed.worker(), failed.shard(), times, nowNanos);
     return true;
   }
 

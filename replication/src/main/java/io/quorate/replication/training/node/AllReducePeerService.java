@@ -30,14 +30,14 @@ final class AllReducePeerService {
   private final TrainingOptions options;
   private final int parameters;
   private final MasterLink link;
-  private final TrainingRequestSender channels;
+  private final TrainingRequestSender sender;
   private final HeldResultStore held;
 
   AllReducePeerService(MasterLink link, HeldResultStore held, int parameters) {
     this.options = link.options();
     this.parameters = parameters;
     this.link = link;
-    this.channels = link.channels();
+    this.sender = link.sender();
     this.held = held;
   }
 
@@ -61,14 +61,14 @@ final class AllReducePeerService {
   private CompletableFuture<byte[]> answer(TrainingMessage message) {
     if (!(message instanceof PeerMessage peer) || peer.term() != link.term()) {
       throw new RefusedException(
-          "node " + channels.self() + " is not the master, and works in term " + link.term());
+          "node " + sender.self() + " is not the master, and works in term " + link.term());
     } else if (peer instanceof PeerMessage.Sum sum && sum.holders().size() == options.shards()) {
       require(sum.segment());
       return link.roster(sum.roster()).thenCompose(roster -> sum(sum, roster));
     } else if (peer instanceof PeerMessage.Contribution part) {
       require(part.segment());
       return CompletableFuture.completedFuture(
-          TrainingMessage.Floats.encode(contribution(part), channels.channel()::array));
+          TrainingMessage.Floats.encode(contribution(part), sender.channel()::array));
     } else if (peer instanceof PeerMessage.Relay relay) {
       require(relay.segment());
       return relay(relay);
@@ -91,7 +91,7 @@ final class AllReducePeerService {
     if (result.isEmpty()) {
       throw new RefusedException(
           "worker "
-              + channels.self()
+              + sender.self()
               + " does not hold shard "
               + wanted.shard()
               + " of step "
@@ -116,9 +116,9 @@ final class AllReducePeerService {
       PeerMessage.Contribution wanted =
           new PeerMessage.Contribution(sum.term(), sum.segment(), shard);
       parts.add(
-          holder.equals(channels.self())
+          holder.equals(sender.self())
               ? CompletableFuture.completedFuture(contribution(wanted))
-              : channels.askPatiently(holder, wanted).thenApply(TrainingRequestSender::content));
+              : sender.askPatiently(holder, wanted).thenApply(TrainingRequestSender::content));
     }
     return FutureCombinators.all(parts).thenApply(all -> add(parts, sum.segment().count()));
   }
@@ -133,7 +133,7 @@ final class AllReducePeerService {
       throw new RefusedException("the sum of the gradients has NaN or infinity");
     }
     return TrainingMessage.Floats.encode(
-        sum, 0, count, ByteOrder.BIG_ENDIAN, channels.channel()::array);
+        sum, 0, count, ByteOrder.BIG_ENDIAN, sender.channel()::array);
   }
 
   private CompletableFuture<byte[]> relay(PeerMessage.Relay relay) {
@@ -153,7 +153,7 @@ final class AllReducePeerService {
                     segment.from(),
                     segment.count(),
                     ByteOrder.BIG_ENDIAN,
-                    channels.channel()::array))
+                    sender.channel()::array))
         .whenComplete((bytes, failure) -> model.release());
   }
 }

@@ -27,7 +27,7 @@ final class GradientSumFetch {
     void fail(String reason);
   }
 
-  private final TrainingRequestSender channels;
+  private final TrainingRequestSender sender;
   private final MasterCore.Gather gather;
   private final ParameterSegmentLayout segments;
   private final SegmentWindow window;
@@ -48,12 +48,12 @@ final class GradientSumFetch {
   private boolean stopped;
 
   GradientSumFetch(
-      TrainingRequestSender channels,
+      TrainingRequestSender sender,
       MasterCore.Gather gather,
       ParameterSegmentLayout segments,
       SegmentWindow window,
       Sink sink) {
-    this.channels = channels;
+    this.sender = sender;
     this.gather = gather;
     this.segments = segments;
     this.window = window;
@@ -66,7 +66,7 @@ final class GradientSumFetch {
   }
 
   void begin() {
-    channels.meet(gather.roster());
+    sender.meet(gather.roster());
     // Round by round, so that all owners progress alike.
     for (int round = 0; round <= depth; round++) {
       IntStream.range(0, segments.owners()).forEach(this::askNext);
@@ -105,7 +105,7 @@ final class GradientSumFetch {
   private CompletableFuture<?> ask(int owner, PeerMessage.Segment segment) {
     PeerMessage.Roster roster = gather.roster();
     NodeId id = roster.members().get(owner).id();
-    return channels
+    return sender
         .askPatiently(
             id, new PeerMessage.Sum(roster.term(), segment, roster.number(), gather.holders()))
         .thenApply(answer -> TrainingRequestSender.floats(answer, segment.count()))

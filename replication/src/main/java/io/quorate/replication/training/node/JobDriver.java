@@ -55,7 +55,7 @@ public final class JobDriver implements Lifecycle {
   private final Scope scope;
   private final JobLedger ledger;
   private final DataReader reader;
-  private final RunArgumentReconciler entry;
+  private final RunArgumentReconciler reconciler;
   private final RunResultReader results;
   private final List<Registration> registrations = new CopyOnWriteArrayList<>();
   private final CompletableFuture<Void> ready = new CompletableFuture<>();
@@ -110,7 +110,7 @@ public final class JobDriver implements Lifecycle {
             scope,
             environment.blockingExecutor("training-run-" + job),
             arguments.options().limits().maxFailures());
-    this.entry = new RunArgumentReconciler(cluster, reader, ledger, factory, new Entering());
+    this.reconciler = new RunArgumentReconciler(cluster, reader, ledger, factory, new Entering());
     this.results = new RunResultReader(environment, reader, ledger, factory);
   }
 
@@ -135,7 +135,7 @@ public final class JobDriver implements Lifecycle {
     JobDriver next = new JobDriver(cluster, ledger, factory);
     Part part = next.new Part();
     next.isBackground = true;
-    next.entry.succeed(entry);
+    next.reconciler.succeed(reconciler);
     successor = Optional.of(next);
     ledger.attach(part);
     next.watch(part);
@@ -156,7 +156,7 @@ public final class JobDriver implements Lifecycle {
       if (wasListed) {
         BackgroundFailureLogger.watch(scope, "update the nodes of job " + job, pruned);
       } else {
-        scope.then(pruned.thenCompose(done -> entry.open()), this::opened);
+        scope.then(pruned.thenCompose(done -> reconciler.open()), this::opened);
       }
     }
   }
@@ -210,13 +210,13 @@ public final class JobDriver implements Lifecycle {
     } else {
       // A majority has changed the run, or this node has not entered it yet.
       if (attempt > 0) {
-        entry.reset();
+        reconciler.reset();
       }
       attempt = 0;
       if (state.attempt() != rolesAttempt || state.phase() != Phase.ACTIVE) {
         stopRoles(false);
       }
-      entry.compare(state);
+      reconciler.compare(state);
     }
   }
 
@@ -235,7 +235,7 @@ public final class JobDriver implements Lifecycle {
 
   /** Acts on the state of this node's own attempt. */
   private void follow(JobState own) {
-    entry.reached(own);
+    reconciler.reached(own);
     String settings = arguments.plan().settings();
     if (own.phase() == Phase.ACTIVE) {
       takePart(own, true);
@@ -285,7 +285,7 @@ public final class JobDriver implements Lifecycle {
             attempt = state.attempt() + (awaitsRetry ? 1 : 0);
             joined = List.of(compared.plan(), comparedData);
           } else {
-            entry.reset();
+            reconciler.reset();
           }
           if (awaitsRetry) {
             scope.later(RunArgumentReconciler.REQUEST_NANOS, this::stopAwaitingRetry);
@@ -433,9 +433,9 @@ public final class JobDriver implements Lifecycle {
       return;
     }
     ending = true;
-    boolean keepsRequest = entry.outlastsAttempt();
+    boolean keepsRequest = reconciler.outlastsAttempt();
     stopRoles(state.isEmpty() && failure == null);
-    CompletableFuture<?> writes = CompletableFuture.allOf(lastWrite, entry.close());
+    CompletableFuture<?> writes = CompletableFuture.allOf(lastWrite, reconciler.close());
     scope.then(
         rolesStopped.thenCompose(
             done -> JobRoleRunner.within(scope, JobRoleRunner.RECORD_NANOS, writes)),
@@ -604,12 +604,12 @@ public final class JobDriver implements Lifecycle {
       return roles
           .map(JobRoleRunner::describe)
           .orElseGet(JobLedger.Observer.NONE::report)
-          .with(entry.report());
+          .with(reconciler.report());
     }
 
     @Override
     public Optional<HealthFinding> finding() {
-      return entry.finding();
+      return reconciler.finding();
     }
 
     @Override

@@ -69,10 +69,10 @@ public final class MasterDriver {
   /** The run that workers must name. Only the workers of a job on a cluster know their run. */
   private final long runOfWorkers;
 
-  private final TrainingProgressReporter announcer;
+  private final TrainingProgressReporter reporter;
   private final EventLoop events;
   private final Scope loop;
-  private final StepReductionDriver reducing;
+  private final StepReductionDriver reductionDriver;
   private final CheckpointRequestHandler checkpoints;
   private final MasterSettings settings;
   private final Optional<BestCheckpointSelector> best;
@@ -84,7 +84,7 @@ public final class MasterDriver {
   /** Completes once the core exists and the endpoint is open. */
   private final CompletableFuture<Void> leading = new CompletableFuture<>();
 
-  private TrainingRequestSender channels;
+  private TrainingRequestSender sender;
   private long lastRequest;
   private volatile long stepsDone;
   private Optional<MasterCore.Completed> completed = Optional.empty();
@@ -116,14 +116,14 @@ public final class MasterDriver {
     this.events = environment.eventLoop("training");
     this.loop =
         new Scope(events, environment.clock(), "master of job " + options.job(), this::abandon);
-    this.announcer = new TrainingProgressReporter(environment, loop, options, listener, views);
-    this.saver = new StateSaver(plan, loop, announcer::tell, this::saved);
-    announcer.describeModelsBy(saver::lineage);
+    this.reporter = new TrainingProgressReporter(environment, loop, options, listener, views);
+    this.saver = new StateSaver(plan, loop, reporter::tell, this::saved);
+    reporter.describeModelsBy(saver::lineage);
     this.suspension =
         new MasterSuspension(saver, () -> stepIfLeading(new MasterCore.Finish(nowNanos())));
     this.runOfWorkers = plan.journal().equals(JobJournal.NONE) ? 0 : plan.run().number();
     this.view = views.master(this);
-    this.reducing =
+    this.reductionDriver =
         new StepReductionDriver(
             loop, environment, plan, saver, this::nowNanos, this::stepIfLeading);
     this.checkpoints = new CheckpointRequestHandler(environment, loop, saver, plan.optimizer());
@@ -202,7 +202,7 @@ public final class MasterDriver {
 
   /** Completes once the job has ended and the listener has received all events. */
   public CompletableFuture<Void> listenerDone() {
-    return ReplyFuture.of(environment, ended().thenCompose(over -> announcer.drained()));
+    return ReplyFuture.of(environment, ended().thenCompose(over -> reporter.drained()));
   }
 
   /** Completes with the best checkpoint once the job and its validations have ended. */
@@ -313,8 +313,8 @@ public final class MasterDriver {
       return;
     }
     channel = opened;
-    channels = new TrainingRequestSender(environment, opened, options);
-    announcer.begin(view, step);
+    sender = new TrainingRequestSender(environment, opened, options);
+    reporter.begin(view, step);
     best.ifPresent(BestCheckpointSelector::resume);
     step(new MasterCore.Numbered(runOfWorkers));
     saver.keptData().map(MasterCore.Resumed::new).ifPresent(this::step);
@@ -389,24 +389,24 @@ public final class MasterDriver {
       log.error("training failed job={} reason={}", options.job(), aborted.reason());
       refuseRequests();
       stepOnLoop(new MasterCore.Settled(nowNanos()));
-      announcer.afterAll(
+      reporter.afterAll(
           () -> report.completeExceptionally(new TrainingException(aborted.reason())));
     } else if (effect instanceof MasterCore.Dismissed) {
       dismissed = true;
       reportIfDone();
-    } else if (!reducing.perform(effect, channels)) {
+    } else if (!reductionDriver.perform(effect, sender)) {
       if (effect instanceof MasterCore.Joined joined) {
         saver.trainsWith(joined.data());
       } else if (effect instanceof MasterCore.Stepped stepped) {
         stepsDone = stepped.stats().step() + 1;
       }
-      announcer.tell(effect);
+      reporter.tell(effect);
     }
     suspension.observe(effect);
   }
 
   private void refuseRequests() {
-    reducing.close();
+    reductionDriver.close();
     checkpoints.close("job " + options.job() + " has ended");
   }
 
@@ -424,7 +424,7 @@ public final class MasterDriver {
   }
 
   private void saved() {
-    reducing.resume();
+    reductionDriver.resume();
     reportIfDone();
   }
 
@@ -472,19 +472,19 @@ public final class MasterDriver {
     if (saver.loss().isPresent()) {
       // A part of the state is lost, such as rows of a table: the model is incomplete.
       TrainingException loss = saver.loss().get();
-      announcer.afterAll(() -> report.completeExceptionally(loss));
+      reporter.afterAll(() -> report.completeExceptionally(loss));
       return;
     }
     loop.then(
-        reducing.report(completed.get(), unsaved),
+        reductionDriver.report(completed.get(), unsaved),
         (result, failure) ->
-            announcer.afterAll(() -> FutureCombinators.settle(report, result, failure)));
+            reporter.afterAll(() -> FutureCombinators.settle(report, result, failure)));
   }
 
   private void stop(Throwable reason) {
     stopped = true;
     saver.close();
-    reducing.close();
+    reductionDriver.close();
     loop.close();
     if (completed.isPresent() && !reported) {
       // The job is done: its model must not be lost with the last checkpoint.

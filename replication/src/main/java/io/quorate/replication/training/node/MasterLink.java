@@ -68,7 +68,7 @@ final class MasterLink {
   private final LeaderLookup leader;
 
   /** Set before the first request. */
-  private TrainingRequestSender channels;
+  private TrainingRequestSender sender;
 
   private Executor dataThread;
   private Environment environment;
@@ -129,9 +129,9 @@ final class MasterLink {
     return options;
   }
 
-  /** Sends all requests through {@code channels}. */
-  void open(Environment environment, TrainingRequestSender channels) {
-    this.channels = channels;
+  /** Sends all requests through {@code sender}. */
+  void open(Environment environment, TrainingRequestSender sender) {
+    this.sender = sender;
     this.dataThread = environment.blockingExecutor("training-data");
     this.environment = environment;
     this.relayWindow =
@@ -142,8 +142,8 @@ final class MasterLink {
     return scope;
   }
 
-  TrainingRequestSender channels() {
-    return channels;
+  TrainingRequestSender sender() {
+    return sender;
   }
 
   /** The window for parameters that arrive by a roster. */
@@ -164,7 +164,7 @@ final class MasterLink {
       log.warn(
           "no master, worker is waiting job={} node={} since={} reason={}",
           options.job(),
-          channels.self(),
+          sender.self(),
           Duration.ofNanos(nowNanos - heardNanos),
           FailureInspector.text(cause));
     }
@@ -307,13 +307,13 @@ final class MasterLink {
   private void openTransfers(NodeId master) {
     transferPeer = master;
     uploads =
-        RangeCopy.ofArrays(environment, scope, master, () -> channels.channel().isCrowded(master));
+        RangeCopy.ofArrays(environment, scope, master, () -> sender.channel().isCrowded(master));
     // Downloaded pieces wait in the master's queue, which a worker cannot see.
     downloads = RangeCopy.ofArrays(environment, scope, master, () -> false);
   }
 
   private CompletableFuture<Void> offer() {
-    return ask(new PeerMessage.Offer(term, channels.advertised()))
+    return ask(new PeerMessage.Offer(term, sender.advertised()))
         .handle(
             (answer, failure) -> {
               offered = answer instanceof TrainingMessage.Taken;
@@ -378,7 +378,7 @@ final class MasterLink {
 
   private CompletableFuture<TrainingMessage> ask(NodeId master, byte[] message) {
     long sentNanos = scope.nowNanos();
-    return channels
+    return sender
         .ask(master, message)
         .thenApply(
             answer -> {
@@ -401,13 +401,13 @@ final class MasterLink {
     if (!(answer instanceof PeerMessage.Roster found) || found.members().isEmpty()) {
       throw new OverException("the roster has changed");
     }
-    channels.meet(found);
+    sender.meet(found);
     return found;
   }
 
   /** The shortest round trip to the master. */
   long shortestNanos() {
-    return joinedTo.map(channels::shortestNanos).orElse(0L);
+    return joinedTo.map(sender::shortestNanos).orElse(0L);
   }
 
   boolean hasModelAfter(long version) {
@@ -475,7 +475,7 @@ final class MasterLink {
     return roster(roster)
         .<CompletableFuture<?>>handle(
             (members, failure) -> {
-              int self = failure == null ? members.indexOf(channels.self()) : -1;
+              int self = failure == null ? members.indexOf(sender.self()) : -1;
               return self >= 0
                   ? new ModelFetch(this, members, self, version, into).run()
                   : fetch(version, 0, into.values());
@@ -539,7 +539,7 @@ final class MasterLink {
   void put(TrainingMessage answer, int from, int count, ByteOrder order, float[] into) {
     ByteArraySlice floats = TrainingRequestSender.floats(answer, count);
     floats.toFloats(into, from, order);
-    channels.channel().recycle(floats.array());
+    sender.channel().recycle(floats.array());
   }
 
   private boolean hasSameLeader() {
@@ -565,14 +565,14 @@ final class MasterLink {
           byte[] message =
               new TrainingMessage.Part(
                       work, from, total, loss.sum(), loss.weight(), result.crc(), content)
-                  .encode(channels.channel()::array);
+                  .encode(sender.channel()::array);
           CompletableFuture<TrainingMessage> asked = ask(message);
           if (from + piece.bytes() == total) {
             onSent.run();
           }
           return asked.thenAccept(
               answer -> {
-                channels.channel().recycle(message);
+                sender.channel().recycle(message);
                 if (!(answer instanceof TrainingMessage.Taken)) {
                   throw new OverException("the master no longer wants the result");
                 }

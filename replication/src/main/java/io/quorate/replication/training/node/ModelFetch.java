@@ -19,7 +19,7 @@ import java.util.stream.IntStream;
 final class ModelFetch {
   private final Scope scope;
   private final MasterLink link;
-  private final TrainingRequestSender channels;
+  private final TrainingRequestSender sender;
   private final PeerMessage.Roster roster;
   private final long version;
   private final SharedModel model;
@@ -53,7 +53,7 @@ final class ModelFetch {
       MasterLink link, PeerMessage.Roster roster, int self, long version, SharedModel model) {
     this.scope = link.scope();
     this.link = link;
-    this.channels = link.channels();
+    this.sender = link.sender();
     this.roster = roster;
     this.self = self;
     this.version = version;
@@ -110,7 +110,7 @@ final class ModelFetch {
   private CompletableFuture<TrainingMessage> ask(int owner, PeerMessage.Segment segment) {
     if (owner != self) {
       NodeId id = roster.members().get(owner).id();
-      return channels.askPatiently(
+      return sender.askPatiently(
           id, new PeerMessage.Relay(roster.term(), segment, roster.number()));
     }
     // This worker's segment represents its round: others also wait for their owners.

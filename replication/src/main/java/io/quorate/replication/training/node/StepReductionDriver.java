@@ -72,7 +72,7 @@ final class StepReductionDriver {
   }
 
   /** Performs {@code effect} if it belongs to a reduction, and returns whether it does. */
-  boolean perform(MasterCore.Effect effect, TrainingRequestSender channels) {
+  boolean perform(MasterCore.Effect effect, TrainingRequestSender sender) {
     if (effect instanceof MasterCore.Accumulate add) {
       deferred = Optional.empty();
       run(
@@ -92,7 +92,7 @@ final class StepReductionDriver {
           () -> Optional.of(reducer.applyEach(each.state(), each.results())));
     } else if (effect instanceof MasterCore.Gather gather) {
       deferred = Optional.empty();
-      gather(gather, channels);
+      gather(gather, sender);
     } else if (effect instanceof MasterCore.StopGather) {
       gathering.ifPresent(GradientSumFetch::stop);
     } else {
@@ -123,7 +123,7 @@ final class StepReductionDriver {
                 : Optional.of(reducer.finish(reduce, inUse)));
   }
 
-  private void gather(MasterCore.Gather gather, TrainingRequestSender channels) {
+  private void gather(MasterCore.Gather gather, TrainingRequestSender sender) {
     long number = gather.number();
     GradientSumFetch.Sink sink =
         new GradientSumFetch.Sink() {
@@ -135,7 +135,7 @@ final class StepReductionDriver {
                 List.of(),
                 () -> {
                   reducer.put(number, parameters, from, floats);
-                  channels.channel().recycle(floats.array());
+                  sender.channel().recycle(floats.array());
                   return Optional.empty();
                 });
           }
@@ -153,7 +153,7 @@ final class StepReductionDriver {
     int owners = gather.roster().members().size();
     ParameterSegmentLayout segments =
         ParameterSegmentLayout.of(parameters, owners, (gather.holders().size() - 1) / owners + 1);
-    gathering = Optional.of(new GradientSumFetch(channels, gather, segments, window, sink));
+    gathering = Optional.of(new GradientSumFetch(sender, gather, segments, window, sink));
     gathering.get().begin();
   }
 

@@ -124,8 +124,8 @@ public final class WorkerDriver {
       end(Optional.of(FailureInspector.cause(failure)));
       return;
     }
-    TrainingRequestSender channels = new TrainingRequestSender(environment, opened, link.options());
-    link.open(environment, channels);
+    TrainingRequestSender sender = new TrainingRequestSender(environment, opened, link.options());
+    link.open(environment, sender);
     peers = Optional.of(new AllReducePeerService(link, held, parameters));
     lanes.forEach(lane -> lane.open(held));
   }

@@ -22,15 +22,15 @@ class UnreachableReplicaProbeTest {
       Deque<CompletableFuture<?>> answers =
           new ArrayDeque<>(
               List.of(CompletableFuture.completedFuture(null), new CompletableFuture<>()));
-      UnreachableReplicaProbe silences =
+      UnreachableReplicaProbe replicaProbe =
           new UnreachableReplicaProbe(clock, node -> answers.remove());
-      silences.ask(replica);
-      assertThat(silences.reasonOf(replica)).contains("it can be reached");
+      replicaProbe.ask(replica);
+      assertThat(replicaProbe.reasonOf(replica)).contains("it can be reached");
 
       sim.run(Duration.ofSeconds(2));
-      silences.ask(replica);
+      replicaProbe.ask(replica);
 
-      assertThat(silences.reasonOf(replica)).isEqualTo("it has not answered");
+      assertThat(replicaProbe.reasonOf(replica)).isEqualTo("it has not answered");
     }
   }
 }

@@ -42,7 +42,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     WRITING
   }
 
-  private final HttpInferenceRouter endpoints;
+  private final HttpInferenceRouter router;
   private final InferenceOptions options;
   private final ModelInferenceService<?, ?> service;
   private final IntSupplier openConnections;
@@ -58,11 +58,11 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
   private boolean isLast;
 
   HttpConnectionHandler(
-      HttpInferenceRouter endpoints,
+      HttpInferenceRouter router,
       ModelInferenceService<?, ?> service,
       IntSupplier openConnections) {
     this.openConnections = openConnections;
-    this.endpoints = endpoints;
+    this.router = router;
     this.options = service.options();
     this.service = service;
   }
@@ -136,7 +136,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     isLast |= !HttpUtil.isKeepAlive(head);
     long bodyBytes = HttpUtil.getContentLength(head, 0L);
     exchange.requireSize(bodyBytes);
-    endpoints.requireRoom(exchange, bodyBytes, openConnections.getAsInt());
+    router.requireRoom(exchange, bodyBytes, openConnections.getAsInt());
     if (HttpUtil.is100ContinueExpected(head)) {
       context.writeAndFlush(
           new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.CONTINUE));
@@ -146,7 +146,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
   private void refuse(StatusException reason, boolean isComplete) {
     isLast = true;
     InferenceHttpResponse reply =
-        exchange == null ? InferenceHttpResponse.of(reason) : endpoints.failed(exchange, reason);
+        exchange == null ? InferenceHttpResponse.of(reason) : router.failed(exchange, reason);
     release();
     enter(State.DISCARDING);
     context.writeAndFlush(response(reply));
@@ -161,7 +161,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
 
   private void compute(InferenceHttpExchange current) {
     enter(State.COMPUTING);
-    endpoints
+    router
         .answer(current, context.executor())
         .thenAccept(
             reply -> {

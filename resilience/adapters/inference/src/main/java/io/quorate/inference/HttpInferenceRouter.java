@@ -75,7 +75,7 @@ final class HttpInferenceRouter {
       InferenceHttpExchange exchange, Executor loop) {
     if (exchange.path().equals("/metrics")) {
       require(exchange, "GET");
-      return CompletableFuture.supplyAsync(service.outcomes::page, workers);
+      return CompletableFuture.supplyAsync(service.metrics::page, workers);
     }
     List<String> path = Arrays.asList(exchange.path().split("/"));
     if (path.size() < 2 || !path.get(0).isEmpty() || !path.get(1).equals("v2")) {

@@ -46,7 +46,7 @@ public final class InferenceServer implements AutoCloseable {
 
   private final InferenceOptions options;
   private final ModelInferenceService<?, ?> service;
-  private final HttpInferenceRouter endpoints;
+  private final HttpInferenceRouter router;
   private final EventLoopGroup loops;
   private final ChannelGroup connections;
   private final Channel listener;
@@ -57,7 +57,7 @@ public final class InferenceServer implements AutoCloseable {
   private InferenceServer(ModelInferenceService<?, ?> service, InferenceOptions options) {
     this.options = options;
     this.service = service;
-    this.endpoints = new HttpInferenceRouter(service);
+    this.router = new HttpInferenceRouter(service);
     // The other half of the processors is left to the models.
     int threads = Math.max(1, Runtime.getRuntime().availableProcessors() / 2);
     loops =
@@ -67,7 +67,7 @@ public final class InferenceServer implements AutoCloseable {
         .terminationFuture()
         .addListener(
             done -> {
-              service.outcomes.close();
+              service.metrics.close();
               ended.complete(null);
             });
     connections = new DefaultChannelGroup(loops.next());
@@ -156,8 +156,7 @@ public final class InferenceServer implements AutoCloseable {
     channel
         .pipeline()
         .addLast(
-            new HttpServerCodec(),
-            new HttpConnectionHandler(endpoints, service, connections::size));
+            new HttpServerCodec(), new HttpConnectionHandler(router, service, connections::size));
   }
 
   /**

@@ -34,7 +34,7 @@ final class ModelInferenceService<I, O> implements InferenceService {
   private static final Signature UNKNOWN = new Signature("java", List.of(), List.of());
 
   final ModelSource<I, O> source;
-  final InferenceMetrics outcomes;
+  final InferenceMetrics metrics;
   final ModelAdmissionLimiter admissions;
 
   private final ModelServer<I, O> models;
@@ -60,7 +60,7 @@ final class ModelInferenceService<I, O> implements InferenceService {
         new ModelAdmissionLimiter(
             budget.get(),
             model -> models.loaded().stream().anyMatch(each -> !each.name().equals(model)));
-    this.outcomes =
+    this.metrics =
         new InferenceMetrics(
             options.metrics().orElseGet(MetricsRegistry::new), models, RealTime.clock());
   }
@@ -89,7 +89,7 @@ final class ModelInferenceService<I, O> implements InferenceService {
     Failure failure = InferenceHttpResponse.explain(thrown);
     // 499 is the customary status of a request whose client has gone.
     int status = call.isReleased() ? 499 : failure.status();
-    outcomes.failed(call.target, isInference, status, InferenceHttpResponse.cause(thrown));
+    metrics.failed(call.target, isInference, status, InferenceHttpResponse.cause(thrown));
     return failure;
   }
 
@@ -106,7 +106,7 @@ final class ModelInferenceService<I, O> implements InferenceService {
   }
 
   private boolean notReady(Throwable failure) {
-    outcomes.failed(Target.NONE, false, 500, InferenceHttpResponse.cause(failure));
+    metrics.failed(Target.NONE, false, 500, InferenceHttpResponse.cause(failure));
     return false;
   }
 
@@ -196,7 +196,7 @@ final class ModelInferenceService<I, O> implements InferenceService {
               return CompletableFuture.supplyAsync(
                   () -> {
                     R response = request.encoder().apply(answer.version(), outputs);
-                    outcomes.answered(call.target, RealTime.clock().getAsLong() - receivedNanos);
+                    metrics.answered(call.target, RealTime.clock().getAsLong() - receivedNanos);
                     return response;
                   },
                   isLarge(outputs) ? workers : encoding);

@@ -17,7 +17,7 @@ class InferenceMetricsTest {
   private final AtomicLong nanos = new AtomicLong();
   private final ModelServer<String, String> models =
       ModelServer.open((name, version) -> inputs -> inputs, ServingOptions.memory(1));
-  private final InferenceMetrics outcomes =
+  private final InferenceMetrics metrics =
       new InferenceMetrics(new MetricsRegistry(), models, nanos::get);
 
   @AfterEach
@@ -26,13 +26,13 @@ class InferenceMetricsTest {
   }
 
   private String scrape() {
-    return new String(outcomes.page().body().bytes(), StandardCharsets.UTF_8);
+    return new String(metrics.page().body().bytes(), StandardCharsets.UTF_8);
   }
 
   @Test
   void a_goal_of_100_ms_is_checked_exactly() {
-    outcomes.answered(new Target("m", "1"), 100_000_000);
-    outcomes.answered(new Target("m", "1"), 100_000_001);
+    metrics.answered(new Target("m", "1"), 100_000_000);
+    metrics.answered(new Target("m", "1"), 100_000_001);
 
     assertThat(scrape().replace("\"", ""))
         .contains(
@@ -44,8 +44,8 @@ class InferenceMetricsTest {
   @Test
   void a_closed_version_disappears_after_a_last_scrape() {
     models.load("m", "current").join();
-    outcomes.answered(new Target("m", "former"), 1);
-    outcomes.answered(new Target("m", "current"), 1);
+    metrics.answered(new Target("m", "former"), 1);
+    metrics.answered(new Target("m", "current"), 1);
     nanos.addAndGet(Duration.ofMinutes(5).toNanos());
 
     assertThat(scrape()).contains("version=\"former\"");

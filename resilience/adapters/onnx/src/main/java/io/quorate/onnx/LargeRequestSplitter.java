@@ -32,7 +32,7 @@ final class LargeRequestSplitter {
 
   private final LongSupplier clock;
   private final OutputSizeLimit limit;
-  private final RowIndependenceCheck independent = new RowIndependenceCheck();
+  private final RowIndependenceCheck independenceCheck = new RowIndependenceCheck();
   private final AtomicLong requests = new AtomicLong();
   private volatile boolean hasSucceeded;
   private volatile boolean isDisproved;
@@ -88,7 +88,7 @@ final class LargeRequestSplitter {
               && (parts.isEmpty()
                   ? ignoresRowCount(model, step, output)
                   : VerifiedRequestBatcher.isAlike(parts.get(0), output));
-      if (!fits || !independent.holdFor(model, step, output)) {
+      if (!fits || !independenceCheck.holdFor(model, step, output)) {
         return Optional.empty();
       }
       limit.checkWhole(output, input.rows());
