@@ -3,13 +3,21 @@ package io.quorate.life;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.replication.checkpoint.CheckpointArchive;
 import io.quorate.replication.checkpoint.CheckpointId;
+import io.quorate.replication.checkpoint.CheckpointOptions;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.checkpoint.SaveProgress;
+import io.quorate.replication.checkpoint.ShardInfo;
 import io.quorate.replication.checkpoint.ShardSource;
 import io.quorate.replication.cluster.JobStoreRegistry;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -34,8 +42,12 @@ class AbsentHoldersTest {
   }
 
   private CheckpointId save(String node, Map<String, String> metadata) {
+    return save(store(node), metadata);
+  }
+
+  private CheckpointId save(CheckpointStore store, Map<String, String> metadata) {
     Map<String, ShardSource> shards = Map.of("weights", ShardSource.of(new byte[9]));
-    return shop.await(store(node).save(1, metadata, shards, SaveProgress.NONE)).id();
+    return shop.await(store.save(1, metadata, shards, SaveProgress.NONE)).id();
   }
 
   private void start(int nodes) {
@@ -44,9 +56,13 @@ class AbsentHoldersTest {
     shop.run(8);
   }
 
-  private CheckpointId saveAsJob() {
+  private void narrow() {
     var stores = JobStoreRegistry.of(shop.node("n2").environment());
     shop.await(stores.named("c").orElseThrow().placement().narrow("ranker", List.of()));
+  }
+
+  private CheckpointId saveAsJob() {
+    narrow();
     return save("n2", JOB);
   }
 
@@ -94,5 +110,74 @@ class AbsentHoldersTest {
     shop.restart("n3");
     shop.run(5);
     assertThat(shop.await(store("n1").latest()).orElseThrow().id()).isEqualTo(newest);
+  }
+
+  @Test
+  void a_restored_checkpoint_replaces_the_recorded_one() {
+    start(5);
+    shop.await(store("n1").ready());
+    CheckpointId restored = saveAsJob();
+    byte[] archive = shop.succeed("backup -").output();
+    saveAsJob();
+    shop.succeed("restore - --replace --execute", archive);
+    killTrainers();
+
+    assertThat(shop.await(store("n1").latest()).orElseThrow().id()).isEqualTo(restored);
+  }
+
+  @Test
+  void an_archive_supplies_the_checkpoint_of_absent_holders() {
+    shop = new OperatedStores(5);
+    CheckpointArchive archive = new MapArchive();
+    Function<String, CheckpointStore> open =
+        node -> CheckpointStore.open(shop.cluster(node), "c", CheckpointOptions.in("c"), archive);
+    CheckpointStore trainer = TRAINERS.stream().map(open).toList().get(0);
+    shop.run(8);
+    narrow();
+    CheckpointId archived = save(trainer, JOB);
+    shop.await(trainer.whenArchived());
+    killTrainers();
+
+    assertThat(shop.await(open.apply("n1").latest()).orElseThrow().id()).isEqualTo(archived);
+  }
+
+  /** Keeps checkpoints with one shard in memory. */
+  private static final class MapArchive implements CheckpointArchive {
+    private final Map<CheckpointId, byte[]> manifests = new TreeMap<>();
+    private final Map<CheckpointId, byte[]> shards = new TreeMap<>();
+
+    @Override
+    public List<CheckpointId> list() {
+      return List.copyOf(manifests.keySet());
+    }
+
+    @Override
+    public void writeShard(CheckpointId id, ShardInfo shard, ShardSource source)
+        throws IOException {
+      ByteArrayOutputStream out = new ByteArrayOutputStream();
+      source.writeTo(out);
+      shards.put(id, out.toByteArray());
+    }
+
+    @Override
+    public boolean writeManifest(CheckpointId id, byte[] manifest) {
+      return manifests.putIfAbsent(id, manifest) == null;
+    }
+
+    @Override
+    public byte[] readManifest(CheckpointId id) {
+      return manifests.get(id);
+    }
+
+    @Override
+    public void readShard(CheckpointId id, ShardInfo shard, OutputStream out) throws IOException {
+      out.write(shards.get(id));
+    }
+
+    @Override
+    public void delete(CheckpointId id) {
+      manifests.remove(id);
+      shards.remove(id);
+    }
   }
 }

@@ -89,7 +89,7 @@ record CheckpointRecovery(
         () ->
             copies
                 .upkeep()
-                .map(its -> its.deleteExcept(kept))
+                .map(its -> its.deleteExcept(kept).thenCompose(done -> copies.recordOnly(kept)))
                 .orElseGet(
                     () ->
                         store.onLane(

@@ -14,6 +14,7 @@ import io.quorate.replication.cluster.BackgroundFailureLogger;
 import io.quorate.replication.cluster.StoreNodeListCodec;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -23,6 +24,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -215,6 +217,13 @@ final class Copies implements AutoCloseable {
                         + " do not answer, and may have all copies of the newest checkpoint");
               }
             });
+  }
+
+  /** Corrects the record after all nodes have deleted every checkpoint except {@code kept}. */
+  CompletableFuture<Void> recordOnly(List<CheckpointId> kept) {
+    return newest.isEmpty() || kept.isEmpty()
+        ? CompletableFuture.completedFuture(null)
+        : newest.get().lower(Collections.max(kept));
   }
 
   /** Replaces the options {@code keepLast} and {@code copies}. */
@@ -539,11 +548,15 @@ final class Copies implements AutoCloseable {
   /**
    * Fetches the newest checkpoint that some peer has whole; {@code local} if none is newer. Only a
    * store in a cluster asks for the checkpoints of one {@code job}.
+   *
+   * @param archived replaces the result with a newer checkpoint from the archive, if there is one
    */
   CompletableFuture<Optional<CheckpointInfo>> newerThan(
-      Optional<CheckpointInfo> local, Optional<String> job) {
+      Optional<CheckpointInfo> local,
+      Optional<String> job,
+      Function<Optional<CheckpointInfo>, CompletableFuture<Optional<CheckpointInfo>>> archived) {
     if (keepers.peers().isEmpty() || job.isPresent() && !keepers.followsList()) {
-      return CompletableFuture.completedFuture(local);
+      return archived.apply(local);
     }
     return CheckpointHolderSurvey.ask(peers, keepers.peers(), keepers.peers().size(), loop)
         .thenCombine(spread.learn(), (holders, zones) -> holders)
@@ -556,12 +569,11 @@ final class Copies implements AutoCloseable {
                   .forEach((id, nodes) -> nodes.forEach(n -> sources.add(new Source(id, n))));
               sources.removeIf(s -> local.isPresent() && s.id.compareTo(local.get().id()) <= 0);
               return fetchFirst(sources, job)
+                  .thenCompose(fetched -> archived.apply(fetched.or(() -> local)))
                   .thenCompose(
-                      fetched -> {
-                        Optional<CheckpointInfo> found = fetched.or(() -> local);
-                        return requireRecorded(holders, found.map(CheckpointInfo::id))
-                            .thenApply(current -> found);
-                      });
+                      found ->
+                          requireRecorded(holders, found.map(CheckpointInfo::id))
+                              .thenApply(current -> found));
             });
   }
 

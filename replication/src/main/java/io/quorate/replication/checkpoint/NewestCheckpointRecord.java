@@ -113,6 +113,18 @@ final class NewestCheckpointRecord {
     }
   }
 
+  /** Replaces a newer id with {@code id}. A save that is recorded meanwhile takes precedence. */
+  CompletableFuture<Void> lower(CheckpointId id) {
+    return value
+        .read()
+        .thenCompose(
+            found ->
+                found.isPresent() && decode(found.get().value()).compareTo(id) > 0
+                    ? value.compareAndSet(found.get().version(), encode(id)).thenRun(() -> {})
+                    : CompletableFuture.allOf())
+        .thenRunAsync(() -> known = Optional.empty(), scope);
+  }
+
   private CompletableFuture<Void> write() {
     CheckpointId id = unwritten.orElseThrow();
     return value

@@ -456,8 +456,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
                 .thenCompose(
                     here ->
                         copies
-                            .newerThan(here.good(), job)
-                            .thenCompose(found -> archived(found, job))
+                            .newerThan(here.good(), job, found -> archived(found, job))
                             .thenApply(found -> here.requireUsable(options.directory(), found))));
   }
 
