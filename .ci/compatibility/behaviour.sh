@@ -36,7 +36,7 @@ behaviour_of() { # behaviour_of MODULE
   mkdir -p "$folder/target/test-classes"
   [ ! -d "$folder/src/test/resources" ] || cp -r "$folder/src/test/resources/." "$folder/target/test-classes"
   find "${sources[@]}" -name '*.java' ! -name module-info.java >"$folder/target/sources"
-  javac --release 17 -encoding UTF-8 -nowarn -proc:none -d "$folder/target/test-classes" \
+  javac --release 17 -nowarn -proc:none -d "$folder/target/test-classes" \
     -cp "$newest/jars/*:$previous/lib/*" "@$folder/target/sources"
   "${java_small[@]}" -cp "$work/behaviour:$newest/jars/*:$previous/lib/*" io.quorate.compatibility.ReleasedTestSelection \
     "$newest/jars" "$folder/target/test-classes" >"$folder/target/selected" 2>"$folder/target/selection.log" ||
