@@ -15,6 +15,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -38,7 +39,7 @@ class ReleaseCoreTest {
   private final Map<Integer, RegistryReplicaState> replicas = new TreeMap<>();
   private final Map<Integer, Long> restarts = new TreeMap<>();
   private final CrashLog crashes = new CrashLog();
-  private ReleaseCore core;
+  private @Nullable ReleaseCore core;
   private long second;
 
   private void set(int replica, Stage stage, boolean active, TrialTally tally) {
