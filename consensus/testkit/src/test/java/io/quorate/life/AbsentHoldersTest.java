@@ -113,6 +113,28 @@ class AbsentHoldersTest {
   }
 
   @Test
+  void a_restarted_holder_records_the_checkpoints_that_the_record_lacks() {
+    start(5);
+    saveAsJob();
+    shop.run(1);
+    var record = shop.cluster("n1").agreed("checkpoint-newest.c");
+    byte[] outdated = shop.await(record.read()).orElseThrow().value();
+    CheckpointId unrecorded = saveAsJob();
+    shop.run(1);
+    // A downgraded trainer leaves this state, as does a crash before the record is written.
+    long version = shop.await(record.read()).orElseThrow().version();
+    assertThat(shop.await(record.compareAndSet(version, outdated))).isTrue();
+    shop.node("n2").stop();
+    shop.node("n2").restart();
+    shop.run(0);
+    store("n2");
+    shop.run(10);
+    killTrainers();
+
+    assertThat(save("n1", Map.of())).isGreaterThan(unrecorded);
+  }
+
+  @Test
   void a_restored_checkpoint_replaces_the_recorded_one() {
     start(5);
     shop.await(store("n1").ready());

@@ -52,6 +52,11 @@ final class CheckpointHolderRoles {
     return cluster;
   }
 
+  /** Returns false until this node has read the catalog entry. All peers count as holders then. */
+  boolean areKnown() {
+    return catalog.isEmpty() || !catalog.get().knownHolders(id).isEmpty();
+  }
+
   boolean isStandby(NodeId node) {
     if (catalog.isEmpty()) {
       return false;

@@ -36,6 +36,7 @@ import org.slf4j.LoggerFactory;
  */
 final class Copies implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Copies.class);
+  private static final long CATALOG_POLL_NANOS = 1_000_000_000L;
   private static final int PUSH_ATTEMPTS = 3;
   private static final long PUSH_RETRY_NANOS = 500_000_000;
 
@@ -167,7 +168,18 @@ final class Copies implements AutoCloseable {
     spread.remember(StoreNodeListCodec.zonesOf(nodes));
     listed = StoreNodeListCodec.idsOf(nodes);
     place();
-    // A cluster that grows by standbys needs larger quorums, but makes no further copies.
+    recordOwnNewest();
+  }
+
+  /**
+   * Records this node's newest checkpoint if a quorum may miss it. The cluster may have grown by
+   * standbys since the save, or the saving node may have crashed or run an older release.
+   */
+  private void recordOwnNewest() {
+    if (escapesQuorum(2) && !roles.areKnown()) {
+      loop.later(CATALOG_POLL_NANOS, this::recordOwnNewest);
+      return;
+    }
     if (!roles.isStandby(self) && escapesQuorum(Math.max(2, roles.holdersAmong(listed).size()))) {
       BackgroundFailureLogger.watch(
           loop,
