@@ -226,8 +226,13 @@ final class ProposalPipeline<C, R> {
   }
 
   void close(RaftStoppedException cause) {
-    awaiting.fail(new IndeterminateException(cause.getMessage(), cause));
-    refused(cause.getMessage());
+    IndeterminateException unknown = new IndeterminateException(cause.getMessage(), cause);
+    awaiting.fail(unknown);
+    if (proposing != null) {
+      // The leader sends a batch before it writes it, so followers may commit a failed append.
+      proposing.forEach(completion -> completion.failed(unknown));
+      proposing = null;
+    }
     flush();
   }
 
