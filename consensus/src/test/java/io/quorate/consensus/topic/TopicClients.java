@@ -24,6 +24,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 
 /** Those who publish and subscribe on each node, in each of its lives; the history has it all. */
@@ -154,19 +155,19 @@ final class TopicClients {
             });
   }
 
-  private void subscribeTo(MessageBus bus, int node, int incarnation, String topic) {
+  void subscribeTo(MessageBus bus, int node, int incarnation, String topic) {
     SubscribeOptions alone = SubscribeOptions.defaults().withStart(StartPosition.EARLIEST);
     SubscribeOptions group = SubscribeOptions.group("g").withCredits(8).acknowledgedByHand();
     if (topic.equals(ORDERS)) {
-      subscribe(bus, node, incarnation, topic, group, new Member(node, incarnation, topic));
+      subscribe(bus, node, incarnation, topic, group, () -> new Member(node, incarnation, topic));
       subscribe(bus, node, incarnation, topic, alone,
-          new Reader(view(topic, node, incarnation), 0));
+          () -> new Reader(view(topic, node, incarnation), 0));
     } else if (topic.equals(POISON)) {
-      subscribe(bus, node, incarnation, topic, group, new Member(node, incarnation, topic));
+      subscribe(bus, node, incarnation, topic, group, () -> new Member(node, incarnation, topic));
     } else if (topic.equals(BOUNDED)) {
       SubscribeOptions slow = alone.withCredits(2).acknowledgedByHand();
       subscribe(bus, node, incarnation, topic, slow,
-          new Reader(view(topic, node, incarnation), 150));
+          () -> new Reader(view(topic, node, incarnation), 150));
     }
   }
 
@@ -176,14 +177,15 @@ final class TopicClients {
     return view;
   }
 
+  /** Retries only this subscription: retrying both of a topic would double them in each round. */
   private void subscribe(
       MessageBus bus,
       int node,
       int incarnation,
       String topic,
       SubscribeOptions options,
-      Subscriber subscriber) {
-    bus.subscribe(topic, options, subscriber)
+      Supplier<Subscriber> subscribers) {
+    bus.subscribe(topic, options, subscribers.get())
         .whenComplete(
             (done, error) -> {
               if (error != null) {
@@ -192,7 +194,8 @@ final class TopicClients {
                     Duration.ofMillis(100),
                     () ->
                         bus(node, incarnation)
-                            .ifPresent(b -> subscribeTo(b, node, incarnation, topic)));
+                            .ifPresent(
+                                b -> subscribe(b, node, incarnation, topic, options, subscribers)));
               }
             });
   }
