@@ -50,9 +50,6 @@ final class PlacementFile {
   void write(PlacementState state, long generation) {
     ByteWriter content = new ByteWriter().block(PlacementState.CODEC.encode(state));
     byte[] bytes = ChecksummedFile.encode(generation == 1 ? content : content.varint(generation));
-    // A state in which keys move has two placements, of which the second may be larger.
-    int settledBytes = PlacementState.CODEC.encode(PlacementState.first(state.current())).length;
-    int roomBytes = (3 * settledBytes / BLOCK_BYTES + 1) * BLOCK_BYTES;
     String spare = directory + "/" + SPARE;
     storage.createDirectories(directory);
     try (StorageFile file = storage.exists(spare) ? storage.open(spare) : storage.create(spare)) {
@@ -65,20 +62,41 @@ final class PlacementFile {
     try (StorageFile file = storage.create(spare)) {
       // A full disk has room for the first write at least.
       file.write(0, ByteBuffer.allocate(bytes.length));
-      file.write(0, ByteBuffer.allocate(roomBytes));
+      file.write(0, ByteBuffer.allocate(roomBytes(state)));
     } catch (NoSpaceException e) {
       log.debug("no room kept for the next placement directory={}", directory, e);
     }
   }
 
-  /** Writes {@code state} again if no spare file exists, as after release 4aa5a810. */
+  /** A state in which keys move has two placements, of which the second may be larger. */
+  private static int roomBytes(PlacementState state) {
+    int settledBytes = PlacementState.CODEC.encode(PlacementState.first(state.current())).length;
+    return (3 * settledBytes / BLOCK_BYTES + 1) * BLOCK_BYTES;
+  }
+
+  /** Restores the spare file, which a power failure may shorten and release 4aa5a810 lacks. */
   void keepRoom(PlacementState state, long generation) {
     try {
-      if (!storage.exists(directory + "/" + SPARE)) {
+      if (!extendSpare(roomBytes(state))) {
         write(state, generation);
       }
     } catch (StorageException e) {
       log.debug("no room kept for the next placement directory={}", directory, e);
+    }
+  }
+
+  /** Returns false if there is no spare file. */
+  private boolean extendSpare(int bytes) {
+    try (StorageFile file = storage.open(directory + "/" + SPARE)) {
+      if (file.size() < bytes) {
+        file.write(0, ByteBuffer.allocate(bytes));
+      }
+      return true;
+    } catch (StorageException e) {
+      if (e.problem() != StorageException.Problem.MISSING) {
+        throw e;
+      }
+      return false;
     }
   }
 

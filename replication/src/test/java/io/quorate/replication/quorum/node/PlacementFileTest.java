@@ -59,6 +59,31 @@ class PlacementFileTest {
     }
   }
 
+  @Test
+  void a_spare_file_that_a_power_failure_has_emptied_or_removed_is_restored() {
+    Storage storage = Storage.inMemory();
+    PlacementFile file = new PlacementFile(storage, "store");
+    PlacementState state = PlacementState.first(Placement.everywhere(1, List.of(A, B)));
+    file.write(state, 1);
+
+    try (StorageFile spare = storage.open("store/placement-spare")) {
+      spare.truncate(0);
+    }
+    file.keepRoom(state, 1);
+    assertThat(spareBytes(storage)).isEqualTo(4_096);
+
+    storage.delete("store/placement-spare");
+    file.keepRoom(state, 1);
+    assertThat(spareBytes(storage)).isEqualTo(4_096);
+    assertThat(file.read()).contains(new PlacementFile.Kept(state, 1));
+  }
+
+  private static long spareBytes(Storage storage) {
+    try (StorageFile spare = storage.open("store/placement-spare")) {
+      return spare.size();
+    }
+  }
+
   private static String hex(byte[] bytes) {
     return HexFormat.of().formatHex(bytes);
   }
