@@ -70,6 +70,15 @@ final class CheckpointHolderRoles {
     return nodes.stream().filter(node -> !isStandby(node)).toList();
   }
 
+  /** The other holders that the catalog names, including those that are leaving. */
+  List<NodeId> otherHolders() {
+    return catalog.stream()
+        .flatMap(known -> known.knownHolders(id).stream())
+        .filter(node -> !node.equals(self))
+        .sorted()
+        .toList();
+  }
+
   List<NodeId> holdersFirst(Collection<NodeId> nodes) {
     return nodes.stream().sorted(Comparator.comparing(this::isStandby)).toList();
   }

@@ -599,8 +599,13 @@ final class Copies implements AutoCloseable {
         .thenComposeAsync(
             zones ->
                 new NearestCheckpointFetch(self, loop, peers, id)
-                    .from(keepers.peers(), node -> spread.isElsewhere(List.of(node))),
+                    .from(fetchSources(), node -> spread.isElsewhere(List.of(node))),
             loop);
+  }
+
+  /** The successor of a cluster's only node has no peers, but its predecessor is still a holder. */
+  private List<NodeId> fetchSources() {
+    return keepers.peers().isEmpty() ? roles.otherHolders() : keepers.peers();
   }
 
   private record Source(CheckpointId id, NodeId peer) {}
