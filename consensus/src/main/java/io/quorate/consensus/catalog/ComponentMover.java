@@ -59,13 +59,26 @@ public record ComponentMover(
         .thenCompose(
             list ->
                 appointSuccessors(list)
-                    .thenCompose(appointed -> describe(list, nodes, former))
+                    .thenCompose(appointed -> describe(list, targets(list, nodes, former), former))
                     .thenCompose(component::converge)
                     .thenCompose(
                         handoff ->
                             store(
                                 handoff,
                                 node -> former.contains(node) || list.leaving().contains(node))));
+  }
+
+  /**
+   * A quorum store moves its keys in an interim step only if that step removes a node. The keys
+   * must not return to a leaving node that has handed them off already, whose disk may be full.
+   */
+  private List<ListedNode> targets(
+      NodeListState list, List<ListedNode> nodes, List<NodeId> former) {
+    boolean removes = !nodes.stream().map(ListedNode::id).toList().containsAll(former);
+    List<NodeId> left = NodeListState.without(list.leaving(), former);
+    return id.kind().equals("quorum") && removes
+        ? nodes.stream().filter(node -> !left.contains(node.id())).toList()
+        : nodes;
   }
 
   private CompletableFuture<?> appointSuccessors(NodeListState list) {
