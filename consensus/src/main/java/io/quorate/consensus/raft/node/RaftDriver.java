@@ -274,6 +274,8 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     try {
       effects = core.step(input);
     } catch (RuntimeException e) {
+      // No effect of this step has been performed, so its commands were not sent.
+      proposals.refused(group.name() + ": invariant broken: " + e);
       fail("invariant broken", e);
       return;
     }
