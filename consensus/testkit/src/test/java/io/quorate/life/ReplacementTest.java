@@ -8,6 +8,8 @@ import io.quorate.core.NodeId;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -21,15 +23,18 @@ class ReplacementTest {
       shop.fill("n1", "quorum/q", "k");
       shop.node("n2").kill();
       shop.node("n1").disk().freeBytes(6 << 20);
+      List<CompletableFuture<?>> ballast = new ArrayList<>();
       for (int batch = 0; batch < 30; batch++) {
         for (int i = 0; i < 5; i++) {
-          shop.store("n3", "quorum/q").put().apply("ballast".repeat(5) + batch + "-" + i);
+          String key = "ballast".repeat(5) + batch + "-" + i;
+          ballast.add(shop.store("n3", "quorum/q").put().apply(key));
         }
         shop.run(1);
       }
       shop.start("n5");
       assertThat(shop.quorate("replace n1 n5 --patience=18s --execute").text())
           .contains("sharded/s: has not finished");
+      assertThat(ballast).allMatch(CompletableFuture::isDone);
 
       Result second = shop.replace("n2", "n6");
 
