@@ -9,8 +9,11 @@ import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.replication.checkpoint.CheckpointInfo;
+import io.quorate.replication.quorum.Consistency;
 import io.quorate.replication.quorum.MoveOptions;
 import io.quorate.replication.quorum.QuorumStore;
+import io.quorate.replication.quorum.ReadOptions;
+import io.quorate.replication.quorum.WriteOptions;
 import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -32,6 +35,10 @@ import java.util.concurrent.TimeUnit;
  */
 public final class DataCheck {
   private static final int SHOWN = 10;
+  private static final ReadOptions READ =
+      ReadOptions.at(Consistency.QUORUM).withTimeout(Services.PATIENCE);
+  private static final WriteOptions WRITE =
+      WriteOptions.at(Consistency.QUORUM).withTimeout(Services.PATIENCE);
 
   private final Data data;
   private final SortedMap<String, Integer> found = new TreeMap<>();
@@ -82,7 +89,7 @@ public final class DataCheck {
     for (Services node : data.nodes.values()) {
       // All services must accept new operations too.
       Services.await(node.strong.put("new", "value"));
-      Services.await(node.quorum.put("new", "value"));
+      Services.await(node.quorum.put("new", "value", WRITE));
       Services.await(node.eventual.put("new", "value"));
       Services.await(node.topics.publish(Services.TOPIC, Message.of("new").withKey("new")));
     }
@@ -98,11 +105,11 @@ public final class DataCheck {
     of(notes, "strong-gone")
         .forEach(it -> expect("strong-gone", !strong.containsKey(it[1]), it, strong.get(it[1])));
     for (String[] note : of(notes, "quorum")) {
-      var value = Services.await(first.quorum.get(note[1])).value();
+      var value = Services.await(first.quorum.get(note[1], READ)).value();
       expect("quorum", value.equals(Optional.of(note[2])), note, value);
     }
     for (String[] note : of(notes, "quorum-gone")) {
-      var value = Services.await(first.quorum.get(note[1])).value();
+      var value = Services.await(first.quorum.get(note[1], READ)).value();
       expect("quorum-gone", value.isEmpty(), note, value);
     }
     for (String[] note : of(notes, "eventual")) {
