@@ -234,6 +234,10 @@ class CassandraKeyValueTest {
           "CREATE KEYSPACE world WITH replication ="
               + " {'class': 'NetworkTopologyStrategy', 'datacenter1': 1, 'elsewhere': 1}");
       session.execute("CREATE TABLE " + table + " (key blob PRIMARY KEY, cell blob)");
+      // The driver waits only ten seconds for the other server to learn of the table.
+      for (int tries = 0; tries < 6 && !session.checkSchemaAgreement(); tries++) {
+        TimeUnit.SECONDS.sleep(1);
+      }
       for (Consistency each : List.of(Consistency.QUORUM, Consistency.EACH_QUORUM)) {
         put(table, each).get(60, TimeUnit.SECONDS);
       }
