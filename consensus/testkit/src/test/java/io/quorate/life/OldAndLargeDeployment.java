@@ -29,6 +29,7 @@ final class OldAndLargeDeployment extends Deployment<OldAndLargeDeployment.Servi
   private static final DiskOptions FAST = DiskOptions.defaults();
   private static final Duration BULK_LIMIT = Duration.ofMinutes(2);
   private static final int CHECKPOINTS = 64;
+  private static final int CHECKPOINTS_AT_UPGRADE = 48;
   private static final int SHARDS = 40;
   private static final int MONTHS = 5;
   private static final int KEYS_PER_MONTH = 40;
@@ -72,7 +73,7 @@ final class OldAndLargeDeployment extends Deployment<OldAndLargeDeployment.Servi
 
   @Override
   void live() {
-    LongStream.range(0, CHECKPOINTS).forEach(this::saveCheckpoint);
+    LongStream.range(0, CHECKPOINTS_AT_UPGRADE).forEach(this::saveCheckpoint);
     fillMonth();
     load(
         "a write",
@@ -80,6 +81,7 @@ final class OldAndLargeDeployment extends Deployment<OldAndLargeDeployment.Servi
         service -> service.events(month).put(key(random.nextLong(KEYS_PER_MONTH)), "m" + month));
     beginNextMonth();
     upgrade(Duration.ofSeconds(10));
+    LongStream.range(CHECKPOINTS_AT_UPGRADE, CHECKPOINTS).forEach(this::saveCheckpoint);
     while (month < MONTHS) {
       beginNextMonth();
     }
