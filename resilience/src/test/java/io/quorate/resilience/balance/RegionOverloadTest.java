@@ -38,6 +38,8 @@ class RegionOverloadTest {
   private int maxWaiting = 4_096;
   private boolean hasHealthChecks = true;
   private int lostRegion = -1;
+  private int hungRegion = -1;
+  private Duration deadline = Duration.ofMinutes(1);
   private double load;
   private double invalidShare;
 
@@ -67,6 +69,9 @@ class RegionOverloadTest {
     }
 
     void receive(Job job) {
+      if (region == hungRegion) {
+        return;
+      }
       if (region == lostRegion || jobs.size() > maxWaiting) {
         Exception failure =
             region == lostRegion
@@ -119,6 +124,7 @@ class RegionOverloadTest {
           Guard.named("ranker")
               .time(time, time)
               .seed(random.nextLong())
+              .deadline(deadline)
               .timeout(timeout)
               .retry(Retry.idempotent(3))
               .breaker()
@@ -196,6 +202,16 @@ class RegionOverloadTest {
 
     assertThat(success(10, 60)).isGreaterThan(0.9);
     assertThat(share(0, 1)).isGreaterThan(0.9);
+  }
+
+  @Test
+  void a_hung_region_is_left_even_if_the_deadline_ends_each_retry_elsewhere() {
+    deadline = Duration.ofSeconds(1);
+    start(0.2, 1, Duration.ofMillis(900));
+    hungRegion = 2;
+
+    assertThat(success(30, 60)).isGreaterThan(0.99);
+    assertThat(share(2, 1)).isGreaterThan(0.95);
   }
 
   @ParameterizedTest(name = "region {0}, health checks {1}")
