@@ -7,7 +7,7 @@ import io.quorate.resilience.Verdict;
  * calls fail. Lock-free. Concurrent updates may lose a sample, which only delays a decision.
  */
 final class RegionLoadMonitor {
-  /** Timeouts and refusals among the last 64 calls that show congestion. */
+  /** Timeouts and refusals among the last 64 calls from which a refusal shows congestion. */
   private static final int SHED_CALLS = 4;
 
   /** The same for all failures: many clients report an overload as an ordinary error. */
@@ -85,7 +85,9 @@ final class RegionLoadMonitor {
     }
     int shedCalls = shed.record(isAnswered || verdict == Verdict.FAILED);
     boolean isFailing = failed.record(isAnswered) >= FAILED_CALLS || shedCalls >= MANY_SHED_CALLS;
-    if (!isAnswered && (shedCalls >= SHED_CALLS || isFailing)) {
+    // A few timeouts may come from the requests themselves, which would time out in any region.
+    boolean isRefusing = verdict == Verdict.REFUSED && shedCalls >= SHED_CALLS;
+    if (!isAnswered && (isRefusing || isFailing)) {
       hasLostCalls = true;
       congested(nowNanos);
       return isFailing;

@@ -43,6 +43,9 @@ class RegionOverloadTest {
   private double load;
   private double invalidShare;
 
+  /** The share of the requests that no replica ever answers. */
+  private double endlessShare;
+
   /** Time that each request takes without occupying its replica. */
   private long extraNanos;
 
@@ -69,7 +72,7 @@ class RegionOverloadTest {
     }
 
     void receive(Job job) {
-      if (region == hungRegion) {
+      if (region == hungRegion || (endlessShare > 0 && random.nextDouble() < endlessShare)) {
         return;
       }
       if (region == lostRegion || jobs.size() > maxWaiting) {
@@ -201,6 +204,16 @@ class RegionOverloadTest {
     invalidShare = invalid;
 
     assertThat(success(10, 60)).isGreaterThan(0.9);
+    assertThat(share(0, 1)).isGreaterThan(0.9);
+  }
+
+  @Test
+  void a_few_timeouts_keep_the_calls_in_the_nearest_region() {
+    start(0.2, 1, Duration.ofSeconds(1));
+    lostRegion = 0;
+    endlessShare = 0.03;
+
+    assertThat(success(20, 60)).isGreaterThan(0.99);
     assertThat(share(0, 1)).isGreaterThan(0.9);
   }
 
