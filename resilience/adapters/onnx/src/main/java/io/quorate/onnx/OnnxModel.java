@@ -63,6 +63,9 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   /** No request of up to this many rows is answered in steps. */
   private static final int WHOLE_ROWS = 65_536;
 
+  /** A longer request is computed alone: a batch would gain no time, and multiply its memory. */
+  private static final int JOINED_ROWS = 1_024;
+
   /** Further combinations of requested outputs get all outputs. */
   private static final int MAX_SELECTIONS = 256;
 
@@ -505,7 +508,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
       OutputSelection selection = selects ? selectionOf(request) : allOutputs;
       if (needsSteps(request.rows(), selection)) {
         answers.set(i, selection.steps.compute(step -> computeRows(run, selection, step), request));
-      } else if (joins && !keepsRequestsWhole) {
+      } else if (joins && !keepsRequestsWhole && request.rows() <= JOINED_ROWS) {
         groups.computeIfAbsent(selection, first -> new ArrayList<>()).add(i);
       } else {
         answers.set(i, computeRows(run, selection, request));

@@ -683,6 +683,26 @@ class OnnxModelTest {
     }
   }
 
+  /** A series of 2,000 equal values, with a zero at one index. */
+  private static Tensors series(long value, int zeroAt) {
+    long[] series = new long[2_000];
+    Arrays.fill(series, value);
+    series[zeroAt] = 0;
+    return Tensors.of("x", Tensor.of(series, series.length, 1));
+  }
+
+  @Test
+  void long_requests_are_not_joined_even_if_they_have_agreed_so_far() {
+    try (OnnxModel model = relativeToLargest()) {
+      model.predict(List.of(series(1, 5), series(1, 6)));
+      model.predict(List.of(series(1, 5), series(1, 6)));
+
+      List<Tensors> answers = model.predict(List.of(series(0, 5), series(1, 6)));
+
+      assertThat((long[]) answers.get(0).get("y").values()).containsOnly(0);
+    }
+  }
+
   @Test
   void with_a_batch_size_of_one_no_request_is_split() {
     try (OnnxModel own = relativeToLargest().withBatchSize(1);
