@@ -170,10 +170,7 @@ final class ModelTable<I, O> {
         });
   }
 
-  /**
-   * As {@link #popularity}, for a new version that may close idle models but does not delay
-   * readiness.
-   */
+  /** As {@link #use}, for a new version that may close idle models but does not delay readiness. */
   ModelSlot<I, O> prepare(Key key) {
     ModelSlot<I, O> slot = use(key, false);
     locked(() -> slot.isWanted = true);
@@ -290,7 +287,7 @@ final class ModelTable<I, O> {
     return clock.getAsLong() - failed.failedNanos >= options.retryAfter().toNanos();
   }
 
-  /** Ends a request that began with {@link #popularity}. */
+  /** Ends a request that began with {@link #use}. */
   void release(ModelSlot<I, O> slot) {
     boolean makesRoom;
     boolean isOver;
