@@ -89,7 +89,7 @@ final class BatchQueue<R extends BatchQueue.Item> {
     lock.lock();
     try {
       request.arrivedNanos = clock.getAsLong();
-      overload.arrived(request.arrivedNanos);
+      overload.arrived(size, request.arrivedNanos);
       if (size >= capacity) {
         return false;
       }

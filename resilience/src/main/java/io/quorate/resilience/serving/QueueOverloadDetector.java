@@ -7,8 +7,8 @@ package io.quorate.resilience.serving;
  * <p>An overload begins after losses during several batches, so that one pause or one burst does
  * not count. It ends after a limited time even if losses continue, because serving the newest first
  * causes losses itself: workers that each wait for their answer overtake one another for ever. An
- * overload that returns soon lasts longer, since each detection wastes a few batches. Any overload
- * ends when the load falls.
+ * overload that returns while the queue keeps growing lasts longer, since each detection wastes a
+ * few batches. Any overload ends when the load falls.
  */
 final class QueueOverloadDetector {
   private static final int LOSSY_BATCHES = 5;
@@ -20,8 +20,8 @@ final class QueueOverloadDetector {
   /** Periods without a loss after which earlier losses no longer count. */
   private static final int CALM_PERIODS = 2;
 
-  /** Periods after an overload in which the next one is a relapse. */
-  private static final int RELAPSE_PERIODS = 20;
+  /** Periods without growth of the queue after which the next overload is no relapse. */
+  private static final int RELAPSE_PERIODS = 3;
 
   private static final long MIN_RELAPSE_NANOS = 15_000_000_000L;
   private static final int MIN_RELAPSE_BATCHES = 100;
@@ -47,6 +47,9 @@ final class QueueOverloadDetector {
   private long beganNanos;
   private long relapseUntilNanos;
 
+  /** The greatest length of the queue since the last overload, while a relapse is possible. */
+  private int longestQueue;
+
   /** The arrivals of the present or last overload; null before the first. */
   private ArrivalRateMonitor arrivals;
 
@@ -64,9 +67,12 @@ final class QueueOverloadDetector {
     return patienceNanos;
   }
 
-  void arrived(long nowNanos) {
+  void arrived(int queueLength, long nowNanos) {
     if (isOverloaded) {
       arrivals.arrived(nowNanos);
+    } else if (queueLength > longestQueue && nowNanos - relapseUntilNanos < 0) {
+      longestQueue = queueLength;
+      relapseUntilNanos = nowNanos + RELAPSE_PERIODS * periodNanos(patienceNanos);
     }
   }
 
@@ -121,6 +127,7 @@ final class QueueOverloadDetector {
     }
     isOverloaded = false;
     lossyBatches = 0;
+    longestQueue = 0;
     relapseUntilNanos = lastLossNanos + RELAPSE_PERIODS * periodNanos(patienceNanos);
     return !isCalm;
   }

@@ -182,6 +182,16 @@ class OverloadedQueueTest {
   }
 
   @Test
+  void a_second_pause_is_no_relapse_if_the_queue_has_stopped_growing() {
+    Callers workers = new Callers(3).work(200);
+    after(10, () -> pauseSeconds = 1.3);
+    after(40, () -> pauseSeconds = 1.3);
+    time.pass(70);
+
+    assertThat(workers.failedAt).anyMatch(at -> at > 37).allMatch(at -> at < 46);
+  }
+
+  @Test
   void workers_stop_overtaking_each_other_within_three_seconds_after_a_spike() {
     Callers workers = new Callers(3).work(200);
     new Callers(3).offer(200, 15);
