@@ -60,7 +60,7 @@ record StopRules(String node) {
                 + ".");
       } else if (!first.kind().equals("quorum")
           && (failures.isEmpty() || !HANDING_OFF.contains(first.kind()))) {
-        addUnreadyMembers(survey, first, reasons);
+        addUnreadyMembers(survey, parts, reasons);
       }
     }
     if (!reasons.isEmpty()) {
@@ -137,8 +137,12 @@ record StopRules(String node) {
 
   /** Without a handoff, a member that is still fetching its data may need this node's copy. */
   private void addUnreadyMembers(
-      ClusterSurvey survey, ReportedComponent component, List<String> reasons) {
-    List<String> unready = survey.gap(component.id()).unready();
+      ClusterSurvey survey, List<ReportedComponent> parts, List<String> reasons) {
+    ReportedComponent component = parts.get(0);
+    List<String> unready = new ArrayList<>(survey.gap(component.id()).unready());
+    parts.stream()
+        .filter(part -> part.status().is(HealthAspect.CAUGHT_UP))
+        .forEach(part -> unready.remove(part.node()));
     if (!unready.isEmpty() && !unready.contains(node) && survey.isUp(node)) {
       reasons.add(
           "The "

@@ -107,8 +107,12 @@ class ClusterTrainingTest {
   }
 
   private static Node withTables(Cluster cluster, boolean trains) {
+    return withTables(cluster, trains, TABLES);
+  }
+
+  private static Node withTables(Cluster cluster, boolean trains, ParameterOptions options) {
     CheckpointStore checkpoints = CheckpointStore.open(cluster, "ranker");
-    ParameterStore tables = ParameterStore.open(cluster, OPTIONS, TABLES);
+    ParameterStore tables = ParameterStore.open(cluster, OPTIONS, options);
     if (!trains) {
       return new Node(null, tables, checkpoints);
     }
@@ -473,6 +477,26 @@ class ClusterTrainingTest {
       rowsOn(fleet, "a");
       fleet.run(2);
       assertThat(probe(fleet, "a", "/health")).isEqualTo(200);
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void a_node_that_has_added_a_table_does_not_halt_the_deployment() {
+    AtomicReference<ParameterOptions> deployed = new AtomicReference<>(TABLES);
+    try (var fleet = new Fleet<>(5, "a b c", node -> withTables(node, true, deployed.get()))) {
+      reportOf(fleet, Node::job);
+      fleet.run(2);
+      fleet.ready();
+      String leader = fleet.report("a", "tables").text("leader");
+      String first = leader.equals("a") ? "b" : "a";
+      deployed.set(ParameterOptions.of(ITEMS, ParameterTable.of("users", 2)).withSlots(16));
+      fleet.node(first).crash();
+      fleet.node(first).restart();
+      fleet.run(70);
+
+      assertThat(probe(fleet, first, "/health")).isEqualTo(503);
+      assertThat(probe(fleet, leader, "/can-stop")).isEqualTo(200);
     }
   }
 

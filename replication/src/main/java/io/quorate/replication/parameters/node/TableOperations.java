@@ -101,6 +101,7 @@ final class TableOperations implements Operable {
             CompletableFuture.completedFuture(
                 Report.of("members", members())
                     .with("ready", isReady() && outage.get().isEmpty())
+                    .with("caughtUp", Optional.of(isReady()).filter(hasRows -> hasRows))
                     .with("problem", outage.get())
                     .with("leader", plans.leader())
                     .with(
