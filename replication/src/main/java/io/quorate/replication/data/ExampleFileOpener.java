@@ -186,13 +186,14 @@ final class ExampleFileOpener<E> {
    * Reads all files once.
    *
    * @param maxBroken limit for skipped lines
+   * @param samples whether to check if the rows are shuffled, which may read many pages
    * @throws IOException if more lines are broken, or a file cannot be read; names file and line
    */
-  ExampleIndex count(long maxBroken) throws IOException {
-    return count(names(), maxBroken);
+  ExampleIndex count(long maxBroken, boolean samples) throws IOException {
+    return count(names(), maxBroken, samples);
   }
 
-  ExampleIndex count(List<String> files, long maxBroken) throws IOException {
+  ExampleIndex count(List<String> files, long maxBroken, boolean samples) throws IOException {
     List<ExampleIndex.File> counted = new ArrayList<>();
     Map<String, Long> checksums = new TreeMap<>();
     BrokenLineCounter broken = new BrokenLineCounter(maxBroken);
@@ -209,8 +210,8 @@ final class ExampleFileOpener<E> {
               : count(file, new SparseSeekIndex(files.size()), broken, checksums));
       columns.requireOrder(file, head(file).columns());
     }
-    return new ExampleIndex(
-        counted, broken.count(), checksums, bufferedColumns(columns, counted), revisions);
+    int buffered = samples ? bufferedColumns(columns, counted) : 0;
+    return new ExampleIndex(counted, broken.count(), checksums, buffered, revisions);
   }
 
   private int bufferedColumns(TableColumnChecker columns, List<ExampleIndex.File> files)

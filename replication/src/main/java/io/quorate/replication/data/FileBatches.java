@@ -107,7 +107,9 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
             () -> {
               try {
                 index.settle(
-                    new ExampleFileOpener<>(folder, format).count(options.maxBroken()), null);
+                    new ExampleFileOpener<>(folder, format)
+                        .count(options.maxBroken(), options.adaptiveInterleave()),
+                    null);
               } catch (IOException | RuntimeException | Error e) {
                 // The user's folder or format may have failed too: the error must reach the caller.
                 index.settle(null, e);
@@ -211,14 +213,15 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
     }
     DataFolder table = folder;
     ExampleIndex counted = index;
+    boolean samples = index.bufferedColumns() > 0;
     if (!version.equals(folder.version())) {
       table = folder.atVersion(version.getAsLong());
-      counted = new ExampleFileOpener<>(table, format).count(options.maxBroken());
+      counted = new ExampleFileOpener<>(table, format).count(options.maxBroken(), samples);
     } else if (listed.isPresent() && !hasFiles(listed.get())) {
       ExampleFileOpener<E> present = new ExampleFileOpener<>(folder, format);
       Optional<List<String>> names = FileListing.select(listed.get(), present.names());
       if (names.isPresent()) {
-        counted = present.count(names.get(), options.maxBroken());
+        counted = present.count(names.get(), options.maxBroken(), samples);
       }
     }
     FileBatches<E> other =

@@ -28,7 +28,7 @@ class SortedTableTest {
       IntStream rows = IntStream.range(file * ROWS / files, (file + 1) * ROWS / files);
       folder.with("part-" + file, rows.mapToObj(line).collect(Collectors.joining("\n")));
     }
-    return new ExampleFileOpener<>(folder, format).count(0);
+    return new ExampleFileOpener<>(folder, format).count(0, true);
   }
 
   private int places(ExampleIndex index) {

@@ -67,10 +67,10 @@ class TableFilesTest {
               .with("a", "price,rooms\n9,2\n")
               .with("b", "\"Price\", rooms,\n8,1\n")
               .with("c", "");
-      assertThat(new ExampleFileOpener<>(folder, format).count(0).examples()).isEqualTo(2);
+      assertThat(new ExampleFileOpener<>(folder, format).count(0, true).examples()).isEqualTo(2);
 
       folder.with("d", "rooms,price\n3,7\n");
-      assertThatThrownBy(() -> new ExampleFileOpener<>(folder, format).count(0))
+      assertThatThrownBy(() -> new ExampleFileOpener<>(folder, format).count(0, true))
           .hasMessageContainingAll(
               "d has the columns [rooms, price], but a has [price, rooms]", "csvByName");
     }

@@ -170,6 +170,20 @@ class ParquetFormatTest {
   }
 
   @Test
+  void a_table_with_a_chosen_interleave_is_opened_without_a_sample() throws IOException {
+    long bytes = 0;
+    for (int file = 0; file < 4; file++) {
+      bytes += write(file, CompressionCodecName.UNCOMPRESSED, 1_000, 1_000);
+    }
+    ParquetFormat<String> format = ParquetFormat.of(List.of("text"), row -> row.text("text"));
+    FileBatchOptions options = FileBatchOptions.of(100, 4, 1).withInterleave(4);
+
+    FileBatches.open(node, counted(), format, options).join().close();
+
+    assertThat(bytesRead.sum()).isLessThan(bytes / 20);
+  }
+
+  @Test
   void a_seek_into_a_page_that_another_reader_holds_reads_no_bytes() throws IOException {
     write(0, CompressionCodecName.SNAPPY, ROWS, ROWS);
     ParquetFormat<String> format = ParquetFormat.of(List.of("text"), row -> row.text("text"));
