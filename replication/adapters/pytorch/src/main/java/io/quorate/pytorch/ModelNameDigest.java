@@ -10,6 +10,7 @@ import java.util.List;
 /** Short SHA-256 digests for the names of models. */
 final class ModelNameDigest {
   private static final int BYTES = 6;
+  private static final int CHUNK_FLOATS = 4_096;
 
   private ModelNameDigest() {}
 
@@ -25,9 +26,16 @@ final class ModelNameDigest {
 
   /** A digest of the bits of {@code values} and of the number of threads that computed them. */
   static String of(float[] values, int threads) {
-    ByteBuffer bytes = ByteBuffer.allocate(Math.multiplyExact(values.length + 1, Float.BYTES));
-    bytes.putInt(threads).asFloatBuffer().put(values);
-    return digest(bytes.array());
+    MessageDigest digest = sha256();
+    ByteBuffer chunk = ByteBuffer.allocate(CHUNK_FLOATS * Float.BYTES);
+    digest.update(chunk.putInt(0, threads).array(), 0, Integer.BYTES);
+    for (int from = 0; from < values.length; ) {
+      int count = Math.min(CHUNK_FLOATS, values.length - from);
+      chunk.asFloatBuffer().put(values, from, count);
+      digest.update(chunk.array(), 0, count * Float.BYTES);
+      from += count;
+    }
+    return HexFormat.of().formatHex(digest.digest(), 0, BYTES);
   }
 
   /** A digest of {@code layout}, which is itself a digest, and of the frozen values, if any. */
@@ -45,9 +53,12 @@ final class ModelNameDigest {
   }
 
   private static String digest(byte[] bytes) {
+    return HexFormat.of().formatHex(sha256().digest(bytes), 0, BYTES);
+  }
+
+  private static MessageDigest sha256() {
     try {
-      byte[] digest = MessageDigest.getInstance("SHA-256").digest(bytes);
-      return HexFormat.of().formatHex(digest, 0, BYTES);
+      return MessageDigest.getInstance("SHA-256");
     } catch (NoSuchAlgorithmException e) {
       throw new AssertionError("every JDK has SHA-256", e);
     }
