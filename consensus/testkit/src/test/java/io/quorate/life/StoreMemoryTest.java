@@ -128,6 +128,27 @@ class StoreMemoryTest {
     assertThat(budget().shortage()).doesNotContain("purged");
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"quorum/x", "eventual/x"})
+  void a_closed_store_does_not_read_its_index_until_keys_have_expired(String store) {
+    shop = new OperatedStores(1, store);
+    for (int i = 0; i < KEYS; i++) {
+      Duration timeToLive = Duration.ofMinutes(i % 2 == 0 ? 3 : 6);
+      WriteOptions options = WriteOptions.at(Consistency.ONE).withTimeToLive(timeToLive);
+      shop.await(keys(store).put("k" + i, "v", options));
+    }
+    long fullBytes = keyBytes();
+    shop.closeEverywhere(store);
+    shop.run(90);
+    long calls = shop.node("n1").disk().callCount();
+    shop.run(60);
+    assertThat(shop.node("n1").disk().callCount() - calls).isLessThan(10);
+
+    shop.run(300);
+    shop.await(shop.store("n1", store).component().ready());
+    assertThat(keyBytes()).isLessThan(fullBytes / 10);
+  }
+
   @Test
   void rare_writes_do_not_make_a_closed_replica_save_its_index_each_time() {
     shop = new OperatedStores(2);

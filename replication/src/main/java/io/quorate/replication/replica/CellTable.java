@@ -53,6 +53,13 @@ public final class CellTable {
   private final BitSet mortal = new BitSet(MerkleTree.LEAVES);
   /** The leaf at which the search for keys to forget continues. */
   private int nextMortal;
+
+  /** The earliest death among the keys that were marked since the last search began. */
+  private long firstDeathMillis = Long.MAX_VALUE;
+
+  /** True if listing keys reads the disk. */
+  private final boolean isLarge;
+
   private long floor;
 
   /** Completes once the forest has all keys. */
@@ -61,8 +68,9 @@ public final class CellTable {
   /** The newest version that was on the disk at the start. */
   private long newestTime;
 
-  private CellTable(LocalStore store, TagClock clock, Topology topology) {
+  private CellTable(LocalStore store, TagClock clock, Topology topology, boolean isLarge) {
     this.store = store;
+    this.isLarge = isLarge;
     this.clock = clock;
     this.self = clock.self();
     this.keys = new MerkleLeafKeyLister(store, self, this::topology);
@@ -78,7 +86,7 @@ public final class CellTable {
    */
   public static CompletableFuture<CellTable> over(
       LocalStore store, EventLoop loop, TagClock clock, Topology topology, boolean isLarge) {
-    CellTable table = new CellTable(store, clock, topology);
+    CellTable table = new CellTable(store, clock, topology, isLarge);
     return store
         .read(FLOOR)
         .thenCompose(
@@ -264,7 +272,7 @@ public final class CellTable {
     long sequence = store.put(key, cell);
     damaged.remove(key);
     summarize(key, before, cell.tag());
-    markMortal(key, cell.isTombstone() || cell.expiryMillis() != 0);
+    markMortal(key, deathMillis(cell.tag(), cell.isTombstone(), cell.expiryMillis()));
     return sequence;
   }
 
@@ -398,13 +406,23 @@ public final class CellTable {
   CompletableFuture<Integer> forgetDead(HeldByAll heldByAll, long minAgeMillis) {
     int from = mortal.nextSetBit(nextMortal);
     if (from < 0 || !store.takesDeletions()) {
+      if (from >= 0) {
+        // The remaining keys were not marked again.
+        firstDeathMillis = Long.MIN_VALUE;
+      }
       nextMortal = 0;
       return CompletableFuture.completedFuture(0);
+    }
+    long beforeMillis = clock.wallMillis() - minAgeMillis;
+    if (nextMortal == 0) {
+      if (isLarge && firstDeathMillis >= beforeMillis) {
+        return CompletableFuture.completedFuture(0);
+      }
+      firstDeathMillis = Long.MAX_VALUE;
     }
     int end = rangeEnd(from, KEYS_PER_TURN);
     mortal.clear(from, end);
     nextMortal = end;
-    long beforeMillis = clock.wallMillis() - minAgeMillis;
     return keys.all(from, end)
         .thenCompose(
             listed -> {
@@ -421,13 +439,21 @@ public final class CellTable {
             (looked, failure) -> {
               if (failure != null) {
                 mortal.set(from, end);
+                firstDeathMillis = Long.MIN_VALUE;
               }
             });
   }
 
   private static boolean isDeadSince(Stored held, long beforeMillis) {
-    return held.tag().millis() < beforeMillis
-        && (held.isTombstone() || held.expiryMillis() != 0 && held.expiryMillis() < beforeMillis);
+    return deathMillis(held.tag(), held.isTombstone(), held.expiryMillis()) < beforeMillis;
+  }
+
+  /** The time of a version's deletion or expiry; {@link Long#MAX_VALUE} if it has neither. */
+  private static long deathMillis(Tag tag, boolean isTombstone, long expiryMillis) {
+    if (isTombstone) {
+      return tag.millis();
+    }
+    return expiryMillis == 0 ? Long.MAX_VALUE : Math.max(tag.millis(), expiryMillis);
   }
 
   private void forgetIfDead(Key key, HeldByAll heldByAll, long beforeMillis) {
@@ -445,12 +471,13 @@ public final class CellTable {
 
   /** Notes that a key may have to be forgotten some time. */
   void markMortal(Stored held) {
-    markMortal(held.key(), held.isTombstone() || held.expiryMillis() != 0);
+    markMortal(held.key(), deathMillis(held.tag(), held.isTombstone(), held.expiryMillis()));
   }
 
-  private void markMortal(Key key, boolean isMortal) {
-    if (isMortal) {
+  private void markMortal(Key key, long deathMillis) {
+    if (deathMillis < Long.MAX_VALUE) {
       mortal.set(MerkleTree.leafOf(key.hash()));
+      firstDeathMillis = Math.min(firstDeathMillis, deathMillis);
     }
   }
 
