@@ -11,6 +11,7 @@ import io.quorate.partitioning.Member;
 import io.quorate.partitioning.Partitioner;
 import io.quorate.partitioning.RingOptions;
 import io.quorate.replication.quorum.QuorumStore;
+import io.quorate.resilience.CircuitBreakerOptions;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.Guard;
 import io.quorate.resilience.Retry;
@@ -48,8 +49,16 @@ public final class GatewayNode {
         LoadBalancer.<String>builder()
             .policy(Policy.affinity(ring::ownersOf, 1.25))
             .build(servers.stream().map(Replica::of).toList());
-    // The guard retries on another back end, and its breaker opens if most calls fail.
-    guard = Guard.named("ranker").timeout(TIMEOUT).retry(Retry.idempotent(3)).breaker().build();
+    // The guard retries on another back end. Its breaker opens in an outage, not under overload.
+    guard =
+        Guard.named("ranker")
+            .timeout(TIMEOUT)
+            .retry(Retry.idempotent(3))
+            .breaker(
+                CircuitBreakerOptions.defaults()
+                    .withTimeWindow(Duration.ofSeconds(10), 5)
+                    .withFailurePercent(95))
+            .build();
   }
 
   /** Answers {@code profile USER INTEREST}, {@code rank USER} and {@code usage}. */
