@@ -26,7 +26,7 @@ import java.util.function.ToDoubleFunction;
  *
  * <pre>{@code
  * TrainingMaster master =
- *     TrainingMaster.builder(environment, options, Optimizer.adam(0.001))
+ *     TrainingMaster.builder(environment, options, Optimizer.adam(AdamOptions.of(0.001, 0)))
  *         .initial(new float[1_000])
  *         .steps(20_000)
  *         .checkpoints(store)
