@@ -15,6 +15,7 @@ check_behaviour() {
   cp "$tools"/junit-platform-launcher-*.jar "$previous/lib"
   javac --release 17 -proc:none -d "$work/behaviour" -cp "$previous/lib/*" "$here"/behaviour/io/quorate/compatibility/*.java
 
+  [ "$SCALE" = full ] || changed_tests >"$previous/changed"
   each behaviour_of "${libraries[@]}"
   failed=$(sed -n 's/^FAILED //p' "$work"/behaviour-*.log | sort -u)
   listed=$(sed '/^#/d; /^$/d' "$here/corrected" | sort -u)
@@ -26,6 +27,19 @@ check_behaviour() {
   [ "$failed" = "$listed" ] ||
     fail "these tests are listed in $here/corrected, but did not fail: $(comm -13 <(echo "$failed") <(echo "$listed"))"
   control_behaviour
+}
+
+# Prints the names of the release's test files that have changed since, and of all that use them, even indirectly.
+changed_tests() {
+  local names more folders=({core,partitioning,resilience,consensus,replication}/src/test)
+  folders+=({core,resilience,replication}/testkit/src/main)
+  more=$(git diff --name-only --no-renames --diff-filter=MD "${commits[-1]}" -- "${folders[@]}" ':!*/mutant-seeds.txt')
+  while [ "$more" != "${names:-}" ]; do
+    names=$more
+    more=$({ echo "$names"; (cd "$previous" && grep -rlwF "$names" "${folders[@]}") || [ $? = 1 ]; } |
+      sed 's#.*/##; s/\.java$//' | sort -u)
+  done
+  echo "$more"
 }
 
 behaviour_of() { # behaviour_of MODULE
@@ -44,10 +58,18 @@ behaviour_of() { # behaviour_of MODULE
   # These examine or edit the sources and class files of their own release. InterruptionTest of 5df0e1e can spin
   # forever on a busy machine, even with that release's jars.
   mapfile -t classes < <(grep -Ev 'ArchitectureTest|Mutant|InjectedBugs|\.mutation\.|\.resilience\.InterruptionTest$' \
-    "$folder/target/selected")
+    "$folder/target/selected" | worth_running)
+  if [ ${#classes[@]} = 0 ] && [ "$SCALE" = small ]; then
+    say "behaviour: $1: no test of exported API has changed" | tee "$log"
+    return
+  fi
   released_tests "$1" "$work" "$tags" "${classes[@]}" >"$log" 2>&1 && grep -q '^RAN [1-9]' "$log" ||
     { tail -40 "$log"; fail "the tests of $1 did not run to their end"; }
   say "behaviour: $1: $(tail -1 "$folder/target/selection.log"); $(sed -n 's/^RAN //p' "$log") tests ran"
+}
+
+worth_running() { # A small run leaves the unchanged tests to "mvn verify", which runs the same sources.
+  if [ "$SCALE" = full ]; then cat; else awk -F . 'NR == FNR { changed[$0]; next } $NF in changed' "$previous/changed" -; fi
 }
 
 released_tests() ( # released_tests MODULE VERSION TAGS CLASS...
