@@ -7,7 +7,7 @@ import io.quorate.resilience.Verdict;
  * calls fail. Lock-free. Concurrent updates may lose a sample, which only delays a decision.
  */
 final class RegionLoadMonitor {
-  /** Timeouts and refusals among the last 64 calls from which a refusal shows congestion. */
+  /** A refusal shows congestion once this many of the last 64 calls timed out or were refused. */
   private static final int SHED_CALLS = 4;
 
   /** The same for all failures: many clients report an overload as an ordinary error. */
