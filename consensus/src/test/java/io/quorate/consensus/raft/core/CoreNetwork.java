@@ -76,6 +76,8 @@ final class CoreNetwork {
     /** The units that were on the disk that this node has lost. */
     List<Effect.Persist> lost = List.of();
     File lostSnapshot;
+    /** True from the loss of its disk until it applies entries again. */
+    boolean wiped;
     final List<Effect.Persist> durable = new ArrayList<>();
     final Deque<Effect.Persist> pending = new ArrayDeque<>();
     final Deque<Held> held = new ArrayDeque<>();
@@ -125,6 +127,7 @@ final class CoreNetwork {
       lostSnapshot = snapshot;
       durable.clear();
       snapshot = null;
+      wiped = true;
       if (weather.voters == 1) {
         // A sole founder cannot tell this from its first start, so it must join without members.
         first = SnapshotMark.initial(Electorate.of(List.of()));
@@ -305,6 +308,7 @@ final class CoreNetwork {
       require(
           firstIndex == appliedIndex + 1,
           id + " applies " + firstIndex + " after " + appliedIndex);
+      wiped = false;
       for (RaftEntry entry : entries) {
         appliedIndex++;
         appliedHash = 31 * appliedHash + entry.term * 7 + new String(entry.payload()).hashCode();
@@ -567,7 +571,10 @@ final class CoreNetwork {
       Node leader = leader();
       // With a disk lost, fewer voters might be none at all.
       if (leader != null && allVote(leader.core.log().configuration())) {
-        leader.step(new Input.Change(-1, drawConfiguration(), leader.now()));
+        Electorate target = drawConfiguration();
+        if (!needsWipedNode(target)) {
+          leader.step(new Input.Change(-1, target, leader.now()));
+        }
       }
     }
   }
@@ -626,6 +633,15 @@ final class CoreNetwork {
     return configuration.voters().stream()
         .allMatch(
             id -> configuration.births().getOrDefault(id, 0L) == nodes.get(id).birth);
+  }
+
+  /**
+   * Returns whether each majority of the voters includes a node that has lost its disk. The leader
+   * may not know of that loss yet, and would then enter a configuration without a quorum.
+   */
+  private boolean needsWipedNode(Electorate target) {
+    long wiped = target.voters().stream().filter(id -> nodes.get(id).wiped).count();
+    return wiped > 0 && 2 * wiped >= target.voters().size();
   }
 
   private Electorate drawConfiguration() {

@@ -44,6 +44,15 @@ class CoreNetworkTest {
     assertThat(copies).isGreaterThan(0.25);
   }
 
+  /** This seed draws two voters, one of which is a learner that has just lost its disk. */
+  @Test
+  void a_storm_leaves_a_majority_of_the_new_voters_their_disks() {
+    long seed = 94_415_519;
+    CoreNetwork network = run(seed, CoreNetwork.withCopies(new SplittableRandom(seed), true));
+
+    assertThat(network.losses).isPositive();
+  }
+
   /** The control: without the new births committed entries are lost, or the cores contradict. */
   @Test
   void old_copies_that_nobody_notices_are_found_by_the_storms() {
