@@ -460,6 +460,41 @@ class ClusterTrainingTest {
 
   @Test
   @Tag("slow")
+  void tables_answer_lookups_after_a_restart_if_only_a_master_opens_the_checkpoint_store() {
+    Function<Cluster, Node> open =
+        cluster -> {
+          ParameterStore tables = ParameterStore.open(cluster, OPTIONS, TABLES);
+          WorkerBuilder<Long> worker =
+              TrainingWorker.staged(cluster.environment(), OPTIONS, tables.gradients(ROWS), BATCHES)
+                  .parameters(1);
+          AtomicReference<CheckpointStore> checkpoints = new AtomicReference<>();
+          TrainingJob job =
+              TrainingJob.open(
+                  cluster,
+                  OPTIONS,
+                  master(cluster),
+                  worker,
+                  term -> {
+                    if (checkpoints.get() == null) {
+                      checkpoints.set(CheckpointStore.open(cluster, "ranker"));
+                    }
+                    return tables.lead(term, checkpoints.get());
+                  });
+          return new Node(job, tables, null);
+        };
+    try (var fleet = new Fleet<>(5, "a b c", open)) {
+      reportOf(fleet, Node::job);
+      fleet.run(2);
+      float[] expected = rowsOn(fleet, "a");
+
+      fleet.restartAll();
+      fleet.run(30);
+      assertThat(rowsOn(fleet, "a")).containsExactly(expected);
+    }
+  }
+
+  @Test
+  @Tag("slow")
   void health_fails_while_rows_are_missing_and_readiness_does_not() {
     try (var fleet = new Fleet<>(5, "a b c d e", cluster -> withTables(cluster, true))) {
       reportOf(fleet, Node::job);

@@ -17,6 +17,7 @@ import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.status.HealthFinding;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
+import io.quorate.replication.cluster.JobStoreRegistry;
 import io.quorate.replication.cluster.StoreNodeListCodec;
 import io.quorate.replication.training.BatchSource;
 import io.quorate.replication.training.TrainingException;
@@ -294,11 +295,14 @@ public final class JobDriver implements Lifecycle {
         });
   }
 
-  /** Tables outside the cluster, or with the application's own store, can only follow a master. */
+  /**
+   * Tables need a master unless they are on the cluster, and this node has their checkpoint store
+   * open. The application may open that store only when a master asks for it.
+   */
   private JobState joined(JobState state, JobState.Plan plan) {
     boolean hasStandby =
         JobTableRegistry.of(cluster.environment()).hasStandby(job)
-            && !state.master().store().isEmpty();
+            && JobStoreRegistry.of(cluster.environment()).named(state.master().store()).isPresent();
     JobState next = state.join(self, plan);
     return hasStandby ? next : next.leadTables(self, plan);
   }
