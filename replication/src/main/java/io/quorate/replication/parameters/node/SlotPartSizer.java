@@ -32,10 +32,13 @@ final class SlotPartSizer {
     if (last != null && request.from() > 0) {
       long nanos = askedNanos - last.sentNanos;
       shortestNanos = Math.min(shortestNanos, nanos);
-      bytes =
-          nanos - shortestNanos < QUEUE_NANOS
-              ? Math.min(MAX_BYTES, 2 * last.bytes)
-              : Math.max(MIN_BYTES, last.bytes / 2);
+      if (nanos - shortestNanos < QUEUE_NANOS) {
+        bytes = Math.min(MAX_BYTES, 2 * last.bytes);
+      } else if (askedNanos - usedNanos - shortestNanos >= QUEUE_NANOS) {
+        // A request may wait behind those of other slots in its node's budget. The link is slow
+        // only if the request is also late after the last part of any slot.
+        bytes = Math.max(MIN_BYTES, last.bytes / 2);
+      }
     }
     return bytes;
   }
