@@ -94,7 +94,10 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
         .thenApply(index -> open(environment, folder, format, options, index));
   }
 
-  /** Counts the examples. Other nodes can use the result too. Fails as {@code open} does. */
+  /**
+   * Counts the examples. Other nodes can use the result too; give them equal {@code options}, since
+   * a chosen interleave affects the index. Fails as {@code open} does.
+   */
   public static CompletableFuture<ExampleIndex> count(
       Environment environment,
       DataFolder folder,
