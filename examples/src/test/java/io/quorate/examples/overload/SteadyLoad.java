@@ -69,7 +69,7 @@ final class SteadyLoad implements AutoCloseable {
 
   final Simulation sim;
   final List<Cluster> clusters = new ArrayList<>();
-  private final Setting setting;
+  final Setting setting;
   private final List<NodeId> ids = new ArrayList<>();
   private final List<CompletableFuture<?>> losses = new ArrayList<>();
   private final byte[] value;
