@@ -146,8 +146,12 @@ final class SteadyLoad implements AutoCloseable {
     sim.run(Duration.ofSeconds(11));
   }
 
-  boolean hasKeptLocksAndLeader() {
-    return losses.stream().noneMatch(CompletableFuture::isDone) && term() == term;
+  boolean hasKeptLeader() {
+    return term() == term;
+  }
+
+  boolean hasKeptLocks() {
+    return losses.stream().noneMatch(CompletableFuture::isDone);
   }
 
   @Override
