@@ -20,6 +20,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 
 /**
  * The cells of one replica: a local store in which the newer version stays, with a Merkle tree for
@@ -61,6 +62,7 @@ public final class CellTable {
   private final boolean isLarge;
 
   private long floor;
+  private BooleanSupplier isCaughtUp = () -> true;
 
   /** Completes once the forest has all keys. */
   private CompletableFuture<Void> summary = new CompletableFuture<>();
@@ -291,9 +293,21 @@ public final class CellTable {
     }
   }
 
-  /** Returns whether what a peer holds is no deletion or expiry that was forgotten here. */
+  /**
+   * Returns whether what a peer holds is no deletion or expiry that was forgotten here. A replica
+   * that is still receiving a key has forgotten nothing of it: its floor comes from other keys, or
+   * from a peer.
+   */
   public boolean isWelcome(Key key, Cell cell) {
-    return !isDead(cell.isTombstone(), cell.expiryMillis()) || !isTooOld(key, cell.tag());
+    return !isDead(cell.isTombstone(), cell.expiryMillis())
+        || !isTooOld(key, cell.tag())
+        || !isCaughtUp.getAsBoolean()
+        || !topology().isSource(self, key.bytes());
+  }
+
+  /** Sets the condition under which this replica has all keys of which it is a source. */
+  void caughtUpWhile(BooleanSupplier condition) {
+    isCaughtUp = condition;
   }
 
   /**

@@ -70,7 +70,8 @@ final class OrphanedKeyHandoff implements AutoCloseable {
             this::take,
             channel,
             replica.skippedValues,
-            replica.arbiter);
+            replica.arbiter,
+            replica.purge);
   }
 
   private CompletableFuture<Long> take(Key key, Cell cell) {

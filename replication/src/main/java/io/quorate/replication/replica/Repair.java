@@ -145,6 +145,7 @@ public final class Repair implements AutoCloseable {
             wasCaughtUp,
             table.isUsed(),
             isOldCopy);
+    table.caughtUpWhile(catchUp::hasCaughtUp);
     if (isOldCopy && table.isUsed()) {
       tellOfOldCopy();
     }
@@ -186,7 +187,8 @@ public final class Repair implements AutoCloseable {
                         loop));
     Pace pace = new Pace(loop, environment.clock(), options.bytesPerSecond());
     this.tools =
-        new RepairExchangeGroup.Tools(environment, loop, pending, this::take, channel, leftOut, intake);
+        new RepairExchangeGroup.Tools(
+            environment, loop, pending, this::take, channel, leftOut, intake, purge);
     this.strays = new OrphanedKeyHandoff(tools, options.service() + "-strays", pace, this::standing);
     this.comparisons =
         new AntiEntropyRunner(

@@ -301,12 +301,20 @@ final class RepairExchange {
       }
     }
     return remove(replaced, listed, table::drop)
-        .thenCompose(v -> remove(forgotten, listed, table::forget))
+        .thenCompose(v -> remove(forgotten, listed, this::forget))
         .thenRun(
             () -> {
               wanted.addAll(newerThere);
               offered.addAll(newerHere);
             });
+  }
+
+  /**
+   * Forgets a key that the peer seems to have forgotten. The peer may never have had it, since a
+   * floor covers all keys of a replica. A tombstone therefore stays until the others have it.
+   */
+  private long forget(Key key) {
+    return isOldCopy || tools.purge.isHeldByOthers(key, set, all.peer) ? table.forget(key) : 0;
   }
 
   /** Offers older versions too: the peer may merge them, and this node fetches nothing. */
