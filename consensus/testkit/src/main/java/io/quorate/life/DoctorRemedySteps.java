@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 
 /**
@@ -89,11 +90,11 @@ final class DoctorRemedySteps<S> {
         throw Check.HONESTY.violated(
             "following doctor does not cure the cluster: " + diagnosis.result().text());
       }
-      seenNanos.keySet().retainAll(findings.stream().map(DoctorReport.Finding::problem).toList());
-      findings.forEach(finding -> seenNanos.putIfAbsent(finding.problem(), nowNanos));
+      seenNanos.keySet().retainAll(findings.stream().map(DoctorRemedySteps::identity).toList());
+      findings.forEach(finding -> seenNanos.putIfAbsent(identity(finding), nowNanos));
       List<DoctorReport.Finding> lasting =
           findings.stream()
-              .filter(finding -> nowNanos - seenNanos.get(finding.problem()) >= PERSISTENCE_NANOS)
+              .filter(finding -> nowNanos - seenNanos.get(identity(finding)) >= PERSISTENCE_NANOS)
               .toList();
       if (fully && lasting.stream().anyMatch(finding -> site.openStoresNamedBy(finding.remedy()))) {
         seenNanos.clear();
@@ -110,6 +111,13 @@ final class DoctorRemedySteps<S> {
         site.run(Math.min(20_000, 2_000L * round));
       }
     }
+  }
+
+  /** The problem without the order of its nodes, which depends on the node that was asked. */
+  private static String identity(DoctorReport.Finding finding) {
+    List<String> nodes =
+        NODE.matcher(finding.problem()).results().map(MatchResult::group).sorted().toList();
+    return NODE.matcher(finding.problem()).replaceAll("") + nodes;
   }
 
   /** Returns whether the remedy restores a majority or a process. */

@@ -43,7 +43,8 @@ class ClusterLifeTest {
                   1313, 1337, 1372, 1386, 1452, 1801, 2029, 3074, 3115, 3266, 3301, 3388, 3444,
                   4004, 4277, 5133, 5234, 5302, 5346, 5413, 5441, 7256, 7295, 8252, 9224, 9245,
                   9339, 9490, 152081543, 152081700, 172472192, 172472300, 172472358, 172472362,
-                  297726156, 304850344, 404785652, 404785722, 582526592, 634673033, 666984171),
+                  297726156, 304850344, 404785652, 404785722, 582526592, 618264496, 618264557,
+                  634673033, 666984171),
               "payments",
               List.of(9, 14, 289, 756757968),
               "counter",
@@ -77,6 +78,13 @@ class ClusterLifeTest {
             Lives.verdict(
                 lives.with(LifeOptions.defaults().withSteps(drawn)).run(134_137_157_542_992L)))
         .isEmpty();
+  }
+
+  /** Four of six disks are lost, and each node lists them in another order. */
+  @Test
+  @Tag("slow")
+  void the_operator_recognizes_a_problem_whichever_node_reports_it() {
+    assertThat(passed(lives.run(618_264_496L))).containsKey("accept-loss");
   }
 
   @Test
