@@ -13,7 +13,7 @@ final class SlotPartSizer {
   private static final int MIN_BYTES = 8 << 10;
   private static final int MAX_BYTES = 512 << 10;
 
-  /** The delay that parts may add to the shortest round trip. */
+  /** The delay that one part may add to the shortest round trip. Several slots can add more. */
   private static final long QUEUE_NANOS = 100_000_000;
 
   /** The link may have changed after this time without a part. */
