@@ -70,8 +70,7 @@ final class OrphanedKeyHandoff implements AutoCloseable {
             this::take,
             channel,
             replica.skippedValues,
-            replica.arbiter,
-            replica.purge);
+            replica.arbiter);
   }
 
   private CompletableFuture<Long> take(Key key, Cell cell) {

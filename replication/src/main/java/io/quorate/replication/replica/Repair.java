@@ -187,8 +187,7 @@ public final class Repair implements AutoCloseable {
                         loop));
     Pace pace = new Pace(loop, environment.clock(), options.bytesPerSecond());
     this.tools =
-        new RepairExchangeGroup.Tools(
-            environment, loop, pending, this::take, channel, leftOut, intake, purge);
+        new RepairExchangeGroup.Tools(environment, loop, pending, this::take, channel, leftOut, intake);
     this.strays = new OrphanedKeyHandoff(tools, options.service() + "-strays", pace, this::standing);
     this.comparisons =
         new AntiEntropyRunner(

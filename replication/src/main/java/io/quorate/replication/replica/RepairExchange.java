@@ -310,11 +310,11 @@ final class RepairExchange {
   }
 
   /**
-   * Forgets a key that the peer seems to have forgotten. The peer may never have had it, since a
-   * floor covers all keys of a replica. A tombstone therefore stays until the others have it.
+   * Forgets a key that the peer seems to have forgotten. A tombstone stays if its key is moving to
+   * the peer, whose floor then comes from other keys.
    */
   private long forget(Key key) {
-    return isOldCopy || tools.purge.isHeldByOthers(key, set, all.peer) ? table.forget(key) : 0;
+    return isOldCopy || table.topology().isSource(all.peer, key.bytes()) ? table.forget(key) : 0;
   }
 
   /** Offers older versions too: the peer may merge them, and this node fetches nothing. */

@@ -67,7 +67,6 @@ final class RepairExchangeGroup {
     final PeerChannel channel;
     final SkippedValueReporter skippedValues;
     final RepairSourceArbiter arbiter;
-    final TombstonePurge purge;
     private final RequestTimeouts summaries;
     private final RequestTimeouts cells;
 
@@ -78,8 +77,7 @@ final class RepairExchangeGroup {
         Arrival arrival,
         PeerChannel channel,
         SkippedValueReporter skippedValues,
-        RepairSourceArbiter arbiter,
-        TombstonePurge purge) {
+        RepairSourceArbiter arbiter) {
       this.environment = environment;
       this.loop = loop;
       this.table = pending.table();
@@ -88,7 +86,6 @@ final class RepairExchangeGroup {
       this.channel = channel;
       this.skippedValues = skippedValues;
       this.arbiter = arbiter;
-      this.purge = purge;
       this.summaries = new RequestTimeouts(environment.clock(), MIN_TIMEOUT);
       this.cells = new RequestTimeouts(environment.clock(), MIN_TIMEOUT);
     }

@@ -6,7 +6,6 @@ import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.status.PhraseFormatter;
-import io.quorate.replication.local.Key;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -122,12 +121,6 @@ final class TombstonePurge implements AutoCloseable {
                 loop.execute(() -> examine(keys - examined));
               }
             });
-  }
-
-  /** Returns whether the replicas in {@code set}, apart from {@code peer}, have {@code key}. */
-  boolean isHeldByOthers(Key key, List<NodeId> set, NodeId peer) {
-    List<NodeId> others = set.stream().filter(member -> !member.equals(peer)).toList();
-    return table.store().sequenceOf(key) <= heldByAll(others);
   }
 
   private long heldByAll(List<NodeId> set) {

@@ -2,8 +2,11 @@ package io.quorate.replication.quorum;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.Environment;
+import io.quorate.core.MemoryBudget;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -90,6 +93,34 @@ class FullDisksTest {
 
       assertThat(cluster.status(2).writable()).isTrue();
       assertThat(cluster.status(0).keys()).isZero();
+    }
+  }
+
+  /** It cannot finish a comparison before it has room, so it relies on its peers' floors. */
+  @Test
+  void a_node_whose_memory_is_full_of_expired_keys_recovers_after_an_absence() {
+    Function<Environment, QuorumOptions> small =
+        environment -> {
+          MemoryBudget.limit(environment, 200_000);
+          return QuorumCluster.options();
+        };
+    Placement all = Placement.everywhere(1, QuorumCluster.ids(3));
+    try (QuorumCluster cluster = new QuorumCluster(1, 3, all, small).ready()) {
+      WriteOptions brief = WriteOptions.at(Consistency.ALL).withTimeToLive(Duration.ofSeconds(60));
+      for (int i = 0; i < 1_200; i++) {
+        cluster.simulation.await(cluster.store(0).put("k" + i, "v", brief), QuorumCluster.PATIENCE);
+      }
+      cluster.run(5_000);
+      cluster.nodes.get(2).kill();
+      cluster.run(150_000);
+      for (int i = 0; i < 700; i++) {
+        cluster.put(0, "new" + i, "v", Consistency.QUORUM);
+      }
+
+      cluster.nodes.get(2).restart();
+      cluster.run(60_000);
+
+      assertThat(cluster.status(2).keys()).isEqualTo(700);
     }
   }
 
