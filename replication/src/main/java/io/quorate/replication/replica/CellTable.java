@@ -294,9 +294,9 @@ public final class CellTable {
   }
 
   /**
-   * Returns whether what a peer holds is no deletion or expiry that was forgotten here. A replica
-   * that is still receiving a key has forgotten nothing of it: its floor comes from other keys, or
-   * from a peer.
+   * Returns whether this replica accepts a peer's cell. It refuses a deletion or expiry that it may
+   * have purged already. While it is still receiving the key, it accepts any cell, because its
+   * floor does not cover that key yet.
    */
   public boolean isWelcome(Key key, Cell cell) {
     return !isDead(cell.isTombstone(), cell.expiryMillis())
@@ -305,7 +305,7 @@ public final class CellTable {
         || !topology().isSource(self, key.bytes());
   }
 
-  /** Sets the condition under which this replica has all keys of which it is a source. */
+  /** Sets the condition that tells whether this replica has caught up. */
   void caughtUpWhile(BooleanSupplier condition) {
     isCaughtUp = condition;
   }

@@ -310,8 +310,8 @@ final class RepairExchange {
   }
 
   /**
-   * Forgets a key that the peer seems to have forgotten. A tombstone stays if its key is moving to
-   * the peer, whose floor then comes from other keys.
+   * Drops a key that the peer seems to have purged. A tombstone stays if its key is moving to the
+   * peer, because the peer may not have received it yet.
    */
   private long forget(Key key) {
     return isOldCopy || table.topology().isSource(all.peer, key.bytes()) ? table.forget(key) : 0;

@@ -296,8 +296,8 @@ public final class JobDriver implements Lifecycle {
   }
 
   /**
-   * Tables need a master unless they are on the cluster, and this node has their checkpoint store
-   * open. The application may open that store only when a master asks for it.
+   * Adds this node to the job. Tables can do without a master only if they are on the cluster and
+   * their checkpoint store is open here. Some applications open it only in the master's callback.
    */
   private JobState joined(JobState state, JobState.Plan plan) {
     boolean hasStandby =
