@@ -10,6 +10,7 @@ import java.util.Locale;
 import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Compares each figure of the README's performance table with the table that its row links to. */
@@ -72,11 +73,19 @@ class ReadmeFiguresTest {
     Section source = Section.of(link.group(2), link.group(3), edit);
     return switch (link.group(1)) {
       case "serving: predictions of an ONNX model with 1 million parameters, over HTTP" ->
-          figures(source.row("1,077,258"), "Quorate, requests a second", "Spring MVC");
-      case "training: 1 million parameters on two workers" -> range(source.row("1 million"));
+          Stream.of("Quorate", "Spring MVC with batches", "ONNX Runtime alone")
+              .map(contender -> source.row("1,077,258", contender).figure("requests a second"))
+              .toList();
+      case "training: 1 million parameters on two workers" ->
+          range(source.row("AdamW with `fused=True`"));
       case "Raft: fsynced puts of 100 B on the leader of three processes, with TLS" ->
           range(source.row("puts, 100 B", "256"));
-      case "sharded store: puts of 100 B on three nodes" -> range(source.row("puts, 100 B", "256"));
+      case "sharded store: puts of 100 B on twelve nodes" ->
+          List.of(
+              source.row("for each CPU second of the busiest node").figure("ratio"),
+              Section.of(link.group(2), "a-store-over-many-groups", edit)
+                  .row("puts, 100 B", "256")
+                  .figure("ratio"));
       case "quorum store: YCSB A, fsynced" ->
           range(source.with("hazelcast, ops/s").row("YCSB A, 1000 B"));
       case "topics: messages of 100 B, three replicas, fsynced" ->
