@@ -135,8 +135,13 @@ class StressTest {
     } finally {
       callers.shutdown();
       callers.awaitTermination(60, TimeUnit.SECONDS);
-      servers.shutdownNow();
+      // Work that outlives its call holds a permit, so the scheduled work must still run.
+      servers.shutdown();
       servers.awaitTermination(60, TimeUnit.SECONDS);
+    }
+    // The guard's own threads may still be returning the last permits.
+    for (int i = 0; i < 3_000 && bulkhead.stats(RealTime.clock()).inUse() > 0; i++) {
+      Thread.sleep(10);
     }
 
     List<Integer> wrong = new ArrayList<>();
