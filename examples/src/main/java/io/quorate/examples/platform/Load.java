@@ -32,7 +32,7 @@ final class Load {
   private final AtomicLong offered = new AtomicLong();
   private final AtomicLong sent = new AtomicLong();
   private final AtomicLong inTime = new AtomicLong();
-  private final AtomicLong ended = new AtomicLong();
+  private final AtomicLong failed = new AtomicLong();
   private final AtomicLong right = new AtomicLong();
   private final AtomicLong profiled = new AtomicLong();
   private final Thread thread;
@@ -92,7 +92,7 @@ final class Load {
 
   /** Questions that have got no answer within the deadline. */
   long failed() {
-    return ended.get() - inTime.get();
+    return failed.get();
   }
 
   /** The fate of the last question that has failed; empty if none has. */
@@ -118,7 +118,7 @@ final class Load {
   /** As {@link #availability}, without the questions that are still in flight. */
   double availabilitySoFar() {
     long answered = answered();
-    return (double) answered / Math.max(1, answered + Math.max(0, failed()));
+    return (double) answered / Math.max(1, answered + failed());
   }
 
   double sentPerSecond() {
@@ -175,14 +175,14 @@ final class Load {
       inTime.incrementAndGet();
     } else {
       lastFailure = "answered after " + tookNanos / 1_000_000 + " ms";
+      failed.incrementAndGet();
     }
-    ended.incrementAndGet();
   }
 
   private void unanswered(String fate, long tookNanos) {
     local.add(Math.max(tookNanos, Front.DEADLINE.toNanos()));
     lastFailure = fate;
-    ended.incrementAndGet();
+    failed.incrementAndGet();
   }
 
   /** Asks no more, and waits for the answers that are out. */
@@ -191,7 +191,7 @@ final class Load {
     stopped = true;
     thread.join();
     long limit = System.nanoTime() + LAST_ANSWERS.toNanos();
-    while (ended.get() < offered.get() && System.nanoTime() - limit < 0) {
+    while (answered() + failed() < offered.get() && System.nanoTime() - limit < 0) {
       Waiting.pause(5_000_000);
     }
   }
