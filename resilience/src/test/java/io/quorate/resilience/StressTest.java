@@ -139,9 +139,13 @@ class StressTest {
       servers.shutdown();
       servers.awaitTermination(60, TimeUnit.SECONDS);
     }
-    // The guard's own threads may still be returning the last permits.
-    for (int i = 0; i < 3_000 && bulkhead.stats(RealTime.clock()).inUse() > 0; i++) {
-      Thread.sleep(10);
+    // The guard's own threads may still be returning the last permits, so wait for each permit.
+    long[] tokens = new long[bulkhead.stats(RealTime.clock()).maxConcurrent()];
+    for (int i = 0; i < tokens.length; i++) {
+      tokens[i] = bulkhead.acquire(Duration.ofSeconds(30));
+    }
+    for (long token : tokens) {
+      bulkhead.release(token, Outcome.SUCCESS, RealTime.clock().getAsLong());
     }
 
     List<Integer> wrong = new ArrayList<>();
