@@ -130,7 +130,7 @@ examples_of() { # examples_of RELEASE
     fd33471 | 8c4e70f | e35e56a) accuracy='0\.496' ;;
     # This demo never waits for its feature store. A shorter training races with the store's start, also in that release.
     0f55ed9) epochs=8 accuracy='0\.734' ;;
-    3244aec | 5df0e1e) accuracy='0\.603' ;;
+    3244aec | 5df0e1e | c564213) accuracy='0\.603' ;;
   esac
   javac --release 17 -nowarn -Xlint:-deprecation -proc:none -d "$work/examples-$name" -p "$work/jars:$1/lib" \
     $(find "$1/examples/java" -name '*.java') || fail "the examples of $name do not compile"
