@@ -30,6 +30,9 @@ import java.util.function.LongSupplier;
  * Brings one node's commands into the log, in order and several at a time: what has gathered while
  * batches are under way becomes the next batch. See {@link Streams} for how the order is kept.
  *
+ * <p>Only a few batches are in progress by default, so that further commands form a batch. Without
+ * that limit, the simulated throughput of 200 topics falls to a fifth.
+ *
  * <p>The Raft client counts the batches against the node's budget. Commands beyond its window wait
  * here, because the client's refusal of a batch would also waste all batches behind it.
  */

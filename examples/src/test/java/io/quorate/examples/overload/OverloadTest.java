@@ -30,7 +30,11 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A simulated cluster with narrow links, in which each node holds a lock. */
+/**
+ * A simulated cluster with narrow links, in one rack or three regions, in which each node holds a
+ * lock. One node or all three offer each store, or a topic, three times as many values of 20 kB as
+ * a link carries to two replicas. Prints the outcomes.
+ */
 @Tag("slow")
 class OverloadTest {
   private static final String REGIONS = "eu-1 us-1 ap-1";

@@ -14,7 +14,25 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Load that fits into a link succeeds. A small run takes a sample of the settings. */
+/**
+ * Load that fits into a link succeeds. One node reads or writes at the rate that fills 80 % of the
+ * busiest link, alone or beside a download or training. A write to an eventual store counts once
+ * another node has it, within 3 s. A small run takes a sample of the settings.
+ *
+ * <p>At a round trip of 220 ms, some seeds have failures. These counts are from {@code e04dd12c},
+ * with consecutive seeds from 1:
+ *
+ * <ul>
+ *   <li>quorum reads of 100 kB: one or two are refused in the first second, while the limit on
+ *       bytes in flight grows (3 of 200 seeds)
+ *   <li>quorum reads of 20 kB beside a download: up to 38 are refused in the first three seconds,
+ *       for the same reason (8 of 35)
+ *   <li>consistent reads of 1 kB beside training: the coordination group holds an election, but no
+ *       read fails and no lock is lost (5 of 150)
+ *   <li>quorum writes of 1 kB beside a download: up to 114, or 3.7 % of all, are refused in the
+ *       first two seconds (3 of 16)
+ * </ul>
+ */
 @Tag("slow")
 class SteadyLoadTest {
   private static final long SEED = 2;
@@ -84,7 +102,7 @@ class SteadyLoadTest {
   @ParameterizedTest
   @MethodSource("sharedSettings")
   void training_gives_way(Setting setting) {
-    // A few seeds in a hundred hold an election here; consensus/FIGURES.md states that limit.
+    // A few seeds in a hundred hold an election here; core/DESIGN.md states that limit.
     boolean mayElect = setting.equals(new Setting(Call.CONSISTENT_GET, 1_000, 220));
     try (SteadyLoad load = new SteadyLoad(setting, SEED)) {
       assertGivesWay(load, load.train(), mayElect);

@@ -18,7 +18,9 @@ import java.util.TreeMap;
  * master, each result goes to the reducer as soon as the results of all earlier shards have
  * arrived. Among the workers, the results stay where they were computed, and the master gathers
  * their sum once all are ready. If the reduction among the workers fails or is too slow, the master
- * recalls the held results and adds them itself.
+ * recalls the held results and adds them itself. It does so if a holder leaves or exceeds its
+ * memory budget, if a second holder is lost in one step, or if the rest of the sum would take
+ * longer than the transfer of all results. A recall assigns the shard to its holder again.
  */
 final class LockStepScheduler extends TrainingStepScheduler {
   /** The first steps may begin before enough workers have joined for an all-reduce. */
