@@ -30,7 +30,13 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Lives of the library's own service, and controls for the simulation itself. */
+/**
+ * Lives of the library's own service, and controls for the simulation itself.
+ *
+ * <p>A full run has over 500 lives. It fails if the median life has fewer than 500 writes to one of
+ * the four main stores, or if more than 5 % of the strong writes are excused in the lives without a
+ * restore. {@link Lives} runs any range of seeds.
+ */
 class ClusterLifeTest {
 
   /** A small run repeats only one seed of each small service. */

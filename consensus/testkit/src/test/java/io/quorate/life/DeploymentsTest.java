@@ -12,7 +12,18 @@ import java.util.function.LongFunction;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Ordinary deployments, in which every call and every command must succeed in bounded time. */
+/**
+ * Ordinary deployments, in which every call and every command must succeed in bounded time.
+ *
+ * <p>Random lives are short, have equal nodes, and excuse requests that fail during faults. These
+ * lives are scripted, and have at most one kind of fault. In each, the operator performs a rolling
+ * upgrade, a backup under load, a restore into a new cluster, and the replacement of a node. {@link
+ * Deployment} has the time limits.
+ *
+ * <p>All nodes run the present code, so the upgrade tests only the procedure. Sizes are scaled
+ * down: a small memory budget stands for the heap, and many small files on a slow disk stand for
+ * large checkpoints.
+ */
 @Tag("slow")
 class DeploymentsTest {
   private static void check(LongFunction<Deployment<?>> deployment) {

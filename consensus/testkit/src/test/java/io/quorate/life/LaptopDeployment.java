@@ -21,7 +21,12 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 
-/** One node with expiring keys and one model, which is killed every few minutes under load. */
+/**
+ * One node with expiring keys and one model, which is killed every few minutes under load.
+ *
+ * <p>The model must stay released. Expired keys must free their memory, and the other keys must
+ * survive.
+ */
 final class LaptopDeployment extends Deployment<LaptopDeployment.Service> {
   /** Enough for the live sessions, but not for all sessions of the life. */
   private static final long MEMORY_BYTES = 2 << 20;

@@ -16,7 +16,13 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Lives must find a bug for each check, and each severe fault that was once released. */
+/**
+ * Lives must find a bug for each check, and each severe fault that was once released.
+ *
+ * <p>The severe faults are replacements that lose a closed store, a hung disk that keeps its
+ * traffic, and a {@code can-stop} that gives up the only copy. The seed that last found a bug is
+ * tried first.
+ */
 class LifeMutantsTest {
   private static final int SEEDS = 100;
 

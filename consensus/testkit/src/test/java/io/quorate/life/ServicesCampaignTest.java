@@ -11,7 +11,13 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Calibrates the simulation: correct services pass, and their typical bugs are found. */
+/**
+ * Calibrates the simulation: correct services pass, and their typical bugs are found.
+ *
+ * <p>Three correct services must pass 300 seeds each at full scale. Four planted bugs must be found
+ * within 100 seeds: an update without a compare, a consumer that is not idempotent, an
+ * acknowledgement before the write, and a lock without fencing.
+ */
 class ServicesCampaignTest {
   /** Runs the seeds of this scale, and returns the occurrences of all. */
   private static Map<String, Integer> passed(ClusterLife<?> lives) {

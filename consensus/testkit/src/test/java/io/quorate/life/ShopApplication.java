@@ -6,7 +6,23 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.random.RandomGenerator;
 
-/** The library's own service: it uses every component, and records what was acknowledged. */
+/**
+ * The library's own service: it uses every component, and records what was acknowledged.
+ *
+ * <p>Some jobs fail, some models cannot be loaded, and a client loses its rights. The key-value
+ * stores are compared with a model of their puts and deletes.
+ *
+ * <p>A forced recovery excuses a strong put only if the survivor's disk lacks it. After {@code
+ * restore --replace}, all newer writes must be gone. An archive may lack a weak put only if the
+ * backup has named every node that stored it. Weak deletes and updates of the merging store cannot
+ * be found on a disk, so a lost disk excuses those that repair may not have spread yet. The restore
+ * of such an archive excuses all earlier ones.
+ *
+ * <p>On three or more nodes, a quorum put must survive the loss of one disk. If two disks are lost,
+ * the put is excused in two cases: no remaining disk has it, or the nodes have changed since it
+ * began. The second case exists because a former replica keeps a copy that it never serves. Two
+ * lost disks excuse all earlier quorum deletes.
+ */
 final class ShopApplication implements Application<Shop> {
   static final LifeOptions OPTIONS =
       LifeOptions.defaults().withLoad(Duration.ofMillis(200), 30).withAvailabilityCheck();
