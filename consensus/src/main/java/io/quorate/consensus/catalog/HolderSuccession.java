@@ -15,6 +15,8 @@ import java.util.TreeSet;
  * Chooses the new holders of a store with standbys during a change of the nodes. A node that
  * replaces a holder succeeds it. A holder that is only removed gets a successor while fewer than
  * three remain, and a single holder gets a second one. Pure.
+ *
+ * <p>A third holder needs at least half the free space of the fullest holder.
  */
 record HolderSuccession(ComponentId id, NodeListState list, ClusterSurvey survey) {
   private static final int MIN_HOLDERS = 2;
