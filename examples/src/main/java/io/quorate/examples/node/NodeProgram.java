@@ -26,6 +26,26 @@ import picocli.CommandLine.ParameterException;
 @Command(
     name = "node",
     description = "One node of a cluster, with three stores over HTTP.",
+    footerHeading = "%nOperations, through the HTTP API of any member:%n",
+    footer = {
+      "Start    Start every member of --cluster once before you rely on the cluster.",
+      "         Until then, a wiped node looks like a new one. GET /ready tells",
+      "         whether a node serves.",
+      "Add      Start the node with --join, and wait for 'join done' in its log.",
+      "         All nodes keep serving while keys move.",
+      "Remove   DELETE /cluster/ID, for a live or a dead node. Stop the node once",
+      "         GET /cluster shows its phase as 'removed'. To replace a node, add",
+      "         the new one first.",
+      "Move     Start the node at the new address with its directory and id.",
+      "New disk Start the node with its former arguments and an empty directory.",
+      "Back up  GET /backup/quorum, /backup/strong or /backup/eventual.",
+      "Restore  PUT the backup to the same path.",
+      "Recover  After the loss of a majority, data that was only on the lost disks",
+      "         is gone. PUT the id of one survivor to its /recovery/members. Then",
+      "         start the lost nodes with empty directories and --join: --cluster",
+      "         would bootstrap a second cluster. Finally, PUT /recovery/keys on",
+      "         each of them, so that they stop waiting for the lost copies."
+    },
     mixinStandardHelpOptions = true,
     versionProvider = JarVersionProvider.class)
 public final class NodeProgram implements Callable<Integer> {

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests the commands of the example node's page, on ports that are free here. */
+/** Runs the session that the example node's page links to, on ports that are free here. */
 class OperatingGuideTest {
   private static final Pattern PORT = Pattern.compile(":([78]1[01]\\d)\\b");
   private static final String JAR = "-jar examples/target/examples.jar";
@@ -37,8 +37,8 @@ class OperatingGuideTest {
             + "' "
             + Main.class.getName();
 
-    OperatingPages.run(
-        "examples/operating/EXAMPLE-NODE.md",
+    OperatingPages.runScript(
+        "examples/src/test/resources/example-node.sh",
         directory,
         text ->
             PORT.matcher(text.replace(JAR, main))

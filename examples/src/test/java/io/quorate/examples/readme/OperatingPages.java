@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -30,12 +31,26 @@ public final class OperatingPages {
    */
   public static void run(String page, Path directory, UnaryOperator<String> adapt)
       throws IOException, InterruptedException {
+    List<String> blocks =
+        Readme.read(Readme.ROOT.resolve(page)).blocks().stream()
+            .filter(block -> block.language().equals("sh"))
+            .map(block -> adapt.apply(block.text()))
+            .toList();
+    runInOneShell(blocks, directory);
+  }
+
+  /** Runs a script that a page links to, as {@link #run} runs the blocks of a page. */
+  public static void runScript(String path, Path directory, UnaryOperator<String> adapt)
+      throws IOException, InterruptedException {
+    runInOneShell(List.of(adapt.apply(Readme.text(Readme.ROOT.resolve(path)))), directory);
+  }
+
+  private static void runInOneShell(List<String> blocks, Path directory)
+      throws IOException, InterruptedException {
     StringBuilder script =
         new StringBuilder(
             "set -euo pipefail\ntrap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT\n");
-    Readme.read(Readme.ROOT.resolve(page)).blocks().stream()
-        .filter(block -> block.language().equals("sh"))
-        .forEach(block -> script.append(checked(adapt.apply(block.text()))));
+    blocks.forEach(block -> script.append(checked(block)));
     Path file = Files.writeString(directory.resolve("page.sh"), script);
     Path output = directory.resolve("page.log");
     Process shell =
