@@ -3,6 +3,7 @@ package io.quorate.examples.readme;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.math.BigDecimal;
+import java.math.RoundingMode;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -10,27 +11,28 @@ import java.util.Locale;
 import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Compares each figure of the README's performance table with the table that its row links to. */
 class ReadmeFiguresTest {
   private static final Pattern NUMBER = Pattern.compile("\\d+(,\\d{3})*(\\.\\d+)?");
   private static final Pattern LINK = Pattern.compile("\\[(.+)\\]\\((.+)#(.+)\\)");
-  private static final int RESULT = 2;
+  private static final int QUORATE = 2;
+  private static final int PEER = 3;
+  private static final int RATIO = 4;
 
   @Test
   void every_figure_equals_its_source() {
-    assertThat(rows()).hasSizeBetween(1, 8);
+    assertThat(rows()).hasSizeBetween(1, 14);
     for (List<String> row : rows()) {
-      assertThat(numbers(row.get(RESULT))).as(row.get(0)).isEqualTo(measured(row, line -> line));
+      assertThat(quoted(row)).as(row.get(0)).isEqualTo(measured(row, line -> line));
     }
   }
 
   @Test
   void a_change_of_any_figure_in_its_source_table_is_found() {
     for (List<String> row : rows()) {
-      List<BigDecimal> figures = numbers(row.get(RESULT));
+      List<BigDecimal> figures = quoted(row);
       assertThat(figures).as(row.get(0)).isNotEmpty();
       for (BigDecimal figure : figures) {
         String cell = String.format(Locale.ROOT, "%,." + figure.scale() + "f |", figure);
@@ -45,9 +47,22 @@ class ReadmeFiguresTest {
   }
 
   @Test
+  void the_ratio_of_two_times_is_higher_if_quorate_needs_less() {
+    assertThat(rows())
+        .filteredOn(ReadmeFiguresTest::isCpuTime)
+        .isNotEmpty()
+        .allSatisfy(
+            row -> {
+              List<BigDecimal> times = quoted(row);
+              assertThat(numbers(row.get(RATIO)))
+                  .containsExactly(times.get(1).divide(times.get(0), 2, RoundingMode.HALF_UP));
+            });
+  }
+
+  @Test
   void a_range_that_includes_one_is_called_a_tie() {
     assertThat(rows())
-        .map(row -> row.get(RESULT))
+        .map(row -> row.get(RATIO))
         .filteredOn(result -> result.contains(" to "))
         .isNotEmpty()
         .allSatisfy(
@@ -66,30 +81,40 @@ class ReadmeFiguresTest {
         .toList();
   }
 
+  private static boolean isCpuTime(List<String> row) {
+    return row.get(0).contains("CPU time");
+  }
+
+  /** The figures that a row takes from its source. The sources of CPU times have no ratios. */
+  private static List<BigDecimal> quoted(List<String> row) {
+    return numbers(String.join(" ", row.subList(QUORATE, (isCpuTime(row) ? PEER : RATIO) + 1)));
+  }
+
   /** The figures that a row must show, in their order. */
   private static List<BigDecimal> measured(List<String> row, UnaryOperator<String> edit) {
     Matcher link = LINK.matcher(row.get(0));
     assertThat(link.matches()).as("'%s' links to a section", row.get(0)).isTrue();
     Section source = Section.of(link.group(2), link.group(3), edit);
     return switch (link.group(1)) {
-      case "serving: predictions of an ONNX model with 1 million parameters, over HTTP" ->
-          Stream.of("Quorate", "Spring MVC with batches", "ONNX Runtime alone")
-              .map(contender -> source.row("1,077,258", contender).figure("requests a second"))
-              .toList();
+      case "serving: an ONNX model with 1 million parameters, over HTTP" ->
+          serving(source, "Spring MVC with batches");
+      case "serving: the same, against its upper limit" -> serving(source, "ONNX Runtime alone");
       case "training: 1 million parameters on two workers" ->
-          range(source.row("AdamW with `fused=True`"));
+          figures(source.row("AdamW with `fused=True`"), "ratio", "lowest", "highest");
       case "Raft: fsynced puts of 100 B on the leader of three processes, with TLS" ->
-          range(source.row("puts, 100 B", "256"));
-      case "sharded store: puts of 100 B on twelve nodes" ->
-          List.of(
-              source.row("for each CPU second of the busiest node").figure("ratio"),
-              Section.of(link.group(2), "a-store-over-many-groups", edit)
-                  .row("puts, 100 B", "256")
-                  .figure("ratio"));
+          rates(source.row("puts, 100 B", "256"), "Quorate", "peer");
+      case "sharded store: puts of 100 B on three nodes" ->
+          rates(source.row("puts, 100 B", "256"), "shards", "one group");
+      case "sharded store: puts on twelve nodes, for each CPU second of the busiest" ->
+          figures(
+              source.row("for each CPU second of the busiest node"),
+              "12 nodes",
+              "3 nodes",
+              "ratio");
       case "quorum store: YCSB A, fsynced" ->
-          range(source.with("hazelcast, ops/s").row("YCSB A, 1000 B"));
+          rates(source.with("hazelcast, ops/s").row("YCSB A, 1000 B"), "Quorate", "hazelcast");
       case "topics: messages of 100 B, three replicas, fsynced" ->
-          range(source.row("messages, 100 B", "4096"));
+          rates(source.row("messages, 100 B", "4096"), "Quorate", "Kafka without syncs");
       case "circuit breaker: CPU time of a timed call" ->
           figures(
               source.row("closed breaker, failure rate and slow calls"), "Quorate", "resilience4j");
@@ -101,8 +126,17 @@ class ReadmeFiguresTest {
     };
   }
 
-  private static List<BigDecimal> range(Row row) {
-    return figures(row, "ratio", "lowest", "highest");
+  private static List<BigDecimal> serving(Section source, String peer) {
+    Row theirs = source.row("1,077,258", peer);
+    return List.of(
+        source.row("1,077,258", "Quorate").figure("requests a second"),
+        theirs.figure("requests a second"),
+        theirs.figure("ratio of Quorate to it"));
+  }
+
+  /** The throughput of two contenders, and their ratio with its range. */
+  private static List<BigDecimal> rates(Row row, String ours, String peer) {
+    return figures(row, ours + ", ops/s", peer + ", ops/s", "ratio", "lowest", "highest");
   }
 
   private static List<BigDecimal> figures(Row row, String... columns) {

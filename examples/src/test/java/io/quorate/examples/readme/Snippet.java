@@ -136,6 +136,9 @@ final class Snippet {
         source.append("import io.quorate.").append(module).append(name).append(".*;\n");
       }
     }
+    if (module.isEmpty()) {
+      source.append("import io.quorate.resilience.Guard;\nimport io.quorate.resilience.Retry;\n");
+    }
     if (module.equals("examples")) {
       GUIDE.forEach(name -> source.append("import io.quorate.").append(name).append(".*;\n"));
     }
