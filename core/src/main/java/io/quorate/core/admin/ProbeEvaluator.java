@@ -101,9 +101,7 @@ final class ProbeEvaluator {
   private static Optional<String> first(NodeStatus node, List<ComponentId> ids, String predicate) {
     return ids.stream()
         .findFirst()
-        .map(
-            id ->
-                id.kind() + " " + id.name() + predicate + "\n" + HealthEvaluator.reason(node, id));
+        .map(id -> HealthEvaluator.title(id) + predicate + "\n" + HealthEvaluator.reason(node, id));
   }
 
   CompletableFuture<Optional<String>> health() {

@@ -89,6 +89,16 @@ public final class HealthEvaluator {
   }
 
   /**
+   * The two words that name {@code id} in the answer of a probe: its kind and its name, or "the
+   * cluster".
+   *
+   * @since 0.3.0
+   */
+  public static String title(ComponentId id) {
+    return id.equals(ComponentKinds.CLUSTER) ? "the cluster" : id.kind() + " " + id.name();
+  }
+
+  /**
    * The components that keep traffic from {@code node}. Apart from {@code checks}, only the node's
    * own trouble counts. On a node without a cluster, every component that does not serve counts.
    */
@@ -109,13 +119,7 @@ public final class HealthEvaluator {
             () ->
                 ProbeRules.notServingRequests(survey.node(node)).stream()
                     .findFirst()
-                    .map(
-                        id ->
-                            id.kind()
-                                + " "
-                                + id.name()
-                                + " is not ready\n"
-                                + reason(survey.node(node), id)))
+                    .map(id -> title(id) + " is not ready\n" + reason(survey.node(node), id)))
         .or(() -> Optional.of(node + " has made no report").filter(any -> !survey.isUp(node)));
   }
 

@@ -247,6 +247,16 @@ class HealthEvaluatorTest {
   }
 
   @Test
+  void a_probe_names_the_cluster_once() {
+    Report late =
+        Report.of("unreported", "timeout").with("kind", "cluster").with("name", "cluster");
+    ClusterSurvey survey = new ClusterSurvey(List.of(node("a", late)), "a");
+
+    assertThat(HealthEvaluator.unhealthy(survey, "a").orElseThrow())
+        .startsWith("the cluster is not ready\n");
+  }
+
+  @Test
   void a_components_own_finding_is_named_once() {
     HealthFinding finding = new HealthFinding("It is cold.", "The heating is off.", "Turn it on.");
     Report part =
