@@ -196,7 +196,8 @@ class ClusterStoresTest {
 
       assertThatThrownBy(() -> fleet.sim.await(fleet.on("a").get("k"), Duration.ofSeconds(11)))
           .hasCauseInstanceOf(RefusedException.class)
-          .hasMessageContaining("not formed yet");
+          .hasMessageContaining("not formed yet")
+          .hasMessageContaining("a new cluster needs all its initial members");
       assertThat(fleet.report("a", "quorum").flag("ready")).isFalse();
       fleet.await(fleet.on("a").shutdown());
       fleet.await(ended);

@@ -119,7 +119,8 @@ public final class StoreOpeningGate {
           new RefusedException(
               name
                   + " is not formed yet: this node must be a member of the cluster, and a majority"
-                  + " of the members must run"));
+                  + " of the members must run; by default, a new cluster needs all its initial"
+                  + " members"));
     }
 
     void refuse(RefusedException reason) {

@@ -72,7 +72,7 @@ final class GuardedPlacementRegister implements PlacementRegister {
     return result;
   }
 
-  /** Without notifications, the register is still read every few seconds. */
+  /** Without notifications, the register is still read every five minutes. */
   @Override
   public Watch watch(Consumer<PlacementState> listener) {
     CompletableFuture<Watch> watch =
