@@ -44,7 +44,7 @@ import org.junit.jupiter.api.Timeout;
 /**
  * What more nodes bring, in a cost model on virtual time: each message that arrives at a node, and
  * each operation that it is given, costs it the same share of its processor, and the busiest node
- * decides what the cluster can do. Prints the table of {@code replication/FIGURES.md}; {@code
+ * decides what the cluster can do. Prints the throughput and the share of copies that move; {@code
  * -Dfigures.keys} sets the number of keys.
  */
 @Timeout(3_600)
