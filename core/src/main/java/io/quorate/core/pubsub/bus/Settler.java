@@ -141,6 +141,12 @@ final class Settler {
 
   private List<Run> inFlight = List.of();
 
+  /** The broker's answer to the latest attempt to send {@link #inFlight}. */
+  private CompletableFuture<List<Outcome>> answer = CompletableFuture.completedFuture(List.of());
+
+  /** True if an earlier attempt to send {@link #inFlight} may have taken effect. */
+  private boolean inFlightRepeated;
+
   Settler(BrokerBus bus, EventLoop loop, BusOptions options) {
     this.bus = bus;
     this.loop = loop;
@@ -275,23 +281,24 @@ final class Settler {
   }
 
   private void send(BrokerCommand command, String session, boolean repeated) {
-    bus.submit(command)
-        .whenComplete(
-            (outcomes, failure) -> {
-              if (inFlight.isEmpty() || !bus.isSession(session)) {
-                return;
-              }
-              if (failure != null) {
-                boolean unknown = repeated || BrokerBus.problem(failure).mayHaveTakenEffect();
-                loop.schedule(RETRY_NANOS, () -> again(command, session, unknown));
-                return;
-              }
-              List<Run> done = inFlight;
-              inFlight = List.of();
-              complete(done, outcomes, repeated);
-              bus.notice(session, outcomes);
-              flush();
-            });
+    inFlightRepeated = repeated;
+    answer = bus.submit(command);
+    answer.whenComplete(
+        (outcomes, failure) -> {
+          if (inFlight.isEmpty() || !bus.isSession(session)) {
+            return;
+          }
+          if (failure != null) {
+            boolean unknown = repeated || BrokerBus.problem(failure).mayHaveTakenEffect();
+            loop.schedule(RETRY_NANOS, () -> again(command, session, unknown));
+            return;
+          }
+          List<Run> done = inFlight;
+          inFlight = List.of();
+          complete(done, outcomes, repeated);
+          bus.notice(session, outcomes);
+          flush();
+        });
   }
 
   private static void complete(List<Run> runs, List<Outcome> outcomes, boolean repeated) {
@@ -307,9 +314,14 @@ final class Settler {
     }
   }
 
-  /** On the loop: says at once all that is still to be said. Completes when it is answered. */
+  /** On the loop: sends all queued settlements at once. Completes when all are answered. */
   CompletableFuture<Void> close() {
     List<CompletableFuture<?>> last = new ArrayList<>();
+    if (awaitsFirstAnswer()) {
+      List<Run> sent = inFlight;
+      inFlight = List.of();
+      last.add(answer.whenComplete((outcomes, failure) -> finish(sent, outcomes, failure)));
+    }
     for (Item next = inbox.poll(); next != null; next = inbox.poll()) {
       queue.add(next);
     }
@@ -326,6 +338,14 @@ final class Settler {
     }
     fail("bus was closed");
     return FutureCombinators.all(last);
+  }
+
+  /** Returns whether settlements are in flight whose outcome the pending answer will decide. */
+  private boolean awaitsFirstAnswer() {
+    return !inFlight.isEmpty()
+        && inFlight.get(0).items.get(0).settlement() != null
+        && !inFlightRepeated
+        && !answer.isDone();
   }
 
   private static void finish(List<Run> runs, List<Outcome> outcomes, Throwable failure) {
