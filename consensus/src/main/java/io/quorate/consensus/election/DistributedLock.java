@@ -81,13 +81,14 @@ public final class DistributedLock {
   /**
    * Takes the lock, runs {@code work} on a callback thread, and releases the lock when the stage of
    * the work completes. If the caller cancels, work that has begun keeps the lock until it ends,
-   * and other work never begins. Closing a cluster or the store asks the work to stop, through
-   * {@link Held#lost} and {@link Held#isHeld}. The lock is renewed until the work ends, for up to
-   * 30 seconds; after that the lock expires instead of being released.
+   * and other work never begins. Closing asks the work to stop, through {@link Held#lost} and
+   * {@link Held#isHeld}: a cluster after about 5 seconds, a store at once. The lock is renewed
+   * until the work ends, for up to 30 seconds; after that it expires instead of being released.
    *
    * @return the outcome of the work. Fails with a {@link RefusedException} if the lock does not
    *     become free within {@code patience}, and with an {@link IndeterminateException} if the lock
-   *     was lost or closed before the work ended, or if a call of the work was refused
+   *     was lost or closed before the work ended, if the work may have seen a request to stop, or
+   *     if a call of the work was refused
    * @since 0.2.0
    */
   public <T> CompletableFuture<T> withLock(
@@ -150,8 +151,8 @@ public final class DistributedLock {
 
     /**
      * Completes when the lock is held no more, be it released or lost: a tenth of its time to live
-     * before another can have it. Under {@link #withLock}, it also completes when closing begins
-     * to wait for the work.
+     * before another can have it. Under {@link #withLock}, it also completes when closing asks
+     * the work to stop.
      */
     public CompletableFuture<Void> lost() {
       return kept.lost();

@@ -84,12 +84,14 @@ public final class SharedSemaphore {
 
   /**
    * Takes {@code count} permits, runs {@code work} on a callback thread, and releases the permits
-   * when the stage of the work completes, even if the caller has stopped waiting. Closing a cluster
-   * or the store asks the work to stop, through {@link Kept#lost} and {@link Kept#isKept}.
+   * when the stage of the work completes, even if the caller has stopped waiting. Closing asks the
+   * work to stop, through {@link Kept#lost} and {@link Kept#isKept}: a cluster after about 5
+   * seconds, a store at once.
    *
    * @return the outcome of the work. Fails with a {@link RefusedException} if the permits are not
    *     available within {@code patience}, and with an {@link IndeterminateException} if they were
-   *     lost or closed before the work ended, or if a call of the work was refused
+   *     lost or closed before the work ended, if the work may have seen a request to stop, or if a
+   *     call of the work was refused
    * @since 0.2.0
    */
   public <T> CompletableFuture<T> withPermits(

@@ -7,9 +7,11 @@ import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.election.DistributedLock;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.SharedSemaphore;
+import io.quorate.core.IndeterminateException;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.pubsub.Delivery;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.SubscribeOptions;
@@ -22,6 +24,8 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -46,6 +50,10 @@ class LockedWorkTest {
 
   private DistributedLock lock(String node) {
     return nodes.on(node).coordination().lock("invoices");
+  }
+
+  private SharedSemaphore gpus(String node) {
+    return nodes.on(node).coordination().semaphore("gpus", 1);
   }
 
   private DistributedLock.Held take(String node) {
@@ -89,7 +97,7 @@ class LockedWorkTest {
   private CompletableFuture<String> run(
       String node, boolean permits, CompletableFuture<String> work) {
     return permits
-        ? nodes.on(node).coordination().semaphore("gpus", 1).withPermits(1, HOUR, kept -> work)
+        ? gpus(node).withPermits(1, HOUR, kept -> work)
         : lock(node).withLock(HOUR, held -> work);
   }
 
@@ -205,15 +213,153 @@ class LockedWorkTest {
     CompletableFuture<String> standby = run("b", false, CompletableFuture.completedFuture("b"));
 
     nodes.on("a").shutdown();
-    nodes.pass(1);
+    nodes.pass(4);
+    assertThat(asked).isNotDone();
+    nodes.pass(2);
 
     assertThat(asked).isCompletedWithValueMatching(held -> !held.isHeld());
     nodes.pass(20);
     assertThat(standby).isNotDone();
     work.complete("a");
     nodes.pass(1);
-    assertThat(first).isCompletedWithValue("a");
+    assertAskedToStop(first);
     assertThat(standby).isCompletedWithValue("b");
+  }
+
+  private static void assertAskedToStop(CompletableFuture<?> work) {
+    assertThatThrownBy(() -> work.getNow(null))
+        .hasCauseInstanceOf(IndeterminateException.class)
+        .hasMessageContaining("was asked to stop");
+  }
+
+  private CompletableFuture<Void> after(Duration time) {
+    CompletableFuture<Void> passed = new CompletableFuture<>();
+    nodes.simulation.at(time, () -> passed.complete(null));
+    return passed;
+  }
+
+  /** Returns the number of invoices that are left when the loop ends. */
+  private CompletableFuture<Integer> bill(int invoices, BooleanSupplier isHeld) {
+    return invoices == 0 || !isHeld.getAsBoolean()
+        ? CompletableFuture.completedFuture(invoices)
+        : after(Duration.ofMillis(100)).thenCompose(billed -> bill(invoices - 1, isHeld));
+  }
+
+  @Test
+  void short_work_that_watches_its_lock_finishes_while_its_node_closes() {
+    CompletableFuture<Integer> left =
+        lock("a")
+            .withLock(
+                HOUR,
+                held -> {
+                  held.lost();
+                  return bill(40, held::isHeld);
+                });
+    nodes.pass(1);
+
+    nodes.on("a").shutdown();
+    nodes.pass(4);
+
+    assertThat(left).isCompletedWithValue(0);
+    assertThat(nodes.node("a").isRunning()).isFalse();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void a_loop_that_closing_has_stopped_is_not_reported_as_done(boolean permits) {
+    CompletableFuture<Integer> left =
+        permits
+            ? gpus("a").withPermits(1, HOUR, kept -> bill(600, kept::isKept))
+            : lock("a").withLock(HOUR, held -> bill(600, held::isHeld));
+    nodes.pass(1);
+
+    nodes.on("a").shutdown();
+    nodes.pass(6);
+
+    assertAskedToStop(left);
+  }
+
+  @Test
+  void work_that_last_checked_its_lock_before_the_request_to_stop_succeeds() {
+    CompletableFuture<Boolean> work =
+        lock("a")
+            .withLock(
+                HOUR,
+                held -> {
+                  boolean wasHeld = held.isHeld();
+                  return after(Duration.ofSeconds(10)).thenApply(done -> wasHeld);
+                });
+    nodes.pass(1);
+
+    nodes.on("a").shutdown();
+    nodes.pass(10);
+
+    assertThat(work).isCompletedWithValue(true);
+  }
+
+  @Test
+  void new_work_of_a_closing_node_has_its_lock_or_fails() {
+    run("a", true, new CompletableFuture<>());
+    nodes.pass(1);
+    nodes.on("a").shutdown();
+    nodes.pass(1);
+    Function<DistributedLock.Held, CompletableFuture<Boolean>> check =
+        held -> CompletableFuture.completedFuture(held.isHeld());
+
+    CompletableFuture<Boolean> early = lock("a").withLock(HOUR, check);
+    nodes.pass(5);
+    CompletableFuture<Boolean> late = lock("a").withLock(HOUR, check);
+    nodes.pass(1);
+
+    assertThat(early).isCompletedWithValue(true);
+    assertAskedToStop(late);
+  }
+
+  @Test
+  void short_work_may_take_one_permit_repeatedly_while_its_node_closes() {
+    CompletableFuture<Void> work =
+        lock("a")
+            .withLock(
+                HOUR,
+                held -> {
+                  CompletableFuture<Void> files = CompletableFuture.completedFuture(null);
+                  for (int file = 0; file < 10; file++) {
+                    files =
+                        files.thenCompose(
+                            before ->
+                                gpus("a")
+                                    .withPermits(1, HOUR, gpu -> after(Duration.ofMillis(300))));
+                  }
+                  return files;
+                });
+    nodes.pass(1);
+
+    nodes.on("a").shutdown();
+    nodes.pass(4);
+
+    assertThat(work).isCompleted();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"a", "b", "c"})
+  void the_last_acknowledgements_of_a_closing_node_succeed(String node) {
+    MessageBus bus = nodes.on(node).topics();
+    List.of("a", "b", "c").forEach(name -> nodes.on(name).topics());
+    nodes.await(bus.create("orders", TopicOptions.of(TopicKind.DURABLE)));
+    List<Delivery> batch = new ArrayList<>();
+    nodes.await(
+        bus.subscribe("orders", SubscribeOptions.group("g").acknowledgedByHand(), batch::add));
+    nodes.await(bus.publish("orders", Message.of("one")));
+    nodes.await(bus.publish("orders", Message.of("two")));
+    nodes.pass(1);
+    nodes.on(node).shutdown();
+    nodes.pass(1);
+
+    List<CompletableFuture<Void>> acknowledged = batch.stream().map(Delivery::ack).toList();
+    nodes.pass(2);
+
+    assertThat(acknowledged).hasSize(2).allSatisfy(ack -> assertThat(ack).isCompleted());
+    assertThat(nodes.node(node).isRunning()).isFalse();
   }
 
   @Test
@@ -297,13 +443,14 @@ class LockedWorkTest {
         shared
             .lock("index")
             .withLock(HOUR, DistributedLock.Held::lost)
-            .thenCompose(done -> shared.lock("index").withLock(HOUR, DistributedLock.Held::lost));
+            .exceptionallyCompose(
+                stopped -> shared.lock("index").withLock(HOUR, DistributedLock.Held::lost));
     nodes.pass(1);
 
     nodes.on("a").shutdown();
     nodes.pass(1);
     busy.close();
-    nodes.pass(1);
+    nodes.pass(5);
 
     for (CompletableFuture<?> refused : List.of(queued, loop)) {
       assertThatThrownBy(() -> refused.getNow(null)).hasMessageContaining("the store is closing");
@@ -323,8 +470,9 @@ class LockedWorkTest {
     nodes.pass(1);
 
     nodes.on("a").shutdown();
-    nodes.pass(2);
+    nodes.pass(6);
 
-    assertThat(work).isCompleted();
+    assertAskedToStop(work);
+    assertThat(nodes.node("a").isRunning()).isFalse();
   }
 }
