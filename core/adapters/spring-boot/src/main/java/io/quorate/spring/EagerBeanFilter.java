@@ -8,6 +8,7 @@ import java.lang.reflect.Executable;
 import java.lang.reflect.Field;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.Predicate;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.support.RootBeanDefinition;
@@ -30,34 +31,37 @@ final class EagerBeanFilter implements LazyInitializationExcludeFilter {
 
   @Override
   public boolean isExcluded(String name, BeanDefinition definition, Class<?> type) {
-    return type.getName().startsWith("io.quorate.") || isMadeFromShared(name) || usesShared(type);
+    return type.getName().startsWith("io.quorate.")
+        || isMadeFromShared(name)
+        || receives(type, EagerBeanFilter::isShared);
   }
 
   /** Only the merged definition knows the factory method of a class that was found by a scan. */
   private boolean isMadeFromShared(String name) {
     return beans.getMergedBeanDefinition(name) instanceof RootBeanDefinition merged
         && merged.getResolvedFactoryMethod() != null
-        && takesShared(merged.getResolvedFactoryMethod());
+        && takes(merged.getResolvedFactoryMethod(), EagerBeanFilter::isShared);
   }
 
-  private static boolean takesShared(Executable maker) {
-    return Arrays.stream(maker.getParameterTypes()).anyMatch(EagerBeanFilter::isShared);
+  private static boolean takes(Executable maker, Predicate<Class<?>> wanted) {
+    return Arrays.stream(maker.getParameterTypes()).anyMatch(wanted);
   }
 
   private static boolean isShared(Class<?> type) {
     return SHARED.stream().anyMatch(shared -> shared.isAssignableFrom(type));
   }
 
-  private static boolean usesShared(Class<?> type) {
+  /** Returns whether {@code type} has a field or a constructor parameter of a wanted type. */
+  static boolean receives(Class<?> type, Predicate<Class<?>> wanted) {
     try {
       for (Class<?> each = type; each != null; each = each.getSuperclass()) {
         for (Field field : each.getDeclaredFields()) {
-          if (isShared(field.getType())) {
+          if (wanted.test(field.getType())) {
             return true;
           }
         }
       }
-      return Arrays.stream(type.getDeclaredConstructors()).anyMatch(EagerBeanFilter::takesShared);
+      return Arrays.stream(type.getDeclaredConstructors()).anyMatch(maker -> takes(maker, wanted));
     } catch (NoClassDefFoundError e) {
       // A bean of another library may have fields or parameters whose types are optional.
       return false;

@@ -3,17 +3,23 @@ package io.quorate.spring;
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.OwnedComponents;
+import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.SmartLifecycle;
 import org.springframework.context.event.ContextClosedEvent;
 import org.springframework.context.event.EventListener;
 
 /**
- * Lets the node's hooks and jobs finish after the web server has stopped, before any client stops.
+ * Fits the closing of the node into that of Spring. Hooks and jobs finish after the web server has
+ * stopped, before any client stops. Spring then destroys the application's beans that use the node,
+ * waits for deliveries and locked work, and only then destroys the stores and all other beans.
  */
 final class QuorateShutdown implements SmartLifecycle {
   /** Just below the phases of the web server. Higher phases stop first. */
   private static final int PHASE = DEFAULT_PHASE - 4_096;
+
+  /** The name of the step that waits for running work, among Spring's disposable beans. */
+  private static final String RUNNING_WORK = "quorateRunningWork";
 
   private final ApplicationContext context;
   private volatile boolean running;
@@ -52,6 +58,11 @@ final class QuorateShutdown implements SmartLifecycle {
     running = false;
     if (closing && ownsNode && cluster != null) {
       cluster.drain();
+      if (context.getAutowireCapableBeanFactory() instanceof DefaultListableBeanFactory beans) {
+        // Spring destroys the newest disposable bean first, after the beans that depend on it.
+        beans.registerDisposableBean(RUNNING_WORK, this::finishWork);
+        NodeUserFinder.find(beans).forEach(user -> beans.registerDependentBean(RUNNING_WORK, user));
+      }
     }
   }
 
