@@ -55,10 +55,7 @@ public final class PeerAuthorizer {
     this.self = self;
     this.clock = clock;
     this.tls = tls;
-    Arrays.stream(System.getProperty(OPERATORS, "").split(","))
-        .map(String::strip)
-        .filter(name -> !name.isEmpty())
-        .forEach(allowed::add);
+    allowOperators(Arrays.asList(System.getProperty(OPERATORS, "").split(",")));
   }
 
   /** The rights on a node. */
@@ -76,6 +73,11 @@ public final class PeerAuthorizer {
   /** Adds operators to those of the rules. */
   public void allow(Collection<NodeId> names) {
     names.forEach(name -> allowed.addIfAbsent(name.value()));
+  }
+
+  /** As {@link #allow}, for names that may end in {@code *}. Ignores blank names. */
+  public void allowOperators(Collection<String> names) {
+    names.stream().map(String::strip).filter(name -> !name.isEmpty()).forEach(allowed::addIfAbsent);
   }
 
   /** Applies {@code next} to all later requests. */
