@@ -82,7 +82,7 @@ public final class DistributedLock {
    * Takes the lock, runs {@code work} on a callback thread, and releases the lock when the stage of
    * the work completes. If the caller cancels, work that has begun keeps the lock until it ends,
    * and other work never begins. Closing asks the work to stop, through {@link Held#lost} and
-   * {@link Held#isHeld}: a cluster after about 5 seconds, a store at once. The lock is renewed
+   * {@link Held#isHeld}, after a sixth of its time: usually 5 seconds. The lock is renewed
    * until the work ends, for up to 30 seconds; after that it expires instead of being released.
    *
    * @return the outcome of the work. Fails with a {@link RefusedException} if the lock does not

@@ -85,8 +85,8 @@ public final class SharedSemaphore {
   /**
    * Takes {@code count} permits, runs {@code work} on a callback thread, and releases the permits
    * when the stage of the work completes, even if the caller has stopped waiting. Closing asks the
-   * work to stop, through {@link Kept#lost} and {@link Kept#isKept}: a cluster after about 5
-   * seconds, a store at once.
+   * work to stop, through {@link Kept#lost} and {@link Kept#isKept}, after a sixth of its time:
+   * usually 5 seconds.
    *
    * @return the outcome of the work. Fails with a {@link RefusedException} if the permits are not
    *     available within {@code patience}, and with an {@link IndeterminateException} if they were

@@ -8,6 +8,7 @@ import io.quorate.consensus.election.DistributedLock;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.SharedSemaphore;
 import io.quorate.core.IndeterminateException;
+import io.quorate.core.NodeId;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.codec.Codec;
@@ -17,6 +18,7 @@ import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
+import io.quorate.core.sim.SimNode;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -277,6 +279,35 @@ class LockedWorkTest {
     nodes.pass(6);
 
     assertAskedToStop(left);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void a_closing_client_lets_short_work_succeed_and_stops_a_worker(boolean onlyTheStore) {
+    SimNode<Coordination> client =
+        nodes.simulation.node(
+            NodeId.of("client"),
+            environment -> Coordination.remote(environment, List.of(NodeId.of("a"))));
+    client.closeGradually();
+    nodes.pass(1);
+    Coordination shared = client.service();
+    CompletableFuture<Void> last = new CompletableFuture<>();
+    CompletableFuture<?> brief =
+        shared.lock("report").withLock(HOUR, held -> CompletableFuture.anyOf(last, held.lost()));
+    CompletableFuture<Void> worker =
+        shared.lock("index").withLock(HOUR, DistributedLock.Held::lost);
+    nodes.pass(2);
+    nodes.simulation.at(Duration.ofMillis(100), () -> last.complete(null));
+
+    if (onlyTheStore) {
+      shared.close();
+    } else {
+      client.stop();
+    }
+    nodes.pass(6);
+
+    assertThat(brief).isCompleted();
+    assertAskedToStop(worker);
   }
 
   @Test
