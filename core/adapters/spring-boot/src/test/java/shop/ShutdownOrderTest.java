@@ -20,8 +20,11 @@ import io.quorate.spring.QuorateStores;
 import jakarta.annotation.PreDestroy;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -30,6 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.DisposableBean;
+import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.availability.ApplicationAvailabilityBean;
@@ -71,6 +75,12 @@ class ShutdownOrderTest {
   @Configuration
   static class Stores {
     @Autowired Cluster cluster;
+    private int destructions;
+
+    @PreDestroy
+    void destroy() {
+      destructions++;
+    }
 
     @Bean
     ConsistentStore<String, String> prices() {
@@ -99,6 +109,7 @@ class ShutdownOrderTest {
     }
 
     /** Returns a task that writes to all stores, and fails if the pool is closed. */
+    @SuppressWarnings("deprecation")
     Supplier<CompletableFuture<Void>> writer(QuorateStores stores) {
       ConsistentStore<String, String> prices = prices();
       ConsistentStore<String, String> older = older(stores);
@@ -140,6 +151,7 @@ class ShutdownOrderTest {
             context -> {
               Supplier<CompletableFuture<Void>> writer = writer(context);
               Pool pool = context.getBean(Pool.class);
+              Stores configuration = context.getBean(Stores.class);
               CompletableFuture<Void> closing = waitForWork(context);
               CompletableFuture<Void> begun = new CompletableFuture<>();
               CompletableFuture<Void> work =
@@ -158,6 +170,7 @@ class ShutdownOrderTest {
 
               assertThat(work).succeedsWithin(MINUTE);
               assertThat(pool.closed).isTrue();
+              assertThat(configuration.destructions).isEqualTo(1);
             });
   }
 
@@ -242,6 +255,44 @@ class ShutdownOrderTest {
     }
   }
 
+  @Configuration
+  static class Provided {
+    @Bean
+    LastLock usage(ObjectProvider<Coordination> shared) {
+      return new WithShutdown(shared.getObject());
+    }
+  }
+
+  /** Runs its tasks when it is destroyed, as a scheduler that awaits termination does. */
+  static final class Queue implements Executor, DisposableBean {
+    private final List<Runnable> tasks = new ArrayList<>();
+
+    @Override
+    public void execute(Runnable task) {
+      tasks.add(task);
+    }
+
+    @Override
+    public void destroy() {
+      tasks.forEach(Runnable::run);
+    }
+  }
+
+  @Configuration
+  static class Scheduled {
+    @Bean
+    LastLock usage(Coordination shared, Queue queue) {
+      LastLock usage = new LastLock(shared);
+      queue.execute(usage::flush);
+      return usage;
+    }
+
+    @Bean
+    Queue queue() {
+      return new Queue();
+    }
+  }
+
   public static final class WithShutdown extends LastLock {
     WithShutdown(Coordination shared) {
       super(shared);
@@ -253,7 +304,8 @@ class ShutdownOrderTest {
   }
 
   @ParameterizedTest
-  @ValueSource(classes = {Annotated.class, Named.class, Inferred.class})
+  @ValueSource(
+      classes = {Annotated.class, Named.class, Inferred.class, Provided.class, Scheduled.class})
   void a_destroy_method_may_take_a_lock(Class<?> configuration) {
     application(configuration)
         .run(

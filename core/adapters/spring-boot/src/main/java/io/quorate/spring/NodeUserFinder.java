@@ -1,64 +1,125 @@
 package io.quorate.spring;
 
+import static java.util.Objects.requireNonNullElse;
+
 import io.quorate.core.Environment;
+import java.lang.reflect.Modifier;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.LinkedHashSet;
-import java.util.Objects;
+import java.util.List;
 import java.util.Set;
+import java.util.concurrent.Executor;
+import java.util.function.Predicate;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.support.AbstractBeanDefinition;
 import org.springframework.beans.factory.support.RootBeanDefinition;
 import org.springframework.util.ClassUtils;
+import org.springframework.util.ReflectionUtils;
 
 /**
  * Finds the application's beans that may use the node while Spring destroys them. Such beans take a
  * last lock, acknowledge a last batch or stop their own worker. Used once, by one thread.
  */
 final class NodeUserFinder {
+  private static final Logger log = LoggerFactory.getLogger(NodeUserFinder.class);
+  private static final List<String> COMPONENT_PACKAGES =
+      List.of("io.quorate.consensus.", "io.quorate.replication.", "io.quorate.core.pubsub.");
+
+  /** Enough for a service whose repository has a lambda that holds a store. */
+  private static final int COMPONENT_DEPTH = 3;
+
   private final ConfigurableListableBeanFactory beans;
-  private final Set<String> visited = new LinkedHashSet<>();
-  private final Set<String> users = new LinkedHashSet<>();
+  private final Set<String> dependents = new LinkedHashSet<>();
 
   private NodeUserFinder(ConfigurableListableBeanFactory beans) {
     this.beans = beans;
   }
 
-  /** Returns the names of the beans that depend on the node and have a destroy method. */
-  static Set<String> find(ConfigurableListableBeanFactory beans) {
+  /**
+   * Returns the names of the beans with a destroy method that depend on the node or hold one of its
+   * components. Includes executors that are newer than the node, since their last tasks may use it.
+   */
+  static List<String> find(ConfigurableListableBeanFactory beans) {
     NodeUserFinder finder = new NodeUserFinder(beans);
-    for (String node : beans.getBeanNamesForType(Environment.class, false, false)) {
-      finder.visitDependents(node);
+    List<String> nodes = List.of(beans.getBeanNamesForType(Environment.class, false, false));
+    nodes.forEach(finder::visitDependents);
+    List<String> users = new ArrayList<>();
+    boolean isNewer = false;
+    for (String name : beans.getSingletonNames()) {
+      isNewer |= nodes.contains(name);
+      Object bean = target(beans, name);
+      if (bean != null
+          && !isOfLibrary(bean)
+          && finder.hasDestroyMethod(name, bean)
+          && (finder.dependents.contains(name)
+              || reaches(bean, NodeUserFinder::isComponent, COMPONENT_DEPTH)
+              || (isNewer && reaches(bean, Executor.class::isInstance, 1)))) {
+        users.add(name);
+      }
     }
-    return finder.users;
+    // Spring destroys the newest bean first.
+    Collections.reverse(users);
+    return users;
+  }
+
+  /** Returns the singleton without its proxy, or null if {@code name} has another scope. */
+  static Object target(ConfigurableListableBeanFactory beans, String name) {
+    Object bean = beans.getSingleton(name);
+    return bean == null ? null : requireNonNullElse(AopProxyUtils.getSingletonTarget(bean), bean);
+  }
+
+  /** Returns whether {@code name} comes from a {@code @Bean} method of {@code configuration}. */
+  static boolean isDeclaredBy(
+      ConfigurableListableBeanFactory beans, String configuration, String name) {
+    return beans.containsBeanDefinition(name)
+        && configuration.equals(beans.getMergedBeanDefinition(name).getFactoryBeanName());
   }
 
   private void visitDependents(String used) {
     for (String name : beans.getDependentBeans(used)) {
-      Object bean = beans.getSingleton(name);
-      if (bean == null || isOnlyDeclaredBy(used, name, bean) || !visited.add(name)) {
-        continue;
-      }
-      if (!isOfLibrary(AopProxyUtils.ultimateTargetClass(bean)) && hasDestroyMethod(name, bean)) {
-        users.add(name);
-      } else {
-        // Destroying this bean early would also destroy the stores that depend on it.
+      // A connection pool does not use the node just because its configuration class does.
+      boolean uses = !isDeclaredBy(beans, used, name) || isOfLibrary(target(beans, name));
+      if (uses && dependents.add(name)) {
         visitDependents(name);
       }
     }
   }
 
-  /** A connection pool does not use the node just because its configuration class does. */
-  private boolean isOnlyDeclaredBy(String configuration, String name, Object bean) {
-    return beans.containsBeanDefinition(name)
-        && configuration.equals(beans.getMergedBeanDefinition(name).getFactoryBeanName())
-        && !isOfLibrary(AopProxyUtils.ultimateTargetClass(bean))
-        && !EagerBeanFilter.receives(bean.getClass(), NodeUserFinder::isOfLibrary);
+  /** Searches {@code object} and up to {@code depth} levels of its fields. */
+  private static boolean reaches(Object object, Predicate<Object> wanted, int depth) {
+    if (object == null || wanted.test(object)) {
+      return object != null;
+    }
+    return depth > 0
+        && fieldValues(object).stream().anyMatch(value -> reaches(value, wanted, depth - 1));
   }
 
-  private static boolean isOfLibrary(Class<?> type) {
-    return type.getName().startsWith("io.quorate.");
+  private static List<Object> fieldValues(Object object) {
+    List<Object> values = new ArrayList<>();
+    try {
+      ReflectionUtils.doWithFields(
+          object.getClass(),
+          field -> values.add(field.get(object)),
+          field -> !Modifier.isStatic(field.getModifiers()) && field.trySetAccessible());
+    } catch (IllegalStateException e) {
+      // A bean of another library may have fields whose types are optional.
+      log.debug("fields of a bean cannot be read class={}", object.getClass().getName(), e);
+    }
+    return values;
+  }
+
+  private static boolean isOfLibrary(Object bean) {
+    return bean != null && bean.getClass().getName().startsWith("io.quorate.");
+  }
+
+  private static boolean isComponent(Object object) {
+    return COMPONENT_PACKAGES.stream().anyMatch(object.getClass().getName()::startsWith);
   }
 
   private boolean hasDestroyMethod(String name, Object bean) {
@@ -69,7 +130,7 @@ final class NodeUserFinder {
         || !(beans.getMergedBeanDefinition(name) instanceof RootBeanDefinition definition)) {
       return false;
     }
-    String[] named = Objects.requireNonNullElse(definition.getDestroyMethodNames(), new String[0]);
+    String[] named = requireNonNullElse(definition.getDestroyMethodNames(), new String[0]);
     // Methods with @PreDestroy are "externally managed".
     return !definition.getExternallyManagedDestroyMethods().isEmpty()
         || Arrays.stream(named).anyMatch(method -> exists(method, bean.getClass()));

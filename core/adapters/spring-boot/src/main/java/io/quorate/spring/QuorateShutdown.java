@@ -3,6 +3,7 @@ package io.quorate.spring;
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.OwnedComponents;
+import java.util.Arrays;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.SmartLifecycle;
@@ -59,11 +60,32 @@ final class QuorateShutdown implements SmartLifecycle {
     if (closing && ownsNode && cluster != null) {
       cluster.drain();
       if (context.getAutowireCapableBeanFactory() instanceof DefaultListableBeanFactory beans) {
-        // Spring destroys the newest disposable bean first, after the beans that depend on it.
-        beans.registerDisposableBean(RUNNING_WORK, this::finishWork);
-        NodeUserFinder.find(beans).forEach(user -> beans.registerDependentBean(RUNNING_WORK, user));
+        // Spring destroys the newest disposable bean first.
+        beans.registerDisposableBean(
+            RUNNING_WORK,
+            () -> {
+              NodeUserFinder.find(beans).forEach(user -> destroy(beans, user));
+              finishWork();
+            });
       }
     }
+  }
+
+  /** Destroys a bean with its dependents, but a configuration alone: it may declare stores. */
+  private static void destroy(DefaultListableBeanFactory beans, String name) {
+    Object bean = NodeUserFinder.target(beans, name);
+    if (bean == null) {
+      // It depended on a bean that was destroyed earlier.
+      return;
+    }
+    if (Arrays.stream(beans.getDependentBeans(name))
+        .noneMatch(dependent -> NodeUserFinder.isDeclaredBy(beans, name, dependent))) {
+      beans.destroySingleton(name);
+      return;
+    }
+    beans.destroyBean(name, bean);
+    // Keeps Spring from calling the destroy methods again.
+    beans.registerDisposableBean(name, () -> {});
   }
 
   /** Lets deliveries and work under locks finish, while the topics, locks and stores are open. */
