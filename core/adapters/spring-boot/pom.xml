@@ -21,6 +21,10 @@
     <boot3.version>3.5.16</boot3.version>
     <boot4.version>4.2.1</boot4.version>
     <micrometer.version>1.15.0</micrometer.version>
+    <!-- The versions that Boot 3.5 manages. -->
+    <reactor.version>3.7.19</reactor.version>
+    <security.version>6.5.11</security.version>
+    <spring.version>6.2.19</spring.version>
   </properties>
 
   <dependencies>
@@ -72,6 +76,33 @@
           <artifactId>*</artifactId>
         </exclusion>
       </exclusions>
+    </dependency>
+    <dependency>
+      <!-- For guarded methods that return a Mono, if the application has Reactor. -->
+      <groupId>io.projectreactor</groupId>
+      <artifactId>reactor-core</artifactId>
+      <version>${reactor.version}</version>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <!-- For the security context of retries, if the application has Spring Security. -->
+      <groupId>org.springframework.security</groupId>
+      <artifactId>spring-security-core</artifactId>
+      <version>${security.version}</version>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <!-- Guards are tested around real transactions. -->
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-jdbc</artifactId>
+      <version>${spring.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>com.h2database</groupId>
+      <artifactId>h2</artifactId>
+      <version>2.3.232</version>
+      <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>

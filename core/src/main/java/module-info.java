@@ -50,7 +50,8 @@ module io.quorate.core {
       io.quorate.replication;
   exports io.quorate.core.rights to
       io.quorate.cli,
-      io.quorate.consensus;
+      io.quorate.consensus,
+      io.quorate.spring;
   exports io.quorate.core.transport.tcp to
       io.quorate.serve;
   exports io.quorate.core.sim;

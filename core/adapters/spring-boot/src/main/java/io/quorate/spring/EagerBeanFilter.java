@@ -8,7 +8,6 @@ import java.lang.reflect.Executable;
 import java.lang.reflect.Field;
 import java.util.Arrays;
 import java.util.List;
-import java.util.function.Predicate;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.support.RootBeanDefinition;
@@ -19,6 +18,7 @@ import org.springframework.boot.LazyInitializationExcludeFilter;
  * member that waits for its first request would be missing from the majority of the others.
  */
 final class EagerBeanFilter implements LazyInitializationExcludeFilter {
+  @SuppressWarnings("deprecation") // Existing applications keep their QuorateStores.
   private static final List<Class<?>> SHARED =
       List.of(
           QuorateStores.class, MessageBus.class, Coordination.class, NodeList.class, Cluster.class);
@@ -31,37 +31,34 @@ final class EagerBeanFilter implements LazyInitializationExcludeFilter {
 
   @Override
   public boolean isExcluded(String name, BeanDefinition definition, Class<?> type) {
-    return type.getName().startsWith("io.quorate.")
-        || isMadeFromShared(name)
-        || receives(type, EagerBeanFilter::isShared);
+    return type.getName().startsWith("io.quorate.") || isMadeFromShared(name) || usesShared(type);
   }
 
   /** Only the merged definition knows the factory method of a class that was found by a scan. */
   private boolean isMadeFromShared(String name) {
     return beans.getMergedBeanDefinition(name) instanceof RootBeanDefinition merged
         && merged.getResolvedFactoryMethod() != null
-        && takes(merged.getResolvedFactoryMethod(), EagerBeanFilter::isShared);
+        && takesShared(merged.getResolvedFactoryMethod());
   }
 
-  private static boolean takes(Executable maker, Predicate<Class<?>> wanted) {
-    return Arrays.stream(maker.getParameterTypes()).anyMatch(wanted);
+  private static boolean takesShared(Executable maker) {
+    return Arrays.stream(maker.getParameterTypes()).anyMatch(EagerBeanFilter::isShared);
   }
 
   private static boolean isShared(Class<?> type) {
     return SHARED.stream().anyMatch(shared -> shared.isAssignableFrom(type));
   }
 
-  /** Returns whether {@code type} has a field or a constructor parameter of a wanted type. */
-  static boolean receives(Class<?> type, Predicate<Class<?>> wanted) {
+  private static boolean usesShared(Class<?> type) {
     try {
       for (Class<?> each = type; each != null; each = each.getSuperclass()) {
         for (Field field : each.getDeclaredFields()) {
-          if (wanted.test(field.getType())) {
+          if (isShared(field.getType())) {
             return true;
           }
         }
       }
-      return Arrays.stream(type.getDeclaredConstructors()).anyMatch(maker -> takes(maker, wanted));
+      return Arrays.stream(type.getDeclaredConstructors()).anyMatch(EagerBeanFilter::takesShared);
     } catch (NoClassDefFoundError e) {
       // A bean of another library may have fields or parameters whose types are optional.
       return false;

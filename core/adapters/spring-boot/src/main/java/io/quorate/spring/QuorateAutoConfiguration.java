@@ -35,6 +35,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
@@ -49,7 +50,9 @@ import org.springframework.context.annotation.Condition;
 import org.springframework.context.annotation.ConditionContext;
 import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.Lazy;
+import org.springframework.context.annotation.Role;
 import org.springframework.core.env.PropertyResolver;
 import org.springframework.core.type.AnnotatedTypeMetadata;
 
@@ -60,6 +63,7 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
  */
 @AutoConfiguration(
     afterName = {
+      "org.springframework.boot.autoconfigure.aop.AopAutoConfiguration",
       "org.springframework.boot.actuate.autoconfigure.metrics.CompositeMeterRegistryAutoConfiguration",
       "org.springframework.boot.micrometer.metrics.autoconfigure.CompositeMeterRegistryAutoConfiguration"
     })
@@ -67,8 +71,10 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
   QuorateProperties.class,
   ClusterProperties.class,
   ZoneProperties.class,
-  CallProperties.class
+  CallProperties.class,
+  AccessProperties.class
 })
+@Import(GuardAdvisor.Registrar.class)
 public class QuorateAutoConfiguration {
   private static final Logger log = LoggerFactory.getLogger(QuorateAutoConfiguration.class);
 
@@ -87,6 +93,7 @@ public class QuorateAutoConfiguration {
       QuorateProperties properties,
       ZoneProperties zones,
       CallProperties calls,
+      AccessProperties access,
       Metrics metrics,
       NodeAdminHolder admin,
       QuorateShutdown shutdown) {
@@ -120,7 +127,8 @@ public class QuorateAutoConfiguration {
       // Nodes that these settings do not name yet announce themselves.
       options = options.withPeers(List.copyOf(properties.addresses().values()));
     }
-    Environment node = Environment.real(zones.applyTo(options));
+    Environment node = Environment.real(access.applyTo(zones.applyTo(options)));
+    access.allowOperators(node);
     admin.started(node);
     shutdown.noteNode();
     properties
@@ -148,9 +156,18 @@ public class QuorateAutoConfiguration {
       Raft raft,
       QuorateProperties properties,
       ClusterProperties settings,
+      AccessProperties access,
       ListableBeanFactory beans,
       NodeAdminHolder admin,
       QuorateShutdown shutdown) {
+    // The application may have declared an Environment of its own.
+    access.allowOperators(raft.environment());
+    if (access.isIgnoredBy(raft.environment())) {
+      log.warn(
+          "quorate.rights restricts no peer: the file names no members, or your own Environment"
+              + " bean lacks withRights file={}",
+          access.rights());
+    }
     SortedSet<NodeId> members = new TreeSet<>(properties.addresses().keySet());
     if (members.isEmpty()) {
       members.add(raft.self());
@@ -191,7 +208,8 @@ public class QuorateAutoConfiguration {
     return members.cluster();
   }
 
-  /** Opens the application's stores. */
+  /** Opens the stores of applications that were written for 0.2.0 or earlier. */
+  @SuppressWarnings("deprecation")
   @Bean
   @Lazy
   @ConditionalOnMissingBean
@@ -258,6 +276,18 @@ public class QuorateAutoConfiguration {
     return new QuorateBalancers(properties.balancers());
   }
 
+  /** The guards in the properties. */
+  @Bean
+  QuorateGuards quorateGuards(ApplicationContext context) {
+    return new QuorateGuards(context.getEnvironment());
+  }
+
+  @Bean
+  @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+  static GuardedMethodRegistry quorateGuardedMethods(ListableBeanFactory beans) {
+    return new GuardedMethodRegistry(beans);
+  }
+
   /** Publishes the node's readiness and liveness. */
   @Bean
   QuorateReadiness quorateReadiness(
@@ -290,8 +320,9 @@ public class QuorateAutoConfiguration {
 
     @Bean
     ResilienceMeters quorateResilienceMeters(
-        ListableBeanFactory beans, QuorateBalancers balancers) {
+        ListableBeanFactory beans, QuorateBalancers balancers, QuorateGuards guards) {
       List<Measured> parts = new ArrayList<>(beansOf(Measured.class, beans).values());
+      guards.all().stream().filter(guard -> !parts.contains(guard)).forEach(parts::add);
       balancers.all().forEach((name, balancer) -> parts.add(balancer.measuredAs(name)));
       beansOf(LoadBalancer.class, beans)
           .forEach(
@@ -341,8 +372,9 @@ public class QuorateAutoConfiguration {
   @Conditional(HealthEnabled.class)
   static class Boot3 {
     @Bean
-    Boot3Health quorateHealthIndicator(NodeAdminHolder admin, List<BreakerRegistry> breakers) {
-      return new Boot3Health(new QuorateHealth(admin, breakers));
+    Boot3Health quorateHealthIndicator(
+        NodeAdminHolder admin, List<BreakerRegistry> breakers, QuorateGuards guards) {
+      return new Boot3Health(new QuorateHealth(admin, breakers, guards));
     }
   }
 
@@ -353,8 +385,9 @@ public class QuorateAutoConfiguration {
   @Conditional(HealthEnabled.class)
   static class Boot4 {
     @Bean
-    Boot4Health quorateHealthIndicator(NodeAdminHolder admin, List<BreakerRegistry> breakers) {
-      return new Boot4Health(new QuorateHealth(admin, breakers));
+    Boot4Health quorateHealthIndicator(
+        NodeAdminHolder admin, List<BreakerRegistry> breakers, QuorateGuards guards) {
+      return new Boot4Health(new QuorateHealth(admin, breakers, guards));
     }
   }
 }

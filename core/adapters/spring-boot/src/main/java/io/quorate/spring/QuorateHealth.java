@@ -6,17 +6,20 @@ import io.quorate.core.status.ReportedComponent;
 import io.quorate.core.status.StatusReportCodec;
 import io.quorate.resilience.BreakerRegistry;
 import io.quorate.resilience.CircuitBreaker;
+import io.quorate.resilience.Guard;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * The health of this node. The status is "down" if a component has failed, and "out of service" if
  * the node is not ready or a store has no quorum. Open breakers are listed but do not affect the
  * status, since they indicate the failure of another system.
  */
-record QuorateHealth(NodeAdminHolder admin, List<BreakerRegistry> registries) {
+record QuorateHealth(
+    NodeAdminHolder admin, List<BreakerRegistry> registries, QuorateGuards guards) {
   enum Condition {
     UP,
     OUT_OF_SERVICE,
@@ -43,13 +46,21 @@ record QuorateHealth(NodeAdminHolder admin, List<BreakerRegistry> registries) {
         .get()
         .ifPresent(own -> addGroups(StatusReportCodec.node(own.report().join().toMap()), details));
     List<String> open =
-        registries.stream()
-            .flatMap(registry -> registry.breakers().stream())
+        Stream.concat(
+                registries.stream().flatMap(registry -> registry.breakers().stream()),
+                guards.all().stream().flatMap(guard -> guard.breaker().stream()))
             .filter(breaker -> breaker.state() != CircuitBreaker.State.CLOSED)
             .map(CircuitBreaker::name)
             .toList();
     if (!open.isEmpty()) {
       details.put("openBreakers", open);
+    }
+    Map<String, String> states = new LinkedHashMap<>();
+    for (Guard guard : guards.all()) {
+      states.put(guard.name(), guard.breaker().map(own -> own.state().name()).orElse("NO_BREAKER"));
+    }
+    if (!states.isEmpty()) {
+      details.put("guards", states);
     }
     return details;
   }

@@ -14,15 +14,18 @@ import org.springframework.beans.factory.BeanFactoryUtils;
 import org.springframework.beans.factory.ListableBeanFactory;
 
 /**
- * Opens stores on all members of the cluster. Declare each as a bean on every node:
+ * Opens stores on all members of the cluster, separate from the stores of {@link Cluster}. A remote
+ * client's {@code store("prices", ...)} is not this class's strong store {@code prices}.
  *
- * <pre>{@code
- * @Bean
- * ConsistentStore<String, String> settings(QuorateStores stores) {
- *   return stores.strong("settings", Codec.STRING, Codec.STRING);
- * }
- * }</pre>
+ * <p><b>Keep the existing beans that use this class.</b> A bean that is switched to {@link Cluster}
+ * finds an empty store. Before you add a second bean of type {@code QuorumStore}, however it is
+ * opened, open the existing store with {@code quorum(QuorumOptions.in(name), keys, values)}, so
+ * that it keeps its name. The same holds for {@code EventualStore}.
+ *
+ * @deprecated Declare new stores with {@link Cluster#store}, {@code QuorumStore.open(cluster, ...)}
+ *     and {@code EventualStore.open(cluster, ...)}.
  */
+@Deprecated(since = "0.3.0")
 public final class QuorateStores {
   private final MemberSettingsReconciler members;
   private final StoreOptions storeOptions;

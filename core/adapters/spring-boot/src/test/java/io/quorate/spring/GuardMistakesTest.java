@@ -1,0 +1,176 @@
+package io.quorate.spring;
+
+import static io.quorate.spring.GuardedTest.application;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.MethodSource;
+import org.springframework.beans.BeanUtils;
+import reactor.core.publisher.Flux;
+
+/** Each mistake in an annotation or a setting fails the start, with its place and its cause. */
+class GuardMistakesTest {
+  static class Misspelt {
+    @Guarded("rankr")
+    void rank() {}
+  }
+
+  static class Private {
+    @Guarded("ranker")
+    private void rank() {}
+  }
+
+  static class Static {
+    @Guarded("ranker")
+    static void rank() {}
+  }
+
+  static class FinalMethod {
+    @Guarded("ranker")
+    final void rank() {}
+  }
+
+  static final class FinalClass {
+    @Guarded("ranker")
+    void rank() {}
+  }
+
+  static class WrongParameters {
+    @Guarded(value = "ranker", fallback = "cached")
+    void rank(String user) {}
+
+    void cached(long user) {}
+  }
+
+  static class WrongResult {
+    @Guarded(value = "ranker", fallback = "cached")
+    List<String> rank() {
+      return List.of();
+    }
+
+    List<Long> cached() {
+      return List.of();
+    }
+  }
+
+  static class Stream {
+    @Guarded("ranker")
+    Flux<String> rank() {
+      return Flux.empty();
+    }
+  }
+
+  static class PlainFuture {
+    @Guarded("ranker")
+    Future<String> rank() {
+      return new CompletableFuture<>();
+    }
+  }
+
+  static List<Arguments> mistakes() {
+    return List.of(
+        Arguments.of(Misspelt.class, "quorate.guards must have rankr, has [ranker]"),
+        Arguments.of(Private.class, "must not be private"),
+        Arguments.of(Static.class, "must not be static"),
+        Arguments.of(FinalMethod.class, "the method must not be final"),
+        Arguments.of(FinalClass.class, "the class must not be final"),
+        Arguments.of(WrongParameters.class, "no fallback cached(String)"),
+        Arguments.of(WrongResult.class, "must return java.util.List<java.lang.String>"),
+        Arguments.of(Stream.class, "returns reactor.core.publisher.Flux"),
+        Arguments.of(PlainFuture.class, "returns java.util.concurrent.Future"));
+  }
+
+  @ParameterizedTest
+  @MethodSource("mistakes")
+  <T> void a_wrong_method_fails_the_start_even_in_a_lazy_bean(Class<T> bean, String cause) {
+    for (boolean lazy : new boolean[] {false, true}) {
+      application("bulkhead=1")
+          .withBean("bean", bean, () -> create(bean), definition -> definition.setLazyInit(lazy))
+          .run(
+              context ->
+                  assertThat(context)
+                      .getFailure()
+                      .hasMessageContainingAll("@Guarded on " + bean.getName() + ".rank(", cause));
+    }
+  }
+
+  private static <T> T create(Class<T> bean) {
+    return BeanUtils.instantiateClass(bean);
+  }
+
+  @Test
+  void an_annotation_without_any_guard_fails_the_start() {
+    application()
+        .withBean(Misspelt.class)
+        .run(context -> assertThat(context).getFailure().hasMessageContaining("rankr, has []"));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "timout=1s, quorate.guards.ranker.timout",
+    "retry.atempts=2, quorate.guards.ranker.retry.atempts",
+    "retry=2, quorate.guards.ranker.retry",
+    "timeout=soon, quorate.guards.ranker.timeout",
+    "timeout=0, quorate.guards.ranker.timeout: ",
+    "retry.attempts=0, quorate.guards.ranker.retry: ",
+    "breaker.failure-percent=101, quorate.guards.ranker.breaker: ",
+    "bulkhead=0, quorate.guards.ranker.bulkhead: ",
+    "rate-limit.period=1m, quorate.guards.ranker.rate-limit: ",
+    "wait-for-permit=1s, guard ranker has a waiting time for permits but no limit",
+    "ignored-exceptions=java.lang.String, java.lang.String is not an exception"
+  })
+  void a_wrong_setting_fails_the_start(String setting, String complaint) {
+    application("deadline=1s", setting)
+        .run(context -> assertThat(context).getFailure().hasStackTraceContaining(complaint));
+  }
+
+  static class Repository<T> {
+    @Guarded(value = "ranker", fallback = "cached")
+    T find(T key) {
+      throw new IllegalStateException("down");
+    }
+
+    @Guarded(value = "ranker", fallback = "none")
+    <V> List<V> all(Class<V> type) {
+      throw new IllegalStateException("down");
+    }
+
+    <V> List<V> none(Class<V> type) {
+      return List.of();
+    }
+  }
+
+  static class Names extends Repository<String> {
+    String cached(String key) {
+      return "cached";
+    }
+  }
+
+  @Test
+  void generic_methods_and_fallbacks_are_no_mistake() {
+    application("bulkhead=1")
+        .withBean(Names.class)
+        .run(
+            context -> {
+              assertThat(context.getBean(Names.class).find("ada")).isEqualTo("cached");
+              assertThat(context.getBean(Names.class).all(Long.class)).isEmpty();
+            });
+  }
+
+  @Test
+  void the_metadata_for_editors_describes_the_settings() throws IOException {
+    assertThat(
+            Files.readString(Path.of("target/classes/META-INF/spring-configuration-metadata.json")))
+        .contains("\"quorate.guards\"", GuardProperties.class.getName())
+        .contains("\"quorate.rights\"", "\"quorate.operators\"");
+  }
+}
