@@ -75,12 +75,6 @@ class ShutdownOrderTest {
   @Configuration
   static class Stores {
     @Autowired Cluster cluster;
-    private int destructions;
-
-    @PreDestroy
-    void destroy() {
-      destructions++;
-    }
 
     @Bean
     ConsistentStore<String, String> prices() {
@@ -151,7 +145,6 @@ class ShutdownOrderTest {
             context -> {
               Supplier<CompletableFuture<Void>> writer = writer(context);
               Pool pool = context.getBean(Pool.class);
-              Stores configuration = context.getBean(Stores.class);
               CompletableFuture<Void> closing = waitForWork(context);
               CompletableFuture<Void> begun = new CompletableFuture<>();
               CompletableFuture<Void> work =
@@ -170,7 +163,45 @@ class ShutdownOrderTest {
 
               assertThat(work).succeedsWithin(MINUTE);
               assertThat(pool.closed).isTrue();
-              assertThat(configuration.destructions).isEqualTo(1);
+            });
+  }
+
+  @Configuration
+  static class Farewell {
+    private final List<String> destroyed = new ArrayList<>();
+    @Autowired Cluster cluster;
+
+    @Bean
+    QuorumStore<String, String> carts() {
+      return QuorumStore.open(cluster, "carts", Codec.STRING, Codec.STRING);
+    }
+
+    @Bean
+    DisposableBean buffer() {
+      return () -> destroyed.add("buffer");
+    }
+
+    @PreDestroy
+    void destroy() {
+      destroyed.add("configuration");
+    }
+  }
+
+  @Test
+  void a_configuration_is_destroyed_once_after_its_own_beans_and_before_its_stores() {
+    application(Farewell.class)
+        .run(
+            context -> {
+              Farewell configuration = context.getBean(Farewell.class);
+              QuorumStore<String, String> carts = configuration.carts();
+              carts.ready().join();
+              CompletableFuture<?> written =
+                  waitForWork(context).thenApply(now -> carts.put("ada", "tea").join());
+
+              context.close();
+
+              assertThat(written).succeedsWithin(MINUTE);
+              assertThat(configuration.destroyed).containsExactly("buffer", "configuration");
             });
   }
 

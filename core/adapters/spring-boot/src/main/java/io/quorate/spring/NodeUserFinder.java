@@ -54,9 +54,7 @@ final class NodeUserFinder {
     for (String name : beans.getSingletonNames()) {
       isNewer |= nodes.contains(name);
       Object bean = target(beans, name);
-      if (bean != null
-          && !isOfLibrary(bean)
-          && finder.hasDestroyMethod(name, bean)
+      if (needsDestruction(beans, name)
           && (finder.dependents.contains(name)
               || reaches(bean, NodeUserFinder::isComponent, COMPONENT_DEPTH)
               || (isNewer && reaches(bean, Executor.class::isInstance, 1)))) {
@@ -79,6 +77,12 @@ final class NodeUserFinder {
       ConfigurableListableBeanFactory beans, String configuration, String name) {
     return beans.containsBeanDefinition(name)
         && configuration.equals(beans.getMergedBeanDefinition(name).getFactoryBeanName());
+  }
+
+  /** Returns whether {@code name} is a singleton of the application with a destroy method. */
+  static boolean needsDestruction(ConfigurableListableBeanFactory beans, String name) {
+    Object bean = target(beans, name);
+    return bean != null && !isOfLibrary(bean) && hasDestroyMethod(beans, name, bean);
   }
 
   private void visitDependents(String used) {
@@ -122,7 +126,8 @@ final class NodeUserFinder {
     return COMPONENT_PACKAGES.stream().anyMatch(object.getClass().getName()::startsWith);
   }
 
-  private boolean hasDestroyMethod(String name, Object bean) {
+  private static boolean hasDestroyMethod(
+      ConfigurableListableBeanFactory beans, String name, Object bean) {
     if (bean instanceof DisposableBean || bean instanceof AutoCloseable) {
       return true;
     }

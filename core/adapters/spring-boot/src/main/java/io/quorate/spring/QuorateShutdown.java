@@ -39,6 +39,10 @@ final class QuorateShutdown implements SmartLifecycle {
     ownsNode = true;
   }
 
+  boolean ownsNode() {
+    return ownsNode;
+  }
+
   void noteCluster(Cluster opened) {
     cluster = opened;
   }
@@ -71,7 +75,7 @@ final class QuorateShutdown implements SmartLifecycle {
     }
   }
 
-  /** Destroys a bean with its dependents, but a configuration alone: it may declare stores. */
+  /** Destroys a bean after its dependents, but keeps the stores that a configuration declares. */
   private static void destroy(DefaultListableBeanFactory beans, String name) {
     Object bean = NodeUserFinder.target(beans, name);
     if (bean == null) {
@@ -82,6 +86,11 @@ final class QuorateShutdown implements SmartLifecycle {
         .noneMatch(dependent -> NodeUserFinder.isDeclaredBy(beans, name, dependent))) {
       beans.destroySingleton(name);
       return;
+    }
+    for (String dependent : beans.getDependentBeans(name)) {
+      if (NodeUserFinder.needsDestruction(beans, dependent)) {
+        beans.destroySingleton(dependent);
+      }
     }
     beans.destroyBean(name, bean);
     // Keeps Spring from calling the destroy methods again.
