@@ -7,7 +7,6 @@ import org.springframework.aop.Pointcut;
 import org.springframework.aop.PointcutAdvisor;
 import org.springframework.aop.ProxyMethodInvocation;
 import org.springframework.aop.config.AopConfigUtils;
-import org.springframework.aop.support.AopUtils;
 import org.springframework.aop.support.annotation.AnnotationMatchingPointcut;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.config.BeanDefinition;
@@ -20,8 +19,8 @@ import org.springframework.core.type.AnnotationMetadata;
 
 /**
  * Intercepts {@link Guarded} methods in Spring's proxies. The guard lies outside the transaction,
- * so that each retry gets a new one. It lies inside Spring Security's checks, so that no fallback
- * answers a denied call.
+ * so that each retry gets a new one. With the usual order of transactions, it lies inside Spring
+ * Security's checks.
  */
 final class GuardAdvisor implements PointcutAdvisor, MethodInterceptor, Ordered {
   private static final String TRANSACTIONS =
@@ -39,7 +38,7 @@ final class GuardAdvisor implements PointcutAdvisor, MethodInterceptor, Ordered 
   @Override
   public Object invoke(MethodInvocation call) throws Exception {
     return methods
-        .get(call.getMethod(), AopUtils.getTargetClass(call.getThis()))
+        .get(call.getMethod(), call.getThis().getClass())
         .invoke((ProxyMethodInvocation) call);
   }
 
@@ -55,6 +54,11 @@ final class GuardAdvisor implements PointcutAdvisor, MethodInterceptor, Ordered 
 
   @Override
   public int getOrder() {
+    return orderIn(beans);
+  }
+
+  /** Returns the order that lies just outside the transactions of {@code beans}. */
+  static int orderIn(BeanFactory beans) {
     int inner =
         beans.containsBean(TRANSACTIONS) && beans.getBean(TRANSACTIONS) instanceof Ordered advisor
             ? advisor.getOrder()

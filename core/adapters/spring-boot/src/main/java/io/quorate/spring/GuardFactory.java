@@ -42,6 +42,12 @@ final class GuardFactory {
     apply("rate-limit", settings.rateLimit(), this::addRateLimit);
     apply("wait-for-permit", settings.waitForPermit(), guard::waitForPermit);
     apply("ignored-exceptions", settings.ignoredExceptions(), this::ignore);
+    if (settings.waitForPermit() != null
+        && settings.bulkhead() == null
+        && settings.rateLimit() == null) {
+      throw new IllegalArgumentException(
+          QuorateGuards.PREFIX + "." + name + ".wait-for-permit needs a bulkhead or a rate-limit");
+    }
     return guard.build();
   }
 
@@ -97,9 +103,6 @@ final class GuardFactory {
   }
 
   private void ignore(List<Class<? extends Throwable>> types) {
-    if (types.isEmpty()) {
-      return;
-    }
     // Spring's binder does not check the bound of the element type.
     for (Class<?> type : types) {
       if (!Throwable.class.isAssignableFrom(type)) {
@@ -111,6 +114,7 @@ final class GuardFactory {
     Predicate<Throwable> isIgnored =
         error ->
             error instanceof IllegalArgumentException
+                || SecurityRules.isDenial(error)
                 || types.stream().anyMatch(type -> type.isInstance(error));
     guard.classify(
         (result, error) ->

@@ -11,7 +11,8 @@ import java.lang.annotation.Target;
  *
  * <p>The method may block, or return a {@code CompletionStage}, a {@code CompletableFuture} or a
  * {@code Mono}. Each attempt calls the method again, in a new transaction if the method begins one.
- * A call on {@code this} bypasses Spring's proxy, and so the guard.
+ * All attempts join a transaction of the caller. An {@code IllegalArgumentException} is not
+ * retried. A call on {@code this} bypasses Spring's proxy, and so the guard.
  *
  * <p>The application does not start if the guard is unknown, if no fallback fits, or if the method
  * is private, static or final.
@@ -30,7 +31,8 @@ public @interface Guarded {
    *
    * <p>The fallback has the parameters and the return type of the guarded method. With an exception
    * as a further, last parameter, it handles only failures of that type. Among several such
-   * methods, the most specific one is called. The call is made on {@code this}.
+   * methods, the most specific one is called. The call is made on {@code this}. A fallback receives
+   * ignored exceptions too, but no denial of Spring Security.
    */
   String fallback() default "";
 }

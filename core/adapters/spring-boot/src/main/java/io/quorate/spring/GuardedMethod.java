@@ -69,14 +69,7 @@ final class GuardedMethod {
   }
 
   private Object invokeBlocking(ProxyMethodInvocation call) throws Exception {
-    Guard.Work<Object, Exception> attempt =
-        () -> {
-          try {
-            return call.invocableClone().proceed();
-          } catch (Throwable failure) {
-            throw GuardedMethod.<Exception>rethrow(failure);
-          }
-        };
+    Guard.Work<Object, Exception> attempt = new BlockingAttempts(call);
     return fallbacks.isEmpty()
         ? guard.call(attempt)
         : guard.call(attempt, failure -> recover(call, failure));
@@ -111,18 +104,21 @@ final class GuardedMethod {
             try {
               Object answer = GuardedMethod.this.recover(call, failure);
               return toStage.apply(Objects.requireNonNull(answer, "the fallback returned null"));
-            } catch (Exception none) {
-              return CompletableFuture.failedFuture(none);
+            } catch (Exception unhandled) {
+              return CompletableFuture.failedFuture(unhandled);
             }
           }
         });
   }
 
   private Object recover(ProxyMethodInvocation call, Throwable failure) throws Exception {
+    if (SecurityRules.isDenial(failure)) {
+      throw GuardedMethod.<Exception>rethrow(failure);
+    }
     try {
       return fallbacks.orElseThrow().recover(call.getThis(), call.getArguments(), failure);
-    } catch (Throwable none) {
-      throw GuardedMethod.<Exception>rethrow(none);
+    } catch (Throwable unhandled) {
+      throw GuardedMethod.<Exception>rethrow(unhandled);
     }
   }
 
@@ -135,6 +131,34 @@ final class GuardedMethod {
   @SuppressWarnings("unchecked")
   private static <X extends Throwable> X rethrow(Throwable failure) throws X {
     throw (X) failure;
+  }
+
+  /**
+   * The attempts of one blocking call. A method that ignores the interrupt of its time limit, as
+   * JDBC does, may return late and commit. A retry then takes that result and repeats nothing.
+   */
+  private static final class BlockingAttempts implements Guard.Work<Object, Exception> {
+    private final ProxyMethodInvocation invocation;
+    private boolean hasResult;
+    private Object result;
+
+    BlockingAttempts(ProxyMethodInvocation invocation) {
+      this.invocation = invocation;
+    }
+
+    @Override
+    public Object call() throws Exception {
+      if (!hasResult) {
+        try {
+          result = invocation.invocableClone().proceed();
+        } catch (Throwable failure) {
+          throw GuardedMethod.<Exception>rethrow(failure);
+        }
+        // The guard closes a late result that is a resource.
+        hasResult = !(result instanceof AutoCloseable);
+      }
+      return result;
+    }
   }
 
   /** A separate class, so that it is loaded only if Reactor is present. */

@@ -9,11 +9,13 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.core.MethodClassKey;
+import org.springframework.core.PriorityOrdered;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
@@ -22,7 +24,8 @@ import org.springframework.util.ReflectionUtils;
  * Finds the guard and the fallback of each {@link Guarded} method. Checks all beans while the
  * application starts, so that no mistake waits for the first failed call. Thread-safe.
  */
-final class GuardedMethodRegistry implements BeanPostProcessor, SmartInitializingSingleton {
+final class GuardedMethodRegistry
+    implements BeanPostProcessor, SmartInitializingSingleton, PriorityOrdered {
   private static final Logger log = LoggerFactory.getLogger(GuardedMethodRegistry.class);
 
   private final ListableBeanFactory beans;
@@ -44,10 +47,19 @@ final class GuardedMethodRegistry implements BeanPostProcessor, SmartInitializin
     return known;
   }
 
+  /** Also receives the products of a {@code FactoryBean}, such as generated clients. */
   @Override
-  public Object postProcessBeforeInitialization(Object bean, String name) {
-    check(ClassUtils.getUserClass(bean));
+  public Object postProcessAfterInitialization(Object bean, String name) {
+    if (!(bean instanceof AopInfrastructureBean)) {
+      check(ClassUtils.getUserClass(bean));
+    }
     return bean;
+  }
+
+  /** Runs before Spring wraps a bean in a proxy. */
+  @Override
+  public int getOrder() {
+    return LOWEST_PRECEDENCE;
   }
 
   /** Checks the lazy and scoped beans, as far as their definitions name their classes. */
@@ -87,6 +99,9 @@ final class GuardedMethodRegistry implements BeanPostProcessor, SmartInitializin
     Guarded annotation = AnnotatedElementUtils.findMergedAnnotation(method, Guarded.class);
     try {
       requireInterceptable(method, bean);
+      if (!annotation.fallback().isEmpty()) {
+        requireAccessCheckFirst(method, bean);
+      }
       return new GuardedMethod(
           method,
           beans.getBean(QuorateGuards.class).get(annotation.value()),
@@ -102,6 +117,16 @@ final class GuardedMethodRegistry implements BeanPostProcessor, SmartInitializin
                   FallbackMethods.parameterNames(method),
                   e.getMessage()),
           e);
+    }
+  }
+
+  /** An open breaker would call the fallback for a caller whose rights were never checked. */
+  private void requireAccessCheckFirst(Method method, Class<?> bean) {
+    if (SecurityRules.restrict(method, bean)
+        && GuardAdvisor.orderIn(beans) <= SecurityRules.LAST_ORDER) {
+      throw new IllegalArgumentException(
+          "the fallback could bypass the security annotation, because transactions are ordered"
+              + " before Spring Security; move @Guarded to a bean that this method calls");
     }
   }
 

@@ -162,11 +162,11 @@ public class QuorateAutoConfiguration {
       QuorateShutdown shutdown) {
     // The application may have declared an Environment of its own.
     access.allowOperators(raft.environment());
-    if (access.isIgnoredBy(raft.environment())) {
-      log.warn(
-          "quorate.rights restricts no peer: the file names no members, or your own Environment"
-              + " bean lacks withRights file={}",
-          access.rights());
+    if (!shutdown.ownsNode() && access.isIgnoredBy(raft.environment())) {
+      throw new IllegalArgumentException(
+          "quorate.rights cannot apply to your own Environment bean; pass "
+              + access.rights()
+              + " to its EnvironmentOptions.withRights");
     }
     SortedSet<NodeId> members = new TreeSet<>(properties.addresses().keySet());
     if (members.isEmpty()) {

@@ -2,6 +2,8 @@ package io.quorate.spring;
 
 import io.quorate.resilience.Guard;
 import java.util.Collection;
+import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import org.springframework.boot.context.properties.bind.BindHandler;
@@ -24,6 +26,13 @@ public final class QuorateGuards {
 
   QuorateGuards(Environment settings) {
     bind(settings).forEach((name, parts) -> guards.put(name, GuardFactory.create(name, parts)));
+    // A variable QUORATE_GUARDS_FRAUDCHECK_TIMEOUT overrides fraud-check; it names no other guard.
+    for (String name : List.copyOf(guards.keySet())) {
+      String uniform = name.replace("-", "").toLowerCase(Locale.ROOT);
+      if (!uniform.equals(name)) {
+        guards.remove(uniform);
+      }
+    }
   }
 
   /** Fails on a misspelt setting, which would otherwise leave a guard without that part. */

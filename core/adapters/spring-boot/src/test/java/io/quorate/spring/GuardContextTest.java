@@ -163,6 +163,11 @@ class GuardContextTest {
       return Mono.just(record());
     }
 
+    @Guarded(value = "ranker", fallback = "record")
+    String deniedFurtherIn() {
+      throw new AccessDeniedException(record());
+    }
+
     @PreAuthorize("hasRole('ADMIN')")
     @Guarded(value = "ranker", fallback = "record")
     String restricted() {
@@ -197,6 +202,31 @@ class GuardContextTest {
     static Advisor preAuthorize() {
       return AuthorizationManagerBeforeMethodInterceptor.preAuthorize();
     }
+  }
+
+  @Test
+  void a_denial_inside_the_method_is_neither_retried_nor_answered() {
+    application("retry.attempts=3")
+        .withBean(Ranker.class)
+        .run(
+            context -> {
+              Ranker ranker = context.getBean(Ranker.class);
+
+              assertThatThrownBy(ranker::deniedFurtherIn).isInstanceOf(AccessDeniedException.class);
+              assertThat(ranker.contexts()).hasSize(1);
+            });
+  }
+
+  @Test
+  void a_fallback_that_could_bypass_the_access_check_fails_the_start() {
+    application("retry.attempts=3")
+        .withUserConfiguration(MethodSecurity.class, EarlyOrder.class)
+        .withBean(Ranker.class)
+        .run(
+            context ->
+                assertThat(context)
+                    .getFailure()
+                    .hasMessageContainingAll("restricted()", "could bypass"));
   }
 
   @Test

@@ -2,6 +2,7 @@ package io.quorate.spring;
 
 import static io.quorate.spring.GuardedTest.application;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -14,6 +15,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.springframework.aop.framework.ProxyFactoryBean;
 import org.springframework.beans.BeanUtils;
 import reactor.core.publisher.Flux;
 
@@ -107,6 +109,23 @@ class GuardMistakesTest {
     return BeanUtils.instantiateClass(bean);
   }
 
+  interface Client {
+    @Guarded("rankr")
+    void rank();
+  }
+
+  @Test
+  void a_mistake_in_the_product_of_a_factory_is_reported_when_it_is_created() {
+    ProxyFactoryBean factory = new ProxyFactoryBean();
+    factory.setInterfaces(Client.class);
+    application("bulkhead=1")
+        .withBean("client", ProxyFactoryBean.class, () -> factory)
+        .run(
+            context ->
+                assertThatThrownBy(() -> context.getBean("client"))
+                    .hasStackTraceContaining("must have rankr"));
+  }
+
   @Test
   void an_annotation_without_any_guard_fails_the_start() {
     application()
@@ -125,7 +144,7 @@ class GuardMistakesTest {
     "breaker.failure-percent=101, quorate.guards.ranker.breaker: ",
     "bulkhead=0, quorate.guards.ranker.bulkhead: ",
     "rate-limit.period=1m, quorate.guards.ranker.rate-limit: ",
-    "wait-for-permit=1s, guard ranker has a waiting time for permits but no limit",
+    "wait-for-permit=1s, quorate.guards.ranker.wait-for-permit needs",
     "ignored-exceptions=java.lang.String, java.lang.String is not an exception"
   })
   void a_wrong_setting_fails_the_start(String setting, String complaint) {

@@ -20,6 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -176,6 +177,25 @@ class GuardedTest {
                 assertThat(ranker.mono(Mono::never).block()).isEqualTo("late");
               });
     }
+  }
+
+  @Test
+  void a_blocking_method_that_returns_late_is_not_repeated() {
+    ranker("timeout=200ms", "retry.attempts=9")
+        .run(
+            context -> {
+              Callable<String> late =
+                  () -> {
+                    attempts.incrementAndGet();
+                    while (!Thread.currentThread().isInterrupted()) {
+                      LockSupport.park();
+                    }
+                    return "committed";
+                  };
+
+              assertThat(context.getBean(Ranker.class).call(late)).isEqualTo("committed");
+              assertThat(attempts).hasValue(1);
+            });
   }
 
   @Test

@@ -74,6 +74,18 @@ class NodeSettingsTest {
   }
 
   @Test
+  void rights_that_an_environment_of_the_application_would_ignore_are_refused() {
+    EnvironmentOptions own =
+        EnvironmentOptions.of(NodeId.of("local"), "quorate").withDataDirectory(directory);
+    application("quorate.rights=rights.conf")
+        .withBean(Environment.class, () -> Environment.real(own))
+        .run(
+            context ->
+                assertThatThrownBy(() -> context.getBean(Cluster.class))
+                    .hasMessageContaining("quorate.rights cannot apply"));
+  }
+
+  @Test
   void a_missing_file_of_rights_keeps_the_node_from_starting() {
     application("quorate.rights=" + directory.resolve("absent"))
         .run(
