@@ -1,3 +1,17 @@
+quorate:
+  bootstrap: all # a new quorum store needs all members
+  balancers.ranker.urls: http://127.0.0.1:9001, http://127.0.0.1:9002
+  guards:
+    ranker-replicas: # in the RestClient, where a retry goes to another replica
+      timeout: 800ms
+      retry.attempts: 2
+    ranker: # around Ranker.rank
+      breaker.failure-percent: 25
+      breaker.open-for: 2s
+      bulkhead: 50
+
 management:
-  endpoint.health.show-details: always
-  endpoints.web.exposure.include: health, prometheus
+  endpoint.health:
+    show-details: always
+    probes.enabled: true
+  endpoints.web.exposure.include: health, prometheus, quorate
