@@ -30,6 +30,9 @@ final class Link {
   private final SharedBandwidth own = new SharedBandwidth(BITS_PER_SECOND);
   private SimZoneTopology.Route route;
 
+  /** Null unless the sender paces its connections. */
+  private ConnectionPacer pacer;
+
   /** The time at which the last frame of a connection has passed all capacities. */
   private long passedNanos;
 
@@ -66,6 +69,10 @@ final class Link {
 
   void limit(long bitsPerSecond) {
     own.limit(bitsPerSecond);
+  }
+
+  void pace() {
+    pacer = pacer == null ? new ConnectionPacer() : pacer;
   }
 
   long sentBytes() {
@@ -116,6 +123,10 @@ final class Link {
   long streamArrivalNanos(long nowNanos, int bytes) {
     long slowNanos = Math.max(nowNanos, passedNanos) + EndpointCarrier.SLOW_FRAME_NANOS;
     passedNanos = transferNanos(nowNanos, bytes, passedNanos);
+    if (pacer != null) {
+      long roundTripNanos = 2 * (route.distanceNanos() + minNanos);
+      passedNanos = Math.max(passedNanos, pacer.leave(nowNanos, bytes, roundTripNanos));
+    }
     if (passedNanos > slowNanos) {
       dropArrivedFrames(nowNanos);
       long distanceNanos = route.distanceNanos() + minNanos;

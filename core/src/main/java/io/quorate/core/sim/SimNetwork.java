@@ -29,6 +29,7 @@ public final class SimNetwork {
   private final Set<Connection> connections = new LinkedHashSet<>();
   private final SimZoneTopology geography = new SimZoneTopology();
   private NetworkOptions options;
+  private boolean paces;
 
   SimNetwork(Simulation simulation, NetworkOptions options) {
     this.simulation = simulation;
@@ -106,6 +107,18 @@ public final class SimNetwork {
     return this;
   }
 
+  /**
+   * Makes each present and later node pace its connections, as TCP BBR does while it accelerates.
+   * A sender then spreads its messages over a third of a round trip or more, until it has shown
+   * that the link carries a higher rate. By default, messages leave at the rate of the link.
+   *
+   * @since 0.3.0
+   */
+  public SimNetwork paceSenders() {
+    paces = true;
+    return rerouted();
+  }
+
   /** The bytes that all nodes have sent so far, including the headers of frames. */
   public long sentBytes() {
     return allLinks().stream().mapToLong(Link::sentBytes).sum();
@@ -134,6 +147,9 @@ public final class SimNetwork {
 
   private Link routed(Link link) {
     link.route(geography.route(link.from.id(), link.to.id()));
+    if (paces) {
+      link.pace();
+    }
     return link;
   }
 
