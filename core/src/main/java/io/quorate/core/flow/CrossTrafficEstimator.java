@@ -29,9 +29,16 @@ final class CrossTrafficEstimator {
       least = new HashMap<>();
       periodStartNanos = nowNanos;
     }
+    least.merge(Long.highestOneBit(bytes), (double) delayNanos / Math.max(1, bytes), Math::min);
+    return delayNanos - ownNanos(bytes);
+  }
+
+  /**
+   * The delay that {@code bytes} cause themselves; 0 if no recent round trip had a similar size.
+   */
+  long ownNanos(long bytes) {
     long size = Long.highestOneBit(bytes);
-    double nanosPerByte = least.merge(size, (double) delayNanos / Math.max(1, bytes), Math::min);
-    nanosPerByte = Math.min(nanosPerByte, formerLeast.getOrDefault(size, nanosPerByte));
-    return delayNanos - (long) (bytes * nanosPerByte);
+    double nanosPerByte = least.getOrDefault(size, formerLeast.getOrDefault(size, 0.0));
+    return (long) (bytes * Math.min(nanosPerByte, formerLeast.getOrDefault(size, nanosPerByte)));
   }
 }

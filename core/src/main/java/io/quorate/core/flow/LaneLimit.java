@@ -30,6 +30,12 @@ final class LaneLimit {
   /** The turn of another transfer: one piece, and a margin for small messages. */
   private static final double TURN_PIECES = 1.1;
 
+  /** In a window of more pieces, the pacing of one piece is within the queue that a path allows. */
+  private static final int PACED_PIECES = 6;
+
+  /** Room for one more piece, with a margin for jitter. */
+  private static final double FURTHER_PIECE = 1.2;
+
   /** The pause after {@link #MIN_BYTES}, as a multiple of the further delay. */
   private static final int PAUSE_FACTOR = 16;
 
@@ -74,6 +80,24 @@ final class LaneLimit {
   /** The time until the next piece is due; 0 or less if only the limit can hold it back. */
   long waitNanos(long nowNanos) {
     return Math.max(readyNanos - nowNanos, pacer.waitNanos(nowNanos));
+  }
+
+  /**
+   * The delay of a piece that TCP's pacing explains. TCP sends at the rate that it has seen so far,
+   * and spreads a window over up to a round trip of an empty link. A transfer that took this delay
+   * for a queue would never show TCP a higher rate. A window of few pieces may therefore wait a
+   * whole round trip at the start. Later it gains a piece while its pieces are late only by their
+   * own transmission. A larger window needs no allowance, since its first pieces are punctual.
+   *
+   * @param windowBytes the bytes that were in flight with the piece, including its own
+   */
+  long pacingNanos(int bytes, long windowBytes, long distanceNanos) {
+    if (windowBytes > PACED_PIECES * Math.min(bytes, MIN_BYTES)) {
+      return 0;
+    }
+    double growth = 1 + FURTHER_PIECE * bytes / Math.max(1, windowBytes);
+    long ownNanos = (long) (growth * Math.min(crossTraffic.ownNanos(bytes), distanceNanos));
+    return Math.max(ownNanos, pacer.isStarting() ? distanceNanos : 0);
   }
 
   void sent(int bytes, long nowNanos) {

@@ -17,7 +17,7 @@ final class LanePacer {
   /** The most bytes that the path has carried in one round trip without a queue. */
   private long peakBytes = LaneLimit.FIRST_BYTES;
 
-  private double gain = STARTING_GAIN;
+  private boolean isStarting = true;
 
   /** True if an answer has been late since the last retransmission. */
   private boolean hasBeenLate;
@@ -32,12 +32,18 @@ final class LanePacer {
     drainedNanos = nowNanos;
   }
 
+  /** Returns whether the transfer has yet to find the rate of its link. */
+  boolean isStarting() {
+    return isStarting;
+  }
+
   /** The time until the next piece is due; 0 or less if it may leave now. */
   long waitNanos(long nowNanos) {
     return drainedNanos - nowNanos - BURST_NANOS;
   }
 
   void sent(int bytes, long nowNanos) {
+    double gain = isStarting ? STARTING_GAIN : STEADY_GAIN;
     // A single value may be larger than all earlier windows.
     long nanos = (long) (distanceNanos * Math.min(1, bytes / (gain * peakBytes)));
     drainedNanos = nowNanos + Math.max(0, drainedNanos - nowNanos) + nanos;
@@ -50,15 +56,11 @@ final class LanePacer {
     peakBytes = Math.max(peakBytes, (long) (part * carriedBytes));
     boolean isLossy = sample.resendNanos() > 0;
     hasBeenLate = !isLossy && (hasBeenLate || sample.isLate(carriedBytes));
-    if (hasBeenFull) {
-      gain = STEADY_GAIN;
-    } else if (isLossy) {
-      gain = STARTING_GAIN;
-    }
+    isStarting = !hasBeenFull && (isStarting || isLossy);
   }
 
   /** Records the end of an idle time. A step may fill the link, and end before its queue stands. */
   void resumed() {
-    gain = hasBeenLate ? STEADY_GAIN : gain;
+    isStarting &= !hasBeenLate;
   }
 }

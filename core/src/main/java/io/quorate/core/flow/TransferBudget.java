@@ -246,17 +246,16 @@ public final class TransferBudget {
         boolean wasAlone = meanwhileBytes - bytes < MIN_BYTES;
         long distanceNanos = distance(peer).answered(meanwhileBytes, wasAlone, tookNanos, nowNanos);
         long resendNanos = losses.answered(bytes, distanceNanos, tookNanos, nowNanos);
-        TransferSample sample = new TransferSample(bytes, tookNanos, distanceNanos, resendNanos);
+        long ownBytes = ownCarriedBytes - piece.ownCarriedBefore;
+        long pacingNanos =
+            ownLimit().pacingNanos(bytes, Math.max(ownBytes, flyingBytes), distanceNanos);
+        TransferSample sample =
+            new TransferSample(bytes, tookNanos, distanceNanos, resendNanos, pacingNanos);
         if (outranksCalls) {
           bestBytes = Math.max(bestBytes, sample.outrankingLimitBytes(meanwhileBytes));
         } else {
           bestBytes = Math.max(bestBytes, sample.limitBytes(meanwhileBytes, false));
-          ownLimit()
-              .answered(
-                  sample,
-                  ownCarriedBytes - piece.ownCarriedBefore,
-                  flyingBytes - piece.bytes,
-                  nowNanos);
+          ownLimit().answered(sample, ownBytes, flyingBytes - piece.bytes, nowNanos);
         }
         active.add(this);
         end(number);

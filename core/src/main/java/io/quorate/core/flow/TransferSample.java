@@ -6,8 +6,10 @@ package io.quorate.core.flow;
  * @param bytes the size of the piece
  * @param distanceNanos the round trip without a queue
  * @param resendNanos the delay of a recent retransmission, or 0
+ * @param pacingNanos the delay that TCP's pacing explains, or 0
  */
-record TransferSample(int bytes, long tookNanos, long distanceNanos, long resendNanos) {
+record TransferSample(
+    int bytes, long tookNanos, long distanceNanos, long resendNanos, long pacingNanos) {
   /**
    * A call crosses up to four queues, which together must stay below the delay at which a {@link
    * LinkBudget} shrinks. Transfers then give way first.
@@ -71,7 +73,8 @@ record TransferSample(int bytes, long tookNanos, long distanceNanos, long resend
   private double allowedNanos(long carriedBytes) {
     double largePart = bytes < LARGE_BYTES ? 0 : (double) bytes / carriedBytes;
     double fewNanos = FEW_PIECES * largePart * delayNanos();
-    long smallNanos = Math.max(queueNanos(), distanceNanos / PART_OF_DISTANCE);
+    long pathNanos = Math.max(distanceNanos / PART_OF_DISTANCE, pacingNanos);
+    long smallNanos = Math.max(queueNanos(), pathNanos);
     return Math.max(smallNanos, Math.min(fewNanos, MAX_QUEUE_NANOS + distanceNanos / 2.0));
   }
 

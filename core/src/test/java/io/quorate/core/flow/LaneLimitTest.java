@@ -18,11 +18,11 @@ class LaneLimitTest {
 
   private static boolean doublesAfterLateAnswers(long resendNanos) {
     LaneLimit limit = new LaneLimit(0, 0);
-    TransferSample late = new TransferSample(PIECE_BYTES, 2 * DISTANCE_NANOS, DISTANCE_NANOS, 0);
+    TransferSample late = new TransferSample(PIECE_BYTES, 2 * DISTANCE_NANOS, DISTANCE_NANOS, 0, 0);
     limit.answered(late, CARRIED_BYTES, 0, 200 * MILLI);
     limit.answered(late, CARRIED_BYTES, 0, 400 * MILLI);
     TransferSample quick =
-        new TransferSample(PIECE_BYTES, DISTANCE_NANOS, DISTANCE_NANOS, resendNanos);
+        new TransferSample(PIECE_BYTES, DISTANCE_NANOS, DISTANCE_NANOS, resendNanos, 0);
     limit.answered(quick, CARRIED_BYTES, 0, 500 * MILLI);
     return limit.hasRoom(2 * CARRIED_BYTES, 500 * MILLI);
   }

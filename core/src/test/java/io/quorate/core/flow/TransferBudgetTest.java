@@ -78,6 +78,21 @@ class TransferBudgetTest {
     assertThat(transfer.answered).isGreaterThan(90);
   }
 
+  /** After losses, TCP can pace a connection as if the link were this narrow. */
+  @Test
+  void a_piece_that_is_late_by_its_own_transmission_does_not_stay_alone() {
+    pieceBytes = LaneLimit.MIN_BYTES;
+    pieceNanos = 90 * MILLI;
+    distanceNanos = 150 * MILLI;
+    Transfer transfer = new Transfer("a");
+    sim.run(Duration.ofSeconds(6));
+    transfer.answered = 0;
+    sim.run(Duration.ofSeconds(36));
+
+    // The link carries 400 pieces, and 150 if each waits for the one before.
+    assertThat(transfer.answered).isGreaterThan(280);
+  }
+
   @Test
   void a_transfer_on_a_long_link_gives_way_to_steady_traffic() {
     pieceNanos = 3 * MILLI;

@@ -70,6 +70,10 @@ final class SimulatedWorld implements World {
     nodes.get(node).disk().syncBytesPerSecond(DISK_BYTES_PER_SECOND);
   }
 
+  void paceSenders() {
+    sim.network().paceSenders();
+  }
+
   /** Cuts {@code node} off for {@code outage}. */
   void interrupt(NodeId node, Duration outage) {
     sim.network().isolate(node);
