@@ -15,6 +15,7 @@ import io.quorate.core.codec.MalformedException;
 import io.quorate.core.identity.ActiveTransport;
 import io.quorate.core.identity.Identity;
 import io.quorate.core.remote.PeerChannel;
+import io.quorate.core.remote.Traffic;
 import io.quorate.core.rights.ClientFacingHandler;
 import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.status.ClusterSurvey;
@@ -203,10 +204,12 @@ public final class Admin {
   private CompletableFuture<Report> send(
       NodeId node, String action, Report arguments, Duration timeout) {
     Report request = arguments.with("action", action);
+    int answerBytes = BackupTransferTable.answerBytes(action, request);
+    Traffic traffic = answerBytes > 0 ? Traffic.FOREGROUND : Traffic.CONTROL;
     return node.equals(self())
         ? scope.call(() -> answer(node, request, () -> false))
         : channel
-            .request(node, ReportFormat.encode(request), timeout)
+            .request(node, ReportFormat.encode(request), timeout, traffic, answerBytes)
             .thenApply(ReportFormat::decodeAnswer)
             .thenApply(Admin::requireValid);
   }

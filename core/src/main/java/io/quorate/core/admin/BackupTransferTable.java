@@ -1,6 +1,7 @@
 package io.quorate.core.admin;
 
 import io.quorate.core.Environment;
+import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.BlockingWaitGuard;
@@ -19,14 +20,25 @@ import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 
 /**
- * The backups and restores in progress on a node. Each holds two chunks at most. The operator
- * continues a transfer with the actions {@code read}, {@code write}, {@code finish}, {@code touch}
- * and {@code cancel}, and the field {@code transfer}. A secured backup takes no thread until its
- * first {@code read}. Owned by the loop.
+ * The backups and restores in progress on a node. The operator continues a transfer with the
+ * actions {@code read}, {@code write}, {@code finish}, {@code touch} and {@code cancel}, and the
+ * field {@code transfer}. A secured backup takes no thread until its first {@code read}. Owned by
+ * the loop.
+ *
+ * <p>The first answer has the field {@code window}: the bytes that the operator may have in flight.
+ * Reads and writes that overlap are numbered from 0 in the field {@code sequence}. A gap in these
+ * numbers ends the transfer, since a lost chunk must not be skipped. A transfer holds two chunks
+ * besides its window. Releases up to 0.2.0 state no window, and ignore the numbers.
  */
 final class BackupTransferTable {
   private static final int MAX_RUNNING = 8;
   private static final int MAX_OPEN = 10_000;
+
+  /** Fills 100 Mbit/s over 300 ms. */
+  private static final long MAX_WINDOW_BYTES = 4 << 20;
+
+  /** Keeps a window below the transport's limit on the bytes that wait for one peer. */
+  private static final int PART_OF_BUDGET = 32;
 
   /** The time without a request after which a transfer frees its thread and its frozen state. */
   private static final long IDLE_NANOS = 120_000_000_000L;
@@ -49,11 +61,19 @@ final class BackupTransferTable {
 
     long usedNanos = scope.nowNanos();
 
+    /** The number that the next numbered request must have. */
+    long sequence;
+
     /** For each request that waits for the component, reports whether its operator has left. */
     final List<BooleanSupplier> waiting = new ArrayList<>();
 
     Transfer(NodeId operator) {
       this.operator = operator;
+    }
+
+    Report handle() {
+      long bytes = MemoryBudget.of(environment).limitBytes() / PART_OF_BUDGET;
+      return Report.of("transfer", id).with("window", Math.min(MAX_WINDOW_BYTES, bytes));
     }
 
     CompletableFuture<Report> end() {
@@ -92,6 +112,11 @@ final class BackupTransferTable {
 
   static boolean continues(String action) {
     return List.of("read", "write", "finish", "touch", "cancel").contains(action);
+  }
+
+  /** The expected bytes of the answer to a read that may overlap others; otherwise 0. */
+  static int answerBytes(String action, Report request) {
+    return action.equals("read") && request.has("sequence") ? ChunkPipe.CHUNK_BYTES : 0;
   }
 
   /** Returns whether {@link #begin} handles {@code action}, instead of the component's actions. */
@@ -149,7 +174,7 @@ final class BackupTransferTable {
     }
     Transfer transfer = open(operator);
     transfer.secured = snapshot;
-    return Report.of("transfer", transfer.id).with("description", snapshot.description());
+    return transfer.handle().with("description", snapshot.description());
   }
 
   private Report write(Transfer transfer, Recoverable.Snapshot snapshot) {
@@ -217,7 +242,7 @@ final class BackupTransferTable {
             transfer.pipe.fail(failure);
           }
         });
-    return Report.of("transfer", transfer.id);
+    return transfer.handle();
   }
 
   CompletableFuture<Report> resume(
@@ -225,6 +250,11 @@ final class BackupTransferTable {
     Transfer transfer = open.get(request.number("transfer"));
     if (transfer == null || !transfer.operator.equals(operator)) {
       throw new RefusedException("the transfer has ended, or the node has restarted");
+    }
+    if (request.has("sequence") && request.number("sequence") != transfer.sequence++) {
+      String reason = "an earlier request of the transfer was lost";
+      transfer.cancel(reason);
+      throw new RefusedException(reason);
     }
     CompletableFuture<Report> answer = step(transfer, action, request);
     transfer.waiting.add(cancelled);

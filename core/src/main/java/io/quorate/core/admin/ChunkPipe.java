@@ -13,9 +13,9 @@ import java.util.concurrent.ExecutionException;
 import java.util.function.BooleanSupplier;
 
 /**
- * Passes chunks from a producer to a consumer, one at a time. One side is a stream that blocks, and
- * the other side answers requests. An empty chunk is the end. In a simulation no thread may block,
- * so the stream holds all chunks. Thread-safe.
+ * Passes chunks from a producer to a consumer, in their order. One side is a stream that blocks,
+ * and the other side answers requests. An empty chunk is the end. In a simulation no thread may
+ * block, so the stream holds all chunks. Thread-safe.
  */
 final class ChunkPipe {
   static final int CHUNK_BYTES = 512 << 10;
@@ -64,8 +64,13 @@ final class ChunkPipe {
   /** Fails the waiting side, and all later calls. */
   synchronized void fail(Throwable cause) {
     failure = failure == null ? cause : failure;
-    producing.chunk.completeExceptionally(failure);
-    consuming.taken.completeExceptionally(failure);
+    // Several requests may wait on one side.
+    for (Slot slot = producing; slot != null; slot = slot.next) {
+      slot.chunk.completeExceptionally(failure);
+    }
+    for (Slot slot = consuming; slot != null; slot = slot.next) {
+      slot.taken.completeExceptionally(failure);
+    }
   }
 
   private static <T> T await(CompletableFuture<T> step) throws IOException {

@@ -1,16 +1,23 @@
 package io.quorate.cli;
 
+import io.quorate.core.MemoryBudget;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.status.ReportedComponent;
+import java.io.ByteArrayOutputStream;
 import java.time.Duration;
-import java.util.Optional;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.concurrent.CompletableFuture;
 
 /**
  * The stream of one backup or restore on a node. The node keeps it, with the data that it has
  * secured, under a lease that is renewed in the background. Closing the transfer cancels the rest
  * of the stream.
+ *
+ * <p>Several chunks may be in flight, up to the window that the node has stated. Within that bound,
+ * the budget of the link decides when each request leaves, so a narrow link carries one chunk at a
+ * time. So does a node that states no window, since it would not notice a lost chunk.
  */
 final class BackupTransfer implements AutoCloseable {
   /** A store may repair itself before its first chunk. The transport notices a dead node. */
@@ -19,12 +26,28 @@ final class BackupTransfer implements AutoCloseable {
   /** A sixth of the lease. */
   private static final long RENEWAL_NANOS = 20_000_000_000L;
 
+  /** The largest chunk that a node sends. */
+  private static final int READ_BYTES = 512 << 10;
+
+  private static final int WRITE_BYTES = 256 << 10;
+
+  /** Keeps the window within the heap of this command. */
+  private static final int PART_OF_BUDGET = 32;
+
   private final ClusterSession session;
   private final ReportedComponent part;
   private final Report id;
   private final Report description;
   private final Scope scope;
-  private Optional<CompletableFuture<Report>> prefetched = Optional.empty();
+  private final long windowBytes;
+  private final ByteArrayOutputStream unsent = new ByteArrayOutputStream();
+
+  /** The reads or writes whose answers have not been taken, oldest first. */
+  private final Deque<CompletableFuture<Report>> flying = new ArrayDeque<>();
+
+  /** The number of the next read or write. */
+  private long sequence;
+
   private volatile boolean ended;
 
   /** Continues the transfer that {@code part} has begun with {@code answer}. */
@@ -33,6 +56,8 @@ final class BackupTransfer implements AutoCloseable {
     this.part = part;
     this.id = Report.of("transfer", answer.number("transfer"));
     this.description = answer.report("description");
+    long ownBytes = MemoryBudget.of(session.environment()).limitBytes() / PART_OF_BUDGET;
+    this.windowBytes = answer.has("window") ? Math.min(answer.number("window"), ownBytes) : 0;
     this.scope =
         new Scope(
             session.environment().eventLoop("admin"), session.environment().clock(), "transfer");
@@ -59,23 +84,59 @@ final class BackupTransfer implements AutoCloseable {
 
   /** Completes with the next {@code chunk}, or with the number of {@code items} at the end. */
   CompletableFuture<Report> read() {
-    CompletableFuture<Report> next = prefetch();
-    prefetched = Optional.empty();
-    return next;
+    // Each chunk adds one request to the window, so a small component gets few beyond its end.
+    long chunksRead = sequence - flying.size();
+    while (flying.size() < Math.min(chunksRead + 1, Math.max(1, windowBytes / READ_BYTES))) {
+      request("read", id);
+    }
+    return flying.remove();
   }
 
   /** Requests the result of the next {@link #read} now. */
   CompletableFuture<Report> prefetch() {
-    prefetched = prefetched.or(() -> Optional.of(session.begin(part, "read", id, PATIENCE)));
-    return prefetched.get();
+    if (flying.isEmpty()) {
+      request("read", id);
+    }
+    return flying.element();
   }
 
-  void write(byte[] chunk) {
-    session.await(session.begin(part, "write", id.with("chunk", chunk), PATIENCE));
+  /** Adds to the stream. A failure may show only in a later call, or in {@link #finish}. */
+  void write(byte[] bytes, int from, int length) {
+    for (int done = 0; done < length; ) {
+      int count = Math.min(length - done, WRITE_BYTES - unsent.size());
+      unsent.write(bytes, from + done, count);
+      done += count;
+      if (unsent.size() == WRITE_BYTES) {
+        sendUnsent(Math.max(0, windowBytes / WRITE_BYTES - 1));
+      }
+    }
+  }
+
+  /** Sends a chunk once at most {@code earlierChunks} are in flight. */
+  private void sendUnsent(long earlierChunks) {
+    awaitWrites(earlierChunks);
+    request("write", id.with("chunk", unsent.toByteArray()));
+    unsent.reset();
+  }
+
+  /** The oldest failure has the cause, so the answers are taken in their order. */
+  private void awaitWrites(long leftChunks) {
+    while (flying.size() > leftChunks) {
+      session.await(flying.remove());
+    }
+  }
+
+  private void request(String action, Report arguments) {
+    flying.add(session.begin(part, action, arguments.with("sequence", sequence++), PATIENCE));
   }
 
   /** Ends a stream to the node, and returns the result. */
   Report finish() {
+    // A small request would overtake the chunks that wait for the link's budget.
+    if (unsent.size() > 0) {
+      sendUnsent(0);
+    }
+    awaitWrites(0);
     Report result = session.await(session.begin(part, "finish", id, PATIENCE));
     ended = true;
     return result;

@@ -3,13 +3,11 @@ package io.quorate.cli;
 import io.quorate.core.admin.Report;
 import io.quorate.core.argument.OnnxWeightFiles;
 import io.quorate.core.status.ReportedComponent;
-import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.FileVisitOption;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Arrays;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -22,7 +20,6 @@ import picocli.CommandLine.Parameters;
 /** Sends the files of a model to one node as a ZIP stream, which that node publishes. */
 @Command(name = "publish", description = "Store a version of a model; it gets no users yet.")
 final class PublishCommand extends CliCommand.Planned {
-  private static final int CHUNK_BYTES = 256 << 10;
   private static final long PROGRESS_MILLIS = 2_000;
 
   @Parameters(index = "0", paramLabel = "MODEL", description = "The name of the model.")
@@ -59,8 +56,7 @@ final class PublishCommand extends CliCommand.Planned {
       Report id =
           session().act(registry, "restore", Report.of("model", name).with("version", version));
       try (BackupTransfer transfer = new BackupTransfer(session(), registry, id)) {
-        ZipOutputStream zip =
-            new ZipOutputStream(new BufferedOutputStream(new Upload(transfer, bytes), CHUNK_BYTES));
+        ZipOutputStream zip = new ZipOutputStream(new Upload(transfer, bytes));
         // Weights hardly compress.
         zip.setLevel(0);
         for (Map.Entry<String, Path> file : files.entrySet()) {
@@ -110,12 +106,12 @@ final class PublishCommand extends CliCommand.Planned {
 
     @Override
     public void write(int value) {
-      transfer.write(new byte[] {(byte) value});
+      write(new byte[] {(byte) value}, 0, 1);
     }
 
     @Override
     public void write(byte[] bytes, int from, int length) {
-      transfer.write(Arrays.copyOfRange(bytes, from, from + length));
+      transfer.write(bytes, from, length);
       sentBytes = Math.min(totalBytes, sentBytes + length);
       if (session().nowMillis() - shownMillis >= PROGRESS_MILLIS) {
         shownMillis = session().nowMillis();

@@ -85,7 +85,7 @@ record VerifiedArchive(
           for (var chunk = archive.nextChunk(); chunk.isPresent(); chunk = archive.nextChunk()) {
             if (receiver.isPresent()) {
               progress.add(title.get(), 0, chunk.get().length);
-              receiver.get().write(chunk.get());
+              receiver.get().write(chunk.get(), 0, chunk.get().length);
             }
           }
           receiver.map(BackupTransfer::finish).ifPresent(earlier::add);
