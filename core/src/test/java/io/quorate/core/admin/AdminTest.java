@@ -146,6 +146,41 @@ class AdminTest {
   }
 
   @Test
+  void a_gap_between_numbered_requests_ends_the_transfer() {
+    start(named("node"));
+    Environment ada = start(named("ada"));
+    Report backup = ask(ada, "backup", VAULT);
+    ask(ada, "read", backup.with("sequence", 0));
+
+    assertThatThrownBy(() -> ask(ada, "read", backup.with("sequence", 2)))
+        .hasMessageContaining("an earlier request of the transfer was lost");
+    assertThatThrownBy(() -> ask(ada, "read", backup.with("sequence", 1)))
+        .hasMessageContaining("transfer has ended");
+    assertThat(backupEnded.join()).hasMessageContaining("was lost");
+  }
+
+  @Test
+  void all_reads_beyond_the_end_of_a_backup_fail() {
+    try (Simulation simulation = Simulation.seeded(1)) {
+      CompletableFuture<Long> items = new CompletableFuture<>();
+      Admin admin = Admin.of(simulation.environment(NODE));
+      admin.register("vault", "main", slow(items));
+      Duration hour = Duration.ofHours(1);
+      Report id = simulation.await(admin.ask(NODE, "backup", VAULT, hour), hour);
+      CompletableFuture<Report> last = admin.ask(NODE, "read", id, hour);
+      List<CompletableFuture<Report>> beyond =
+          List.of(admin.ask(NODE, "read", id, hour), admin.ask(NODE, "read", id, hour));
+      simulation.run(Duration.ofSeconds(1));
+
+      items.complete(0L);
+      simulation.run(Duration.ofSeconds(1));
+
+      assertThat(last.join().has("items")).isTrue();
+      assertThat(beyond).allMatch(CompletableFuture::isCompletedExceptionally);
+    }
+  }
+
+  @Test
   void a_transfer_outlasts_a_component_that_takes_minutes_to_begin() {
     try (Simulation simulation = Simulation.seeded(1)) {
       CompletableFuture<Long> items = new CompletableFuture<>();

@@ -1,0 +1,70 @@
+package io.quorate.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.core.NodeId;
+import io.quorate.core.codec.Codec;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The command line keeps several chunks in flight to a node in another region. */
+@Tag("slow")
+class DistantOperatorTest {
+  private static final Duration ROUND_TRIP = Duration.ofMillis(150);
+
+  /** Each value is as large as the largest chunk of a backup. */
+  private static final int VALUE_BYTES = 512 << 10;
+
+  private static final int VALUES = 60;
+
+  @TempDir private Path directory;
+
+  @Test
+  void a_backup_and_a_restore_need_far_fewer_round_trips_than_chunks() {
+    try (Simulated cluster = new Simulated(1, 3)) {
+      cluster.simulation.network().zone("near", NodeId.of("n1"), NodeId.of("n2"), NodeId.of("n3"));
+      for (int command = 0; command < 4; command++) {
+        cluster.simulation.network().zone("far", NodeId.of("operator" + command));
+      }
+      cluster.simulation.network().roundTrip("near", "far", ROUND_TRIP);
+      ConsistentStore<Long, byte[]> blobs =
+          cluster.on(1).cluster().store("blobs", Codec.LONG, Codec.BYTES);
+      Path empty = directory.resolve("empty");
+      Path full = directory.resolve("full");
+      long emptyBackupTrips = roundTrips(cluster, "backup " + empty);
+      long emptyRestoreTrips = roundTrips(cluster, "restore " + empty + " --replace --execute");
+      for (long key = 0; key < VALUES; key++) {
+        cluster.await(blobs.put(key, value(key)));
+      }
+
+      long backupTrips = roundTrips(cluster, "backup " + full);
+      for (long key = 0; key < VALUES; key++) {
+        cluster.await(blobs.delete(key));
+      }
+      long restoreTrips = roundTrips(cluster, "restore " + full + " --replace --execute");
+
+      assertThat(backupTrips - emptyBackupTrips).isLessThan(VALUES / 2);
+      assertThat(restoreTrips - emptyRestoreTrips).isLessThan(VALUES / 2);
+      for (long key = 0; key < VALUES; key++) {
+        assertThat(cluster.await(blobs.get(key)).orElseThrow().value()).isEqualTo(value(key));
+      }
+    }
+  }
+
+  private static byte[] value(long key) {
+    byte[] value = new byte[VALUE_BYTES];
+    Arrays.fill(value, (byte) key);
+    return value;
+  }
+
+  private static long roundTrips(Simulated cluster, String command) {
+    long startNanos = cluster.simulation.nowNanos();
+    cluster.quorate(command).text();
+    return (cluster.simulation.nowNanos() - startNanos) / ROUND_TRIP.toNanos();
+  }
+}
