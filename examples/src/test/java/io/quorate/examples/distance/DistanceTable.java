@@ -36,7 +36,9 @@ public final class DistanceTable {
           case "simulator" ->
               (subject, layout, seed) ->
                   new SimulatedWorld(subject, layout, DiskOptions.defaults(), seed);
-          case "processes" -> (subject, layout, seed) -> new ProcessWorld(subject, layout);
+          case "processes" ->
+              (subject, layout, seed) ->
+                  new ProcessWorld(subject, layout, new ProxyWiring(subject, layout));
           default -> throw new IllegalArgumentException("no world is called " + args[0]);
         };
     List<String> labels = List.of(args).subList(3, args.length);

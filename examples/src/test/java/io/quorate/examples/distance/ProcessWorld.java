@@ -3,7 +3,6 @@ package io.quorate.examples.distance;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
-import io.quorate.core.process.Jvm;
 import io.quorate.core.transport.Address;
 import io.quorate.examples.cli.TemporaryDirectory;
 import java.io.BufferedReader;
@@ -16,30 +15,28 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
-/** Runs each node in a process, and leads connections between zones through a proxy. */
+/** Runs each node in a process. */
 final class ProcessWorld implements World {
-  private static final String LOOPBACK = "127.0.0.1";
   private static final String PEER = "peer";
 
   private final Subject subject;
   private final Layout layout;
   private final Path directory;
-  private final DelayProxy proxy = new DelayProxy();
-  private final Map<String, DelayLine> lines = new TreeMap<>();
+  private final Wiring wiring;
   private final Map<NodeId, Child> children = new TreeMap<>();
   private final Map<Long, CompletableFuture<Long>> calls = new ConcurrentHashMap<>();
   private long lastCall;
 
   private record Child(Process process, PrintWriter in, int port) {}
 
-  ProcessWorld(Subject subject, Layout layout) {
+  ProcessWorld(Subject subject, Layout layout, Wiring wiring) {
+    this.wiring = wiring;
     this.subject = subject;
     this.layout = layout;
     try {
@@ -54,7 +51,7 @@ final class ProcessWorld implements World {
     EnvironmentOptions options =
         EnvironmentOptions.of(NodeId.of(args[0]), "distance")
             .withZone(args[1])
-            .withListen(new Address(LOOPBACK, 0))
+            .withListen(new Address(args[4], 0))
             .withDataDirectory(Path.of(args[2]));
     try (Environment environment = Environment.real(options)) {
       Site site = new Site(environment, Subject.valueOf(args[3]));
@@ -64,8 +61,7 @@ final class ProcessWorld implements World {
       for (String line = in.readLine(); line != null; line = in.readLine()) {
         String[] words = line.split(" ");
         if (words[0].equals(PEER)) {
-          Address address = new Address(LOOPBACK, Integer.parseInt(words[2]));
-          environment.transport().setPeer(NodeId.of(words[1]), address);
+          environment.transport().setPeer(NodeId.of(words[1]), Address.parse(words[2]));
         } else {
           site.perform(Site.Command.valueOf(words[1]), Long.parseLong(words[2]))
               .whenComplete(
@@ -77,26 +73,15 @@ final class ProcessWorld implements World {
 
   @Override
   public void start(NodeId node) {
-    Jvm jvm =
-        Jvm.of(
-            // Growing the heap and collecting concurrently would take the cores from the transfer.
-            "-Xms2g",
-            "-Xmx2g",
-            "-XX:+AlwaysPreTouch",
-            "-XX:+UseParallelGC",
-            // The optimising compilers of three new JVMs would occupy a small machine throughout.
-            // Training has few loops to compile, and needs their vector instructions.
-            "-XX:TieredStopAtLevel=" + (subject == Subject.GRADIENTS ? 4 : 1),
-            "-XX:+IgnoreUnrecognizedVMOptions",
-            "-XX:+UseTransparentHugePages",
-            "-Dorg.slf4j.simpleLogger.defaultLogLevel=error");
     ProcessBuilder builder =
-        jvm.process(
+        wiring.process(
+            node,
             ProcessWorld.class,
             node.value(),
             layout.zones().get(node),
             directory.resolve(node.value()).toString(),
-            subject.name());
+            subject.name(),
+            wiring.host(node));
     try {
       Process process = builder.redirectError(ProcessBuilder.Redirect.INHERIT).start();
       BufferedReader out = process.inputReader();
@@ -127,19 +112,8 @@ final class ProcessWorld implements World {
   }
 
   private void connect(NodeId from, NodeId to) {
-    String here = layout.zones().get(from);
-    String there = layout.zones().get(to);
-    int port = children.get(to).port;
-    if (!here.equals(there)) {
-      port = proxy.open(port, line(here, there), line(there, here)).address().port();
-    }
-    children.get(from).in.println(PEER + " " + to + " " + port);
-  }
-
-  private DelayLine line(String from, String to) {
-    return lines.computeIfAbsent(
-        from + " " + to,
-        name -> DelayLine.of(layout.roundTrips().get(Set.of(from, to)), layout.bitsPerSecond()));
+    Address address = wiring.route(from, to, children.get(to).port);
+    children.get(from).in.println(PEER + " " + to + " " + address);
   }
 
   @Override
@@ -175,13 +149,13 @@ final class ProcessWorld implements World {
 
   @Override
   public long sentBytes() {
-    return lines.values().stream().mapToLong(DelayLine::bytes).sum();
+    return wiring.sentBytes();
   }
 
   @Override
   public void close() {
     List.copyOf(children.keySet()).forEach(this::stop);
-    proxy.close();
+    wiring.close();
     try {
       TemporaryDirectory.delete(directory);
     } catch (IOException e) {
