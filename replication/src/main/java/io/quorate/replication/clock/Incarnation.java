@@ -44,7 +44,8 @@ import org.slf4j.LoggerFactory;
  * </pre>
  *
  * <p>The empty file {@code caught-up} sets the last field of an identity that a full disk could not
- * replace.
+ * replace. The empty file {@code loss-accepted} exists from an accepted loss until the replica has
+ * the keys of the surviving replicas.
  *
  * <p>Replaced whole: written beside, forced, renamed. All methods block. Belongs to one thread.
  */
@@ -56,6 +57,7 @@ public final class Incarnation {
   private static final String FILE = "identity";
   private static final String ACTOR = "actor";
   private static final String CAUGHT_UP = "caught-up";
+  private static final String LOSS_ACCEPTED = "loss-accepted";
 
   private final Storage storage;
   private final String directory;
@@ -64,6 +66,7 @@ public final class Incarnation {
   private final long floor;
   private final RestoredDirectoryDetector witness;
   private final RandomGenerator random;
+  private final boolean withheldFloor;
   private long ceiling;
   private boolean caughtUp;
   private boolean oldCopy;
@@ -83,6 +86,7 @@ public final class Incarnation {
     this.witness = new RestoredDirectoryDetector(storage, directory);
     this.epoch = epoch;
     this.floor = floor;
+    this.withheldFloor = storage.exists(directory + "/" + LOSS_ACCEPTED);
     this.ceiling = floor;
     this.caughtUp = caughtUp;
   }
@@ -244,6 +248,22 @@ public final class Incarnation {
       renewWitness();
       oldCopy = false;
     }
+  }
+
+  /** Returns whether the floor was withheld when this start began. Any thread. */
+  public boolean withheldFloor() {
+    return withheldFloor;
+  }
+
+  /** Makes durable whether the replica hides the floor of its purged keys. Needs no room. */
+  public void withholdFloor(boolean withholds) {
+    String mark = directory + "/" + LOSS_ACCEPTED;
+    if (withholds && !storage.exists(mark)) {
+      storage.create(mark).close();
+    } else if (!withholds && storage.exists(mark)) {
+      storage.delete(mark);
+    }
+    storage.syncDirectory(directory);
   }
 
   private void renewWitness() {

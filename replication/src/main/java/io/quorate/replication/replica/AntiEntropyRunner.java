@@ -10,6 +10,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -31,7 +32,7 @@ final class AntiEntropyRunner {
   private final Function<NodeId, CompletableFuture<Void>> firstContact;
 
   /** Runs after {@link #catchUp} has learned the result of a comparison. */
-  private final Runnable onCompared;
+  private final BiConsumer<NodeId, RepairMessage.Standing> onCompared;
 
   private final Map<NodeId, Long> comparedAtNanos = new TreeMap<>();
 
@@ -50,7 +51,7 @@ final class AntiEntropyRunner {
       CatchUp catchUp,
       TombstonePurge purge,
       Function<NodeId, CompletableFuture<Void>> firstContact,
-      Runnable onCompared) {
+      BiConsumer<NodeId, RepairMessage.Standing> onCompared) {
     this.tools = tools;
     this.table = tools.table;
     this.clock = tools.environment.clock();
@@ -142,7 +143,7 @@ final class AntiEntropyRunner {
                 if (mutual && table.topology().epoch() == epoch) {
                   purge.synced(peer, through);
                   catchUp.heard(peer, result.peer());
-                  onCompared.run();
+                  onCompared.accept(peer, result.peer());
                 }
               }
             });

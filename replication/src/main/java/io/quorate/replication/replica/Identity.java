@@ -198,6 +198,23 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
         });
   }
 
+  @Override
+  public boolean withholdsFloor() {
+    return incarnation.withheldFloor();
+  }
+
+  @Override
+  public void withholdFloor(boolean withholds) {
+    disk.execute(
+        () -> {
+          try {
+            incarnation.withholdFloor(withholds);
+          } catch (StorageException e) {
+            log.error("accepted loss not recorded, do not restart before all replicas have synced", e);
+          }
+        });
+  }
+
   /** An idle store does not write its ceiling, which is already above all of its tags. */
   private void raiseIfUsed() {
     if (clock.takeUse() || isCeilingKept) {

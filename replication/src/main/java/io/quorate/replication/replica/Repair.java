@@ -47,6 +47,7 @@ public final class Repair implements AutoCloseable {
   private final Optional<MerkleRootExchange> roots;
   private final DiskRecord disk;
   private final TombstonePurge purge;
+  private final FloorWithholder floor;
   private final Arrival arrival;
   private final Metrics.Counter repaired;
   private final AntiEntropyRunner comparisons;
@@ -105,6 +106,12 @@ public final class Repair implements AutoCloseable {
     /** Records that the replica has caught up. */
     void markCaughtUp();
 
+    /** Returns whether the replica withheld its floor when this start began. */
+    boolean withholdsFloor();
+
+    /** Records whether the replica withholds its floor. Is durable before any later record. */
+    void withholdFloor(boolean withholds);
+
     /** Records that the data is to be treated as an old copy until the replica has caught up. */
     CompletableFuture<Void> becomeOldCopy();
 
@@ -134,6 +141,7 @@ public final class Repair implements AutoCloseable {
     this.self = environment.self();
     this.disk = disk;
     this.purge = new TombstonePurge(table, loop, environment, options);
+    this.floor = new FloorWithholder(self, table, disk);
     boolean isOldCopy = disk.diskState() == DiskState.OLD_COPY;
     this.wasCaughtUp = disk.diskState() == DiskState.CAUGHT_UP;
     this.hadData = table.isUsed();
@@ -198,7 +206,7 @@ public final class Repair implements AutoCloseable {
             catchUp,
             purge,
             this::firstContactWith,
-            this::consider);
+            this::compared);
     this.transfer = new Transfer(tools, catchUp, pace, comparisons::countBytes, this::received);
     this.generations =
         new GenerationExchange(
@@ -418,6 +426,9 @@ public final class Repair implements AutoCloseable {
    */
   public void acceptLoss() {
     log.warn("data of lost disks abandoned node={} service={}", self, options.service());
+    if (!catchUp.hasCaughtUp() || isReceiving()) {
+      floor.withhold();
+    }
     catchUp.acceptLoss();
     consider();
   }
@@ -465,6 +476,7 @@ public final class Repair implements AutoCloseable {
   /** The table has gone over to another topology. */
   public void topologyChanged() {
     purge.topologyChanged();
+    floor.topologyChanged();
     firstContact.retain(sharesAllKeys() ? others() : List.of());
     catchUp.begin(table.topology());
     transfer.begin();
@@ -475,7 +487,12 @@ public final class Repair implements AutoCloseable {
   }
 
   private RepairMessage.Standing standing() {
-    return new RepairMessage.Standing(catchUp.hasCaughtUp(), table.isUsed(), table.floor());
+    return new RepairMessage.Standing(catchUp.hasCaughtUp(), table.isUsed(), floor.floor());
+  }
+
+  private void compared(NodeId peer, RepairMessage.Standing standing) {
+    floor.synced(peer, standing);
+    consider();
   }
 
   /** A comparison has brought everything from one peer: continues with the next one. */
