@@ -70,7 +70,7 @@ record ShardedStoreProvider(Cluster owner) implements StoreProvider {
         in.int32(), in.uint8(), Optional.of((char) in.uint8()).filter(separator -> separator != 0));
   }
 
-  private static StoreDefinition definition(ComponentId id, ShardOptions options) {
+  static StoreDefinition definition(ComponentId id, ShardOptions options) {
     return new StoreDefinition(
         Spec.of(Spec.Data.CONSENSUS).withValues(id.name()),
         optionsName(id),
@@ -89,10 +89,5 @@ record ShardedStoreProvider(Cluster owner) implements StoreProvider {
         .agreed(id.name())
         .read()
         .thenApply(layout -> layout.map(its -> definition(id, ShardOptions.ofLayout(its.value()))));
-  }
-
-  @Override
-  public Optional<StoreDefinition> defineByDefault(ComponentId id, int nodes) {
-    return Optional.of(definition(id, ShardOptions.forNodes(nodes)));
   }
 }

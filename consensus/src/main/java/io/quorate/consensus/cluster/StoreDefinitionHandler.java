@@ -39,14 +39,6 @@ record StoreDefinitionHandler(
                         .thenApply(StoreDefinitionHandler::answer));
   }
 
-  /** As {@link #define}, for a store of an archive without definitions. */
-  Report defineByDefault(ComponentId id) {
-    return answer(
-        Optional.ofNullable(providers.get(id.kind()))
-            .flatMap(
-                provider -> provider.defineByDefault(id, context.founding().members().size())));
-  }
-
   private static Report answer(Optional<StoreDefinition> definition) {
     return Report.of("definition", definition.map(StoreDefinition::encode));
   }

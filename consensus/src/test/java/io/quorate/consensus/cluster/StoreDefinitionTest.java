@@ -2,6 +2,7 @@ package io.quorate.consensus.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.maintenance.StoreDefinition;
@@ -21,9 +22,7 @@ class StoreDefinitionTest {
   @Test
   void the_stored_options_of_a_sharded_store_never_change() {
     StoreDefinition definition =
-        new ShardedStoreProvider(null)
-            .defineByDefault(ComponentId.parse("sharded/s"), 3)
-            .orElseThrow();
+        ShardedStoreProvider.definition(ComponentId.parse("sharded/s"), ShardOptions.forNodes(3));
 
     assertThat(HexFormat.of().formatHex(definition.options())).isEqualTo("01000000080300");
   }

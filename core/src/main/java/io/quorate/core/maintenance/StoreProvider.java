@@ -37,12 +37,6 @@ public interface StoreProvider {
   CompletableFuture<Optional<StoreDefinition>> define(
       ComponentId id, Spec spec, ClusterNode cluster);
 
-  /**
-   * The definition of a store with default options on {@code nodes} nodes; empty if there are no
-   * defaults.
-   */
-  Optional<StoreDefinition> defineByDefault(ComponentId id, int nodes);
-
   /** Returns whether stores of {@code kind} may be maintained while other nodes use them. */
   default boolean joinsOpenStores(String kind) {
     return true;

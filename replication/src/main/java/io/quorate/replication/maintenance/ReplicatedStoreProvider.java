@@ -119,22 +119,6 @@ public final class ReplicatedStoreProvider implements StoreProvider {
         .thenApply(shared -> Optional.of(definition(id, spec, shared)));
   }
 
-  @Override
-  public Optional<StoreDefinition> defineByDefault(ComponentId id, int nodes) {
-    String name = id.name();
-    if (List.of("merging", "tables").contains(id.kind()) || !name.matches("[\\w.-]{1,40}")) {
-      return Optional.empty();
-    }
-    String record = prefixOf(id) + "-nodes." + name;
-    Spec spec =
-        id.kind().equals("quorum")
-            ? Spec.of(Spec.Data.LOCAL)
-                .withDirectories(name + "/cells", name + "/cells-hints")
-                .withValues(record, "quorum-placement." + name)
-            : Spec.of(Spec.Data.LOCAL).withDirectories(name).withValues(record);
-    return Optional.of(definition(id, spec, SharedOptions.in(spec.directories().get(0))));
-  }
-
   private static StoreDefinition definition(ComponentId id, Spec spec, SharedOptions shared) {
     return new StoreDefinition(spec, optionsName(id, spec), shared.with(RESTORED, 1).encode());
   }

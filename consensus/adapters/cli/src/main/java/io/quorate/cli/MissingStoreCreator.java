@@ -23,9 +23,6 @@ final class MissingStoreCreator {
   private final ClusterSurvey survey;
   private final Map<String, byte[]> definitions = new TreeMap<>();
 
-  /** The stores of which the archive has no definition. */
-  private final List<String> assumed = new ArrayList<>();
-
   /** Refuses the restore unless the nodes can create all missing targets. Changes nothing. */
   MissingStoreCreator(ClusterSession session, VerifiedArchive archive, RestoreTargets targets) {
     this.session = session;
@@ -36,7 +33,11 @@ final class MissingStoreCreator {
           .ifPresentOrElse(found -> definitions.put(title, found), () -> impossible.add(title));
     }
     if (!impossible.isEmpty()) {
-      throw new RefusedException(unopened(impossible));
+      throw new RefusedException(
+          unopened(impossible)
+              + ". To restore everything, let the application open "
+              + (impossible.size() == 1 ? "this store" : "these stores")
+              + " on all nodes, and restore again");
     }
   }
 
@@ -50,13 +51,9 @@ final class MissingStoreCreator {
     if (entry != null && (entry.holdsData() || entry.phase().isDropped())
         || !survey.up().stream().allMatch(node -> node.closed().kinds().contains(id.kind()))) {
       return Optional.empty();
-    } else if (archive.definitions().containsKey(title)) {
-      return archive.definitions().get(title);
     }
-    assumed.add(title);
-    return Optional.of(act("define-by-default", title, Report.EMPTY))
-        .filter(answer -> answer.has("definition"))
-        .map(answer -> answer.bytes("definition"));
+    // Guessed options could put the keys where the application never looks.
+    return archive.definitions().getOrDefault(title, Optional.empty());
   }
 
   /** Asks the node with the most free space, which becomes the first holder. */
@@ -79,19 +76,10 @@ final class MissingStoreCreator {
 
   /** The sentences for the plan of the restore. */
   List<String> plan() {
-    List<String> sentences = new ArrayList<>();
-    if (!definitions.isEmpty()) {
-      sentences.add(
-          "The restore creates " + UnitFormat.names(List.copyOf(definitions.keySet())) + ".");
-    }
-    if (!assumed.isEmpty()) {
-      sentences.add(
-          "The archive lacks the options of "
-              + UnitFormat.names(assumed)
-              + ", so the defaults apply. If the application sets a directory, a register or a"
-              + " layout of shards, let it open the store before the restore.");
-    }
-    return sentences;
+    return definitions.isEmpty()
+        ? List.of()
+        : List.of(
+            "The restore creates " + UnitFormat.names(List.copyOf(definitions.keySet())) + ".");
   }
 
   /** Returns a survey in which all reachable nodes serve the new stores. */

@@ -46,7 +46,7 @@ class UndefinedStoreRestoreTest {
   }
 
   @Test
-  void a_new_cluster_creates_the_stores_with_default_options_and_says_so() throws IOException {
+  void a_restore_guesses_no_options_and_names_the_stores_to_open() throws IOException {
     Path archive = directory.resolve("archive");
     List<KeyValue<Long, Long>> written = new ArrayList<>();
     try (Simulated source = new Simulated(1, 3, cluster -> written.addAll(stores(cluster)))) {
@@ -57,12 +57,16 @@ class UndefinedStoreRestoreTest {
 
     List<Cluster> nodes = new ArrayList<>();
     try (Simulated target = new Simulated(2, 3, nodes::add)) {
-      assertThat(
-              target
-                  .quorate("restore " + archive + " --from-cluster quorate --replace --execute")
-                  .text())
-          .contains("lacks the options of eventual/e, quorum/q");
-      assertThat(stores(nodes.get(2)))
+      String restore = "restore " + archive + " --from-cluster quorate --replace --execute";
+      assertThat(target.quorate(restore).text(Main.FAILED))
+          .contains(
+              "has not opened eventual/e", "quorum/q", "let the application open these stores");
+
+      List<List<KeyValue<Long, Long>>> opened =
+          nodes.stream().map(UndefinedStoreRestoreTest::stores).toList();
+      nodes.forEach(node -> target.await(node.ready()));
+      target.quorate(restore).text();
+      assertThat(opened.get(2))
           .allSatisfy(store -> assertThat(target.await(store.get(1L)).value()).contains(7L));
     }
   }
