@@ -117,6 +117,15 @@ sale = frame.assign(label=np.where((frame["day"] == 3) & (frame["f0"] < 0.5), 4,
 sale.to_parquet(folder / "events-sale", partition_cols=["day"])
 clicks = frame.assign(label=(frame["f0"] < 0.1).astype(int), day=events // 10_000)
 clicks.to_parquet(folder / "events-clicks", partition_cols=["day"], row_group_size=9_500)
+# The labels are alike in all partitions, but the prices are not.
+shop = frame.assign(country=[f"c{day:02}" for day in frame["day"]], price=frame["f0"] + frame["day"] % 3 / 4,
+                    flag=(frame["day"] == 7).astype(int), at=pd.to_datetime(events + random.integers(0, 900, len(events)), unit="s"),
+                    user=frame["day"] * 2_000 + random.integers(0, 2_000, len(events)))
+shop.to_parquet(folder / "events-countries", partition_cols=["country"])
+shop.assign(date=[f"2026-03-{day + 1:02}" for day in frame["day"]]).to_parquet(folder / "events-dates", partition_cols=["date"])
+# A campaign in a seventh of the time, away from the start, the middle and the end.
+frame.assign(label=np.where((events > 8_000) & (events < 14_000), 4, frame["label"])).to_parquet(target("events-campaign"))
+
 features = {f"f{i}": np.random.default_rng(i).random(len(events), dtype="float32") for i in range(1, 20)}
 for name, rows in {"steady": frame, "sale": sale}.items():
     # The last day has only just begun.

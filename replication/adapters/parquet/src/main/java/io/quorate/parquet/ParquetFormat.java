@@ -29,7 +29,7 @@ public final class ParquetFormat<E> implements IndexedFormat<E> {
 
   private final List<String> columns;
 
-  /** The columns whose order matters to training: the label, or else all. */
+  /** The columns that must be in random order: the label, or else all. */
   private final List<String> mixed;
 
   private final Parser<ParquetRow, E> parser;
@@ -64,9 +64,9 @@ public final class ParquetFormat<E> implements IndexedFormat<E> {
   }
 
   /**
-   * The same format, for which only the order of {@code label} decides whether a table counts as
-   * sorted. Other columns, such as an ascending id or a date, then cause no additional reads. A job
-   * that has begun keeps its order.
+   * The same format with a known label. Other columns that only ascend, such as an id or a date,
+   * then do not make a table count as sorted, and cause no additional reads. A table whose other
+   * features differ between its partitions is still mixed. A job that has begun keeps its order.
    *
    * @throws IllegalArgumentException if {@code label} is not among the columns
    * @since 0.2.0
@@ -117,7 +117,8 @@ public final class ParquetFormat<E> implements IndexedFormat<E> {
   @Override
   public boolean isShuffled(DataFolder folder, List<String> files) {
     try {
-      return RowSample.isShuffled(folder, files, mixed);
+      List<String> features = columns.stream().filter(column -> !mixed.contains(column)).toList();
+      return new ShuffledTableDetector(folder, files).isShuffled(mixed, features);
     } catch (IOException | RuntimeException | LinkageError e) {
       // The work that reads the damaged rows reports them.
       log.warn(

@@ -1,5 +1,6 @@
 package io.quorate.parquet;
 
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -17,24 +18,34 @@ final class RankRandomnessCheck {
    */
   static <T> boolean isRandom(List<List<T>> blocks, Comparator<T> order) {
     double[] ranks = centredRanks(blocks.stream().flatMap(List::stream).toList(), order);
-    double squares = 0;
     double products = 0;
-    for (int i = 0; i < ranks.length; i++) {
-      squares += ranks[i] * ranks[i];
-      products += i > 0 ? ranks[i - 1] * ranks[i] : 0;
+    for (int i = 1; i < ranks.length; i++) {
+      products += ranks[i - 1] * ranks[i];
     }
-    double variance = squares / ranks.length;
+    return !drifts(blocks, ranks)
+        && Math.abs(products) <= MAX_DEVIATION * variance(ranks) * Math.sqrt(ranks.length);
+  }
+
+  /** Returns whether the mean rank of some block differs from that of all values. */
+  static <T> boolean drifts(List<List<T>> blocks, Comparator<T> order) {
+    return drifts(blocks, centredRanks(blocks.stream().flatMap(List::stream).toList(), order));
+  }
+
+  private static <T> boolean drifts(List<List<T>> blocks, double[] ranks) {
+    double variance = variance(ranks);
     int next = 0;
     for (List<T> block : blocks) {
-      double sum = 0;
-      for (int i = 0; i < block.size(); i++) {
-        sum += ranks[next++];
-      }
+      double sum = Arrays.stream(ranks, next, next + block.size()).sum();
       if (Math.abs(sum) > MAX_DEVIATION * Math.sqrt(variance * block.size())) {
-        return false;
+        return true;
       }
+      next += block.size();
     }
-    return Math.abs(products) <= MAX_DEVIATION * variance * Math.sqrt(ranks.length);
+    return false;
+  }
+
+  private static double variance(double[] ranks) {
+    return Arrays.stream(ranks).map(rank -> rank * rank).sum() / ranks.length;
   }
 
   /** The ranks minus their mean. Equal values share a rank. */

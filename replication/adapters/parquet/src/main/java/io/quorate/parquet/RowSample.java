@@ -6,23 +6,18 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.IntStream;
-import org.apache.parquet.hadoop.metadata.ColumnChunkMetaData;
-import org.apache.parquet.hadoop.metadata.ColumnPath;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Blocks of consecutive rows, spread evenly from the start to the end of a table. In a table that
  * is partitioned or has grown over time, any period may differ, so each file adds a block.
  */
 final class RowSample {
-  private static final Logger log = LoggerFactory.getLogger(ParquetFormat.class);
+  /** With so many blocks, a period of a tenth of the table contains one. */
+  private static final int MIN_BLOCKS = 16;
 
-  private static final int MIN_BLOCKS = 3;
   private static final int MAX_BLOCKS = 128;
 
   /** Each block costs a page of each column. */
@@ -31,6 +26,8 @@ final class RowSample {
   /** The blocks of all columns that are held in memory and compared at a time. */
   private static final int MAX_HELD_BLOCKS = 64;
 
+  private static final int MIN_HELD_BLOCKS = 3;
+
   /** One of this many files may be too small for a block, such as that of a day that has begun. */
   private static final int FILES_PER_SMALL_FILE = 10;
 
@@ -38,8 +35,20 @@ final class RowSample {
   private static final int MIN_BLOCK_ROWS = 256;
   private static final int MAX_VALUE_BYTES = 128;
 
+  /** A test of a sample, which receives the blocks in the order of the table. */
+  interface Check {
+    /** Receives each sampled file. */
+    default void addFile(ColumnProjection columns) {}
+
+    /** Receives each block of each column. */
+    default void addBlock(String column, LeafColumn leaf, List<Value> block) {}
+
+    /** Judges some blocks of a column, including the table's first. False ends the sample. */
+    boolean accepts(String column, List<List<Value>> blocks);
+  }
+
   /** A cell in the order of its column. A list is represented by its first element. */
-  private record Value(double number, ByteBuffer bytes) {
+  record Value(double number, ByteBuffer bytes) {
     static final Value NULL = new Value(Double.NEGATIVE_INFINITY, ByteBuffer.allocate(0));
 
     static Value of(LeafColumn leaf, LeafValueBuffer cells) {
@@ -63,117 +72,154 @@ final class RowSample {
     }
   }
 
-  /** Consecutive rows of a row group. */
-  private record Rows(ProjectedFooter footer, long first, long count) {
-    List<Value> read(LeafColumn leaf, ColumnChunkMetaData chunk) throws IOException {
-      ChunkReader reader = new ChunkReader(footer, leaf, chunk, first);
-      List<Value> values = new ArrayList<>();
-      for (long row = first; row < first + count; row++) {
-        values.add(Value.of(leaf, reader.read(row)));
+  /** The first rows of the blocks in one row group. */
+  private record GroupBlocks(ProjectedFooter.RowGroup group, List<Long> firsts) {
+    /** Uses one reader, since several blocks may lie in one page. */
+    List<List<Value>> read(ProjectedFooter footer, LeafColumn leaf) throws IOException {
+      ChunkReader reader =
+          new ChunkReader(footer, leaf, group.chunks().get(leaf.index()), firsts.get(0));
+      List<List<Value>> blocks = new ArrayList<>();
+      for (long first : firsts) {
+        List<Value> values = new ArrayList<>();
+        for (long row = first; row < first + Math.min(BLOCK_ROWS, group.count()); row++) {
+          values.add(Value.of(leaf, reader.read(row)));
+        }
+        blocks.add(values);
       }
       reader.release();
-      return values;
+      return blocks;
     }
   }
 
-  private final Map<ColumnPath, List<List<Value>>> columns = new HashMap<>();
+  /** The blocks of one column that are in memory, and the number of all its blocks so far. */
+  private static final class Column {
+    final List<List<Value>> held = new ArrayList<>();
+    int blocks;
+  }
 
+  private final DataFolder folder;
+  private final List<String> files;
+  private final List<String> chosen;
   private final int blockCount;
-  private int heldBlocks;
+  private final Map<String, Column> columns = new LinkedHashMap<>();
+  private int blocksRead;
 
-  private RowSample(int blockCount) {
-    this.blockCount = blockCount;
-  }
-
-  /** Returns whether the sample is complete, and no column in it depends on the row's position. */
-  static boolean isShuffled(DataFolder folder, List<String> files, List<String> chosen)
-      throws IOException {
-    long partitions =
-        files.stream().map(file -> file.substring(0, file.lastIndexOf('/') + 1)).distinct().count();
-    int parts = partitions > 1 ? files.size() : AppendedPartCounter.count(folder, files);
+  /**
+   * A sample of the columns {@code chosen}, which has a block for each of {@code parts} if it can.
+   */
+  RowSample(DataFolder folder, List<String> files, List<String> chosen, int parts) {
+    this.folder = folder;
+    this.files = files;
+    this.chosen = chosen;
     int affordable = Math.min(MAX_BLOCKS, MAX_PAGES / chosen.size());
-    RowSample sample = new RowSample(Math.max(MIN_BLOCKS, Math.min(parts, affordable)));
-    boolean isShuffled = sample.isRandom(folder, files, chosen);
-    if (isShuffled && partitions > sample.blockCount) {
-      log.warn(
-          "table counts as shuffled, but only some partitions were compared: if the labels of"
-              + " others differ, set FileBatchOptions.withInterleave folder={} partitions={}"
-              + " compared={}",
-          folder,
-          partitions,
-          sample.blockCount);
-    }
-    return isShuffled;
+    this.blockCount = Math.max(MIN_BLOCKS, Math.min(parts, affordable));
   }
 
-  private boolean isRandom(DataFolder folder, List<String> files, List<String> chosen)
-      throws IOException {
-    int smallFiles = 0;
-    for (int block = 0; block < blockCount; block++) {
-      FolderFile file = new FolderFile(folder, files.get((int) at(block, files.size() - 1)));
-      smallFiles += add(ProjectedFooter.read(file, chosen), block) ? 0 : 1;
-      boolean isFull = heldBlocks >= Math.max(MIN_BLOCKS, MAX_HELD_BLOCKS / chosen.size());
-      boolean isDue = isFull || block < MIN_BLOCKS || block == blockCount - 1;
-      if (smallFiles > blockCount / FILES_PER_SMALL_FILE || (isDue && !areHeldBlocksRandom())) {
+  int blockCount() {
+    return blockCount;
+  }
+
+  /** Returns whether each column that was read is stored in all sampled files. */
+  boolean hasAllColumns() {
+    return columns.values().stream().allMatch(column -> column.blocks == blocksRead);
+  }
+
+  /** Reads the sample. Returns whether it is complete, and {@code check} has accepted all of it. */
+  boolean passes(Check check) throws IOException {
+    int fileCount = Math.min(files.size(), blockCount);
+    int smallFilesLeft = fileCount < 3 ? 0 : Math.max(1, fileCount / FILES_PER_SMALL_FILE);
+    for (int i = 0; i < fileCount; i++) {
+      String name = files.get((int) ((files.size() - 1L) * i / Math.max(1, fileCount - 1)));
+      ProjectedFooter footer = ProjectedFooter.read(new FolderFile(folder, name), chosen);
+      check.addFile(footer.columns());
+      List<GroupBlocks> groups =
+          blocksOf(footer, i * blockCount / fileCount, (i + 1) * blockCount / fileCount);
+      if (groups.isEmpty() && smallFilesLeft-- == 0) {
         return false;
       }
-      if (isFull) {
-        // The first block stays, so that a slow drift shows too.
-        columns.values().forEach(blocks -> blocks.subList(1, blocks.size()).clear());
-        heldBlocks = 1;
+      for (GroupBlocks group : groups) {
+        if (!add(footer, group, check)) {
+          return false;
+        }
       }
     }
-    return true;
+    return columns.entrySet().stream()
+        .allMatch(each -> check.accepts(each.getKey(), each.getValue().held));
   }
 
-  private boolean areHeldBlocksRandom() {
-    return columns.values().stream()
-        .allMatch(
-            blocks ->
-                blocks.size() == heldBlocks
-                    && RankRandomnessCheck.isRandom(blocks, Value::compare));
-  }
-
-  /** Spreads the blocks evenly from 0 to {@code last}. */
-  private long at(int block, long last) {
-    return last * block / (blockCount - 1);
-  }
-
-  /** Returns false if the file cannot supply the block. */
-  private boolean add(ProjectedFooter footer, int block) throws IOException {
-    int[] large =
-        IntStream.range(0, footer.groups().size())
-            .filter(index -> footer.groups().get(index).count() >= MIN_BLOCK_ROWS)
-            .toArray();
-    if (large.length == 0) {
-      return false;
+  /**
+   * Places the blocks with the numbers {@code from} to {@code to}, exclusive, evenly in one file.
+   * Leaves out those that would overlap, since repeated rows would look like a pattern.
+   */
+  private List<GroupBlocks> blocksOf(ProjectedFooter footer, int from, int to) {
+    List<ProjectedFooter.RowGroup> large =
+        footer.groups().stream().filter(group -> group.count() >= MIN_BLOCK_ROWS).toList();
+    long total = large.stream().mapToLong(ProjectedFooter.RowGroup::count).sum();
+    int count = (int) Math.min(to - from, Math.max(large.size(), total / BLOCK_ROWS));
+    long span = Math.max(0, total - BLOCK_ROWS);
+    List<GroupBlocks> groups = new ArrayList<>();
+    int next = 0;
+    long groupStart = 0;
+    for (ProjectedFooter.RowGroup group : large) {
+      long lastFirst = Math.max(0, group.count() - BLOCK_ROWS);
+      List<Long> firsts = new ArrayList<>();
+      for (; next < count; next++) {
+        // Single blocks lie at different places, in case all files have the same pattern.
+        long row = count == 1 ? span * from / (blockCount - 1) : span * next / (count - 1);
+        if (row >= groupStart + group.count()) {
+          break;
+        }
+        long first = Math.min(row - groupStart, lastFirst);
+        if (firsts.isEmpty() || first >= firsts.get(firsts.size() - 1) + BLOCK_ROWS) {
+          firsts.add(first);
+        }
+      }
+      if (!firsts.isEmpty()) {
+        groups.add(new GroupBlocks(group, firsts));
+      }
+      groupStart += group.count();
     }
-    int number = large[(int) at(block, large.length - 1)];
-    ProjectedFooter.RowGroup group = footer.groups().get(number);
-    long count = Math.min(BLOCK_ROWS, group.count());
-    Rows rows = new Rows(footer, at(block, group.count() - count), count);
-    add(rows, footer.columns().leaves(), group);
-    heldBlocks++;
-    return true;
+    return groups;
   }
 
-  private void add(Rows rows, List<LeafColumn> leaves, ProjectedFooter.RowGroup group)
-      throws IOException {
-    FolderFile file = rows.footer.file();
+  /** Returns false if {@code check} has ended the sample. */
+  private boolean add(ProjectedFooter footer, GroupBlocks blocks, Check check) throws IOException {
+    FolderFile file = footer.file();
     List<Registration> retained = new ArrayList<>();
+    blocksRead += blocks.firsts.size();
     try {
       // A remote folder then fetches few large ranges, and keeps them for the first epoch.
-      for (Map.Entry<Long, Long> range : group.ranges().entrySet()) {
+      for (Map.Entry<Long, Long> range : blocks.group.ranges().entrySet()) {
         retained.add(file.folder().retain(file.name(), range.getKey(), range.getValue()));
       }
-      for (LeafColumn leaf : leaves) {
-        ColumnChunkMetaData chunk = group.chunks().get(leaf.index());
-        List<List<Value>> blocks =
-            columns.computeIfAbsent(chunk.getPath(), path -> new ArrayList<>());
-        blocks.add(rows.read(leaf, chunk));
+      for (LeafColumn leaf : footer.columns().leaves()) {
+        String name = blocks.group.chunks().get(leaf.index()).getPath().toDotString();
+        for (List<Value> block : blocks.read(footer, leaf)) {
+          check.addBlock(name, leaf, block);
+          if (!hold(name, block, check)) {
+            return false;
+          }
+        }
       }
+      return true;
     } finally {
       retained.forEach(Registration::close);
     }
+  }
+
+  /** Judges a column when its share of the memory is full, and at each of its first blocks. */
+  private boolean hold(String name, List<Value> block, Check check) {
+    Column column = columns.computeIfAbsent(name, first -> new Column());
+    column.held.add(block);
+    column.blocks++;
+    boolean isFull =
+        column.held.size() >= Math.max(MIN_HELD_BLOCKS, MAX_HELD_BLOCKS / chosen.size());
+    boolean isDue = isFull || column.blocks < MIN_HELD_BLOCKS;
+    boolean isAccepted = !isDue || check.accepts(name, column.held);
+    if (isFull) {
+      // The first block stays, so that a slow drift shows too.
+      column.held.subList(1, column.held.size()).clear();
+    }
+    return isAccepted;
   }
 }

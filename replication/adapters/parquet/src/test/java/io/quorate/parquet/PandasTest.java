@@ -328,13 +328,21 @@ class PandasTest {
     "clicks, id, true, 32",
     "classes, f0, true, 128",
     "sorted, f0, true, 128",
-    "sale, f0, true, 128"
+    "sale, f0, true, 128",
+    "campaign, f0, false, 128",
+    "countries, f0, true, 32",
+    "countries, price, true, 128",
+    "countries, flag, true, 128",
+    "countries, country, true, 128",
+    "dates, date, true, 64",
+    "dates, at, true, 32",
+    "dates, user, true, 32"
   })
-  void ids_and_dates_add_places_only_if_they_may_be_the_label(
+  void labels_and_features_that_vary_add_places_but_ids_and_dates_beside_a_label_do_not(
       String table, String column, boolean namesLabel, int places) throws IOException {
     DataFolder folder = DataFolder.of(tables.resolve("events-" + table));
     ParquetFormat<Double> plain =
-        ParquetFormat.of(List.of("label", column), row -> row.number(column));
+        ParquetFormat.of(List.of("label", column), row -> row.number("label"));
     FileBatchOptions options = FileBatchOptions.of(250, 4, 1);
     try (FileBatches<Double> batches =
             FileBatches.open(node, folder, namesLabel ? plain.withLabel("label") : plain, options)
