@@ -20,6 +20,9 @@ record FeatureScaler(List<String> features)
   private static final String DEVIATION = ".deviation";
   private static final String POSITION = ".position";
 
+  /** A feature that varies less is constant. Scaling it would magnify its rounding errors. */
+  private static final int ROUNDING_ULPS = 8;
+
   @Override
   public Map<String, String> fit(Iterable<List<TorchClassifier.Example>> epoch) {
     double[] means = new double[features.size()];
@@ -39,7 +42,8 @@ record FeatureScaler(List<String> features)
     }
     Map<String, String> fitted = new TreeMap<>();
     for (int i = 0; i < means.length; i++) {
-      double deviation = squares[i] > 0 ? Math.sqrt(squares[i] / count) : 1;
+      double spread = squares[i] > 0 ? Math.sqrt(squares[i] / count) : 0;
+      double deviation = spread > ROUNDING_ULPS * Math.ulp(means[i]) ? spread : 1;
       fitted.put(features.get(i) + MEAN, Double.toString(means[i]));
       fitted.put(features.get(i) + DEVIATION, Double.toString(deviation));
       fitted.put(features.get(i) + POSITION, Integer.toString(i));

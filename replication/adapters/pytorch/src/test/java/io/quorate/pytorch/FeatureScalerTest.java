@@ -23,6 +23,18 @@ class FeatureScalerTest {
   }
 
   @Test
+  void a_feature_that_varies_only_by_rounding_counts_as_constant() {
+    Map<String, String> fitted =
+        SCALER.fit(
+            List.of(
+                List.of(new TorchClassifier.Example(new double[] {0.1 + 0.2, 0}, 0)),
+                List.of(new TorchClassifier.Example(new double[] {0.3, 1}, 1)),
+                List.of(new TorchClassifier.Example(new double[] {0.7 - 0.4, 1}, 1))));
+
+    assertThat(SCALER.scale(fitted).apply(new double[] {0.3f, 1})[0]).isBetween(-1e-6, 1e-6);
+  }
+
+  @Test
   void a_version_takes_its_features_by_name() {
     FeatureScaler later = new FeatureScaler(List.of("flag", "added", "time"));
 
