@@ -203,13 +203,20 @@ public final class CatalogAgent implements StoreHolders {
   }
 
   @Override
-  public CompletableFuture<Boolean> hold(ComponentId id, long generation) {
+  public CompletableFuture<Boolean> hold(
+      ComponentId id, long generation, Predicate<Set<NodeId>> admits) {
     Predicate<Entry> exists =
         entry -> entry.generation() == generation && !entry.phase().isDropped();
     return store
         .change(
-            id, entry -> exists.test(entry) ? CatalogTransitions.held(entry, List.of(self)) : entry)
-        .thenApply(stored -> stored.filter(exists).isPresent());
+            id,
+            entry ->
+                exists.test(entry) && admits.test(entry.holders())
+                    ? CatalogTransitions.held(entry, List.of(self))
+                    : entry)
+        .thenApply(
+            stored ->
+                stored.filter(exists).filter(its -> its.holders().contains(self)).isPresent());
   }
 
   /** Records that {@code id} has been ready. */

@@ -31,6 +31,7 @@ class AbsentHoldersTest {
   private static final Map<String, String> JOB = Map.of("job", "ranker");
 
   private OperatedStores shop;
+  private int checkpointBytes = 9;
 
   @AfterEach
   void close() {
@@ -46,7 +47,7 @@ class AbsentHoldersTest {
   }
 
   private CheckpointId save(CheckpointStore store, Map<String, String> metadata) {
-    Map<String, ShardSource> shards = Map.of("weights", ShardSource.of(new byte[9]));
+    Map<String, ShardSource> shards = Map.of("weights", ShardSource.of(new byte[checkpointBytes]));
     return shop.await(store.save(1, metadata, shards, SaveProgress.NONE)).id();
   }
 
@@ -58,7 +59,7 @@ class AbsentHoldersTest {
 
   private void narrow() {
     var stores = JobStoreRegistry.of(shop.node("n2").environment());
-    shop.await(stores.named("c").orElseThrow().placement().narrow("ranker", List.of()));
+    shop.await(stores.named("c").orElseThrow().placement().narrow("ranker", List.of(), List.of()));
   }
 
   private CheckpointId saveAsJob() {
@@ -75,9 +76,13 @@ class AbsentHoldersTest {
   @ValueSource(ints = {3, 5})
   void a_save_on_another_node_follows_the_unreachable_checkpoints(int founders) {
     start(founders);
+    // The standbys lack the room for a third copy.
+    checkpointBytes = 1 << 20;
+    shop.node("n1").disk().freeBytes(7 << 20);
     CheckpointId unreachable = saveAsJob();
     for (int i = founders + 1; i <= 5; i++) {
       shop.start("n" + i);
+      shop.node("n" + i).disk().freeBytes(7 << 20);
       shop.run(2);
       shop.succeed("add n" + i + " --execute");
     }
@@ -90,6 +95,30 @@ class AbsentHoldersTest {
     assertThat(shop.await(store("n1").latest()).orElseThrow().id()).isEqualTo(later);
     assertThatThrownBy(() -> shop.await(store("n1").latestOf("ranker")))
         .hasMessageContaining("[n2, n3] do not answer");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void returning_holders_do_not_hide_a_save_that_was_made_without_them(boolean exitAtOnce) {
+    shop = new OperatedStores(6);
+    List<String> holders = List.of("n4", "n5", "n6");
+    holders.forEach(this::store);
+    shop.run(10);
+    save("n4", Map.of());
+    shop.run(5);
+    save("n4", Map.of());
+    if (!exitAtOnce) {
+      shop.run(5);
+    }
+    holders.forEach(node -> shop.node(node).kill());
+    shop.run(20);
+    store("n1");
+    shop.run(5);
+    CheckpointId last = save("n1", Map.of());
+    holders.forEach(shop::restart);
+    shop.run(10);
+
+    assertThat(shop.await(store("n1").latest()).orElseThrow().id()).isEqualTo(last);
   }
 
   @Test

@@ -125,9 +125,17 @@ class CheckpointHoldersTest {
 
   @Test
   void standbys_do_not_vouch_for_the_absence_of_checkpoints() {
-    saveOnTwoOfThree();
+    shop = new OperatedStores(3);
+    List.of("n2", "n3").forEach(this::store);
+    shop.run(5);
+    // The standbys lack the room for a third copy.
+    shop.node("n1").disk().freeBytes(7 << 20);
+    Map<String, ShardSource> shards = Map.of("weights", ShardSource.of(new byte[1 << 20]));
+    shop.await(store("n2").save(1, Map.of(), shards, SaveProgress.NONE));
+    shop.closeEverywhere("checkpoints/c");
     for (String node : List.of("n4", "n5")) {
       shop.start(node);
+      shop.node(node).disk().freeBytes(7 << 20);
       shop.run(2);
       shop.succeed("add " + node + " --execute");
     }
@@ -256,7 +264,7 @@ class CheckpointHoldersTest {
       shop.node("n4").disk().freeBytes(7 << 20);
     }
     var stores = JobStoreRegistry.of(shop.node("n2").environment());
-    shop.await(stores.named("c").orElseThrow().placement().narrow("ranker", List.of()));
+    shop.await(stores.named("c").orElseThrow().placement().narrow("ranker", List.of(), List.of()));
     Map<String, ShardSource> shards = Map.of("weights", ShardSource.of(new byte[8 << 20]));
     shop.await(store("n2").save(1, Map.of("job", "ranker"), shards, SaveProgress.NONE));
 

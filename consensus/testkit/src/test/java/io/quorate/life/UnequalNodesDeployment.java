@@ -1,6 +1,7 @@
 package io.quorate.life;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.Environment;
@@ -23,6 +24,8 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * Three voters without room for a checkpoint, and two to four large nodes that train each night.
+ * Both trainers lose their disks twice. The first loss takes the model, and must be reported.
+ * Before the second, one voter gets a larger disk, so the model must survive.
  */
 final class UnequalNodesDeployment extends Deployment<Cluster> {
   private static final List<String> VOTERS = List.of("n1", "n2", "n3");
@@ -87,6 +90,14 @@ final class UnequalNodesDeployment extends Deployment<Cluster> {
     upgrade(Duration.ofSeconds(5));
     trainNextNight();
 
+    assertThat(command("doctor").text()).contains("checkpoints/ranker has copies only on");
+    loseTrainers();
+    for (String name : trainers) {
+      assertThatThrownBy(() -> await("the lost model", CALL_LIMIT, models.get(name)))
+          .hasMessageContaining("of job ranker, with step 2, is lost");
+    }
+    trainNextNight();
+
     List<String> borrowed = List.of("n6", "n7");
     trainers = List.of("n4", "n5", "n6", "n7");
     borrowed.forEach(this::add);
@@ -101,9 +112,25 @@ final class UnequalNodesDeployment extends Deployment<Cluster> {
     verifyModels();
     trainers = List.of("n4", "n8");
     replace("n5", "n8");
+    assertThat(command("doctor").text()).contains("has copies only on n4, n8");
     verifyModels();
     assertThat(gradients).as("gradients, since the model needs no training").isEqualTo(computed);
     trainNextNight();
+
+    node("n2").disk().restoreCapacity();
+    simulation.run(Duration.ofMinutes(2));
+    assertThat(command("doctor").text()).doesNotContain("has copies only on");
+    computed = gradients;
+    loseTrainers();
+    verifyModels();
+    assertThat(gradients).as("gradients, since a voter has the model").isEqualTo(computed);
+  }
+
+  private void loseTrainers() {
+    trainers.forEach(this::kill);
+    trainers.forEach(name -> node(name).wipe());
+    simulation.run(Duration.ofSeconds(30));
+    trainers.forEach(this::start);
   }
 
   private void trainNextNight() {

@@ -1,5 +1,7 @@
 package io.quorate.core.status;
 
+import io.quorate.core.NodeId;
+import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Phase;
 import java.util.ArrayList;
@@ -187,6 +189,7 @@ final class ComponentRules {
     List<String> warnings = new ArrayList<>(openAccess());
     warnings.addAll(missingGrants());
     warnings.addAll(purgeObstacles());
+    warnings.addAll(fewHolders());
 
     now.group(ComponentKinds.COORDINATION_GROUP.name())
         .filter(group -> group.members().size() == 2)
@@ -213,6 +216,39 @@ final class ComponentRules {
                     + ". Use three zones with equally many nodes.")
         .forEach(warnings::add);
     return warnings;
+  }
+
+  /** Names the checkpoint stores that survive fewer failures than their cluster, up to two. */
+  private List<String> fewHolders() {
+    int failures = Math.min(2, (now.nodes().size() - 1) / 2);
+    List<String> warnings = new ArrayList<>();
+    now.entries()
+        .forEach(
+            (id, entry) -> {
+              if (ComponentKinds.hasStandbys(id.kind()) && entry.holdsData()) {
+                fewHolders(id, entry, failures).ifPresent(warnings::add);
+              }
+            });
+    return warnings;
+  }
+
+  private Optional<String> fewHolders(ComponentId id, Catalog.Entry entry, int failures) {
+    List<String> holders = new ArrayList<>(entry.holders().stream().map(NodeId::value).toList());
+    holders.retainAll(now.nodes().stream().map(NodeStatus::name).toList());
+    StringBuilder causes = new StringBuilder();
+    for (ReportedComponent part : now.parts(id)) {
+      if (part.status().isNot(HealthAspect.COPYING) && holders.remove(part.node())) {
+        causes.append("; ").append(part.status().condition(HealthAspect.COPYING).message());
+      }
+    }
+    return holders.isEmpty() || holders.size() > failures
+        ? Optional.empty()
+        : Optional.of(
+            id
+                + " has copies only on "
+                + PhraseFormatter.names(holders)
+                + causes
+                + ". Unless it has an archive, open it on another node with a lasting disk.");
   }
 
   private List<String> purgeObstacles() {

@@ -11,5 +11,9 @@ public enum HealthAspect {
   /** The disk accepts writes. */
   WRITABLE,
   /** No absent replica prevents the purge of deleted and expired keys. */
-  PURGING
+  PURGING,
+  /** The part has not been waiting for other nodes for longer than its work allows. */
+  PROGRESSING,
+  /** The holder has room for a copy of the newest checkpoint. */
+  COPYING
 }

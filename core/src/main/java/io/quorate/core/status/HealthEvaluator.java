@@ -108,7 +108,7 @@ public final class HealthEvaluator {
 
   /**
    * The first reason why {@code node} cannot serve all requests: a store without a quorum, or a
-   * component that does not serve there.
+   * component that does not serve or is stalled there.
    */
   public static Optional<String> unhealthy(ClusterSurvey survey, String node) {
     return survey.gaps().stream()
@@ -120,6 +120,7 @@ public final class HealthEvaluator {
                 ProbeRules.notServingRequests(survey.node(node)).stream()
                     .findFirst()
                     .map(id -> title(id) + " is not ready\n" + reason(survey.node(node), id)))
+        .or(() -> ProbeRules.stall(survey.node(node)))
         .or(() -> Optional.of(node + " has made no report").filter(any -> !survey.isUp(node)));
   }
 

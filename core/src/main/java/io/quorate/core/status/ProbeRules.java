@@ -31,6 +31,20 @@ final class ProbeRules {
     return notServing(node).stream().filter(id -> !node.maintains(id)).toList();
   }
 
+  /** Describes the first component that has been waiting for other nodes for too long. */
+  static Optional<String> stall(NodeStatus node) {
+    return node.parts().stream()
+        .filter(part -> part.status().isNot(HealthAspect.PROGRESSING))
+        .findFirst()
+        .map(
+            part ->
+                part.kind()
+                    + " "
+                    + part.id().name()
+                    + " has been waiting for too long\n"
+                    + part.status().condition(HealthAspect.PROGRESSING).message());
+  }
+
   /** See {@link HealthEvaluator#reason}. */
   static String reason(NodeStatus node, ComponentId id) {
     Optional<ComponentStatus> status = node.part(id).map(ReportedComponent::status);

@@ -42,6 +42,8 @@ public final class StatusReportCodec {
             .put("caughtUp", known(status, HealthAspect.CAUGHT_UP))
             .put("writable", known(status, HealthAspect.WRITABLE))
             .put("purgeObstacle", unlessEmpty(status.condition(HealthAspect.PURGING).message()))
+            .put("stalled", unlessEmpty(status.condition(HealthAspect.PROGRESSING).message()))
+            .put("missingCopy", unlessEmpty(status.condition(HealthAspect.COPYING).message()))
             .put("backup", ifSet(status.backup()))
             .put("selects", ifSet(status.selects()))
             .put("recoverable", ifSet(status.recoverable()))
@@ -366,6 +368,10 @@ public final class StatusReportCodec {
     }
     in.text("purgeObstacle")
         .ifPresent(text -> all.put(HealthAspect.PURGING, HealthCondition.of(false, text)));
+    in.text("missingCopy")
+        .ifPresent(text -> all.put(HealthAspect.COPYING, HealthCondition.of(false, text)));
+    in.text("stalled")
+        .ifPresent(text -> all.put(HealthAspect.PROGRESSING, HealthCondition.of(false, text)));
     in.flag("caughtUp")
         .ifPresent(value -> all.put(HealthAspect.CAUGHT_UP, HealthCondition.of(value, "")));
     in.flag("writable")

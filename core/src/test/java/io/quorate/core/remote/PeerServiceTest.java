@@ -17,6 +17,7 @@ import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
+import io.quorate.core.transport.rpc.EndpointCarrier;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HexFormat;
@@ -146,7 +147,7 @@ class PeerServiceTest {
     assertThat(service.level(B)).isEqualTo(1);
 
     assertThat(sim.await(service.ask(B, "hi"), LONG).answer()).contains("a sent 2");
-    assertThat(service.level(B)).isEqualTo(2);
+    assertThat(service.level(B)).isEqualTo(EndpointCarrier.NEWEST_LEVEL);
   }
 
   @Test
@@ -196,7 +197,8 @@ class PeerServiceTest {
     open(sim.node(B).environment(), "new", LEVEL_2);
     PeerChannel channel = PeerChannel.open(a, "new", a.eventLoop("test"), Handler.NONE);
 
-    assertThat(sim.await(channel.request(B, new byte[] {-1}, SECOND), LONG)).containsExactly(-1, 2);
+    assertThat(sim.await(channel.request(B, new byte[] {-1}, SECOND), LONG))
+        .containsExactly(-1, EndpointCarrier.NEWEST_LEVEL);
     assertThat(channel.level(B)).isEqualTo(1);
     sim.await(channel.requireLevel(B, 2, SECOND), LONG);
   }

@@ -41,11 +41,15 @@ final class CheckpointCopyMaintainer {
   private final CheckpointFiles files;
   private final CheckpointPeers peers;
   private final CheckpointZonePolicy zonePolicy;
-  private final Supplier<CheckpointPeerSet> keepers;
+  private final CheckpointPlacement placement;
+  private final SpareCopyPolicy spareCopies;
   private final IntSupplier keepLast;
 
-  /** The jobs of the checkpoints that some node still has. */
-  private final Map<CheckpointId, String> jobs = new TreeMap<>();
+  /** The part of a manifest that decides whether to fetch a checkpoint. */
+  private record Summary(String job, long bytes) {}
+
+  /** The checkpoints that some node still has. */
+  private final Map<CheckpointId, Summary> summaries = new TreeMap<>();
 
   /** For each checkpoint with too few copies, the number of rounds that have found this. */
   private Map<CheckpointId, Integer> shortRounds = new TreeMap<>();
@@ -56,20 +60,22 @@ final class CheckpointCopyMaintainer {
   /** True once a round has left nothing for this node to fetch. */
   private boolean hasData;
 
+  /** The newest checkpoint for which this holder has no room, unless it has a newer one. */
+  private Optional<CheckpointId> unfitting = Optional.empty();
+
   CheckpointCopyMaintainer(
-      NodeId self,
-      Scope scope,
+      CheckpointPlacement placement,
       CheckpointFiles files,
       CheckpointPeers peers,
       CheckpointZonePolicy zonePolicy,
-      Supplier<CheckpointPeerSet> keepers,
       IntSupplier keepLast) {
-    this.self = self;
-    this.scope = scope;
+    this.self = placement.self();
+    this.scope = placement.scope();
     this.files = files;
     this.peers = peers;
     this.zonePolicy = zonePolicy;
-    this.keepers = keepers;
+    this.placement = placement;
+    this.spareCopies = new SpareCopyPolicy(placement, files, peers, zonePolicy);
     this.keepLast = keepLast;
     scope.every(ROUND_NANOS, this::restoreUnlessBusy);
   }
@@ -78,8 +84,13 @@ final class CheckpointCopyMaintainer {
     return hasData;
   }
 
+  /** Describes the newest checkpoint if this holder has no room for it. */
+  Optional<String> missingCopy() {
+    return unfitting.map(id -> self + " has too little room for checkpoint " + id);
+  }
+
   private void restoreUnlessBusy() {
-    if (last.isDone() && !keepers.get().peers().isEmpty()) {
+    if (last.isDone() && !placement.keepers().peers().isEmpty()) {
       restoreSoon();
     }
   }
@@ -93,6 +104,7 @@ final class CheckpointCopyMaintainer {
   CompletableFuture<Void> restore() {
     // A node that has kept its disk still has its checkpoints, even if a fetch fails.
     return round(
+        () -> placement.keepers().peers(),
         holders ->
             restore(holders)
                 .whenComplete(
@@ -102,7 +114,7 @@ final class CheckpointCopyMaintainer {
 
   /** An empty disk in a cluster must hear from a majority, or from a holder of each checkpoint. */
   private boolean isInformed(CheckpointHolderSurvey holders) {
-    CheckpointPeerSet now = keepers.get();
+    CheckpointPeerSet now = placement.keepers();
     return !now.followsList()
         || holders.answered().size() > Math.min(now.witnesses(), (now.peers().size() + 1) / 2)
         || holders.includes(self);
@@ -112,6 +124,7 @@ final class CheckpointCopyMaintainer {
   CompletableFuture<Void> fetchAll(
       Function<CheckpointHolderSurvey, CompletableFuture<Void>> surveyCheck) {
     return round(
+        placement::peersAndSpares,
         holders -> {
           zonePolicy.requireWitnesses(holders.answered());
           return peers
@@ -119,7 +132,7 @@ final class CheckpointCopyMaintainer {
               .thenCompose(
                   damaged -> {
                     damaged.forEach(id -> holders.discount(self, id));
-                    return fetchCurrent(holders, holders.byId().keySet());
+                    return fetchCurrent(holders, id -> fetchWithPin(id, holders));
                   })
               .thenCompose(fetched -> surveyCheck.apply(holders));
         });
@@ -130,14 +143,15 @@ final class CheckpointCopyMaintainer {
    * a survey finds none, since a peer may have been copying one.
    */
   CompletableFuture<Void> deleteExcept(List<CheckpointId> kept) {
-    return round(holders -> deleteExcept(kept, holders, DELETION_ROUNDS));
+    return round(
+        placement::peersAndSpares, holders -> deleteExcept(kept, holders, DELETION_ROUNDS));
   }
 
   private CompletableFuture<Void> deleteExcept(
       List<CheckpointId> kept, CheckpointHolderSurvey holders, int rounds) {
     List<CheckpointId> others =
         holders.byId().keySet().stream().filter(id -> !kept.contains(id)).toList();
-    if (!holders.answered().containsAll(keepers.get().peers())) {
+    if (!holders.answered().containsAll(placement.peersAndSpares())) {
       throw new IndeterminateException(
           "only " + holders.answered() + " have listed their checkpoints");
     } else if (others.isEmpty()) {
@@ -150,7 +164,7 @@ final class CheckpointCopyMaintainer {
         // Retention may have deleted one since the survey. The next survey finds any that is left.
         .exceptionallyCompose(
             failure -> rounds > 1 ? DONE : CompletableFuture.failedFuture(failure))
-        .thenComposeAsync(deleted -> survey(), scope)
+        .thenComposeAsync(deleted -> survey(placement.peersAndSpares()), scope)
         .thenCompose(later -> deleteExcept(kept, later, rounds - 1));
   }
 
@@ -172,17 +186,17 @@ final class CheckpointCopyMaintainer {
   }
 
   private CompletableFuture<Void> round(
+      Supplier<List<NodeId>> asked,
       Function<CheckpointHolderSurvey, CompletableFuture<Void>> work) {
     CompletableFuture<Void> round =
         last.thenCompose(earlier -> zonePolicy.learn())
-            .thenCompose(zones -> survey())
+            .thenCompose(zones -> survey(asked.get()))
             .thenCompose(work);
     last = round.handle((done, seenByTheCaller) -> null);
     return round;
   }
 
-  private CompletableFuture<CheckpointHolderSurvey> survey() {
-    List<NodeId> others = keepers.get().peers();
+  private CompletableFuture<CheckpointHolderSurvey> survey(List<NodeId> others) {
     return CheckpointHolderSurvey.ask(peers, others, others.size(), scope)
         .thenCompose(
             holders ->
@@ -191,7 +205,7 @@ final class CheckpointCopyMaintainer {
                     .thenApply(
                         own -> {
                           holders.add(self, own);
-                          jobs.keySet().retainAll(holders.byId().keySet());
+                          summaries.keySet().retainAll(holders.byId().keySet());
                           return holders;
                         }));
   }
@@ -200,36 +214,79 @@ final class CheckpointCopyMaintainer {
   private CompletableFuture<Void> restore(CheckpointHolderSurvey holders) {
     Map<CheckpointId, Integer> rounds = new TreeMap<>();
     Set<CheckpointId> wanted = new TreeSet<>();
-    holders
-        .byId()
-        .forEach(
-            (id, nodes) -> {
-              List<NodeId> candidates =
-                  zonePolicy.inTurn(peers.roles().holdersAmong(holders.without(id)), nodes);
-              int missing =
-                  Math.max(
-                      keepers.get().copies() - nodes.size(),
-                      zonePolicy.isWidenedBy(self, nodes) ? 1 : 0);
-              if (missing > 0 && candidates.contains(self) && !peers.isReceiving(id)) {
-                int earlier = shortRounds.getOrDefault(id, 0);
-                rounds.put(id, earlier + 1);
-                // A node that has just started must not be ready before the copy exists.
-                if (!hasData || candidates.indexOf(self) < missing + earlier) {
-                  wanted.add(id);
-                }
-              }
-            });
+    for (CheckpointId id : holders.byId().keySet()) {
+      List<NodeId> nodes = holders.of(id);
+      int missing =
+          Math.max(
+              placement.keepers().copies() - nodes.size(),
+              zonePolicy.isWidenedBy(self, nodes) ? 1 : 0);
+      if (missing > 0 && !nodes.contains(self) && !peers.isReceiving(id)) {
+        int earlier = shortRounds.getOrDefault(id, 0);
+        rounds.put(id, earlier + 1);
+        if (peers.roles().isStandby(self)
+            ? hasData && spareCopies.isCandidate(holders, id, earlier)
+            // A holder that has just started must not be ready before the copy exists.
+            : !hasData || turnOf(holders, id) < missing + earlier) {
+          wanted.add(id);
+        }
+      }
+    }
     shortRounds = rounds;
+    holders.newest().filter(id -> holders.of(id).contains(self)).ifPresent(this::holds);
     if (holders.includes(self) && peers.roles().isStandby(self)) {
       // The node has brought files, which a removal or a drop must not overlook.
       return peers.roles().becomeHolder(scope);
     }
-    return wanted.isEmpty() ? DONE : fetchCurrent(holders, wanted);
+    return wanted.isEmpty()
+        ? DONE
+        : fetchCurrent(holders, id -> wanted.contains(id) ? fetchIfRoom(id, holders) : DONE);
   }
 
-  /** Fetches those of {@code wanted} that a collection would keep, the newest first. */
+  private int turnOf(CheckpointHolderSurvey holders, CheckpointId id) {
+    return zonePolicy
+        .inTurn(peers.roles().holdersAmong(holders.without(id)), holders.of(id))
+        .indexOf(self);
+  }
+
+  /** A maintained node may be small, and the job's collection may precede the fetch. */
+  private CompletableFuture<Void> fetchIfRoom(CheckpointId id, CheckpointHolderSurvey holders) {
+    Summary summary = summaries.get(id);
+    if (!peers.roles().isStandby(self)
+        && (!peers.roles().isMaintained() || summary == null || summary.job.isEmpty())) {
+      return fetchWithPin(id, holders);
+    }
+    return summary == null
+        ? DONE
+        : spareCopies
+            .admit(summary.bytes, holders.of(id).size())
+            .thenComposeAsync(
+                admitted -> {
+                  if (admitted) {
+                    return fetchWithPin(id, holders)
+                        .thenRunAsync(() -> holds(id), scope)
+                        .thenCompose(done -> collect());
+                  } else if (!peers.roles().isStandby(self)
+                      && holders.newest().equals(Optional.of(id))) {
+                    unfitting = Optional.of(id);
+                  }
+                  return DONE;
+                },
+                scope);
+  }
+
+  private void holds(CheckpointId id) {
+    unfitting = unfitting.filter(lacking -> lacking.compareTo(id) > 0);
+  }
+
+  private CompletableFuture<Void> collect() {
+    return peers
+        .onDisk(() -> new Retention(files, keepLast.getAsInt()).collect(Set.of()))
+        .thenRun(() -> {});
+  }
+
+  /** Applies {@code fetch} to the checkpoints that a collection would keep, the newest first. */
   private CompletableFuture<Void> fetchCurrent(
-      CheckpointHolderSurvey holders, Set<CheckpointId> wanted) {
+      CheckpointHolderSurvey holders, Function<CheckpointId, CompletableFuture<Void>> fetch) {
     Map<String, Integer> newer = new TreeMap<>();
     CompletableFuture<Void> all = DONE;
     for (CheckpointId id : holders.byId().keySet()) {
@@ -242,7 +299,7 @@ final class CheckpointCopyMaintainer {
                         job.isPresent()
                             && newer.merge(job.get(), 1, Integer::sum) <= keepLast.getAsInt();
                     boolean isKept = isCurrent || holders.pins().containsKey(id);
-                    return isKept && wanted.contains(id) ? fetchWithPin(id, holders) : DONE;
+                    return isKept ? fetch.apply(id) : DONE;
                   });
     }
     return all;
@@ -252,7 +309,7 @@ final class CheckpointCopyMaintainer {
     CompletableFuture<Void> fetched =
         holders.of(id).contains(self) ? DONE : fetch(id, holders.of(id));
     String holder = holders.pins().get(id);
-    return holder == null || !keepers.get().followsList()
+    return holder == null || !placement.keepers().followsList()
         ? fetched
         : fetched.thenCompose(done -> peers.onDisk(() -> pinIfPresent(id, holder)));
   }
@@ -266,13 +323,18 @@ final class CheckpointCopyMaintainer {
 
   /** Empty if no holder can describe the checkpoint any more. */
   private CompletableFuture<Optional<String>> jobOf(CheckpointId id, List<NodeId> nodes) {
-    if (jobs.containsKey(id) || nodes.isEmpty()) {
-      return CompletableFuture.completedFuture(Optional.ofNullable(jobs.get(id)));
+    if (summaries.containsKey(id) || nodes.isEmpty()) {
+      return CompletableFuture.completedFuture(
+          Optional.ofNullable(summaries.get(id)).map(Summary::job));
     }
     NodeId last = nodes.get(nodes.size() - 1);
     return (last.equals(self) ? peers.onDisk(() -> files.info(id)) : peers.describe(last, id))
         .handleAsync(
-            (info, gone) -> gone == null ? jobs.put(id, Retention.jobOf(info)) : null, scope)
+            (info, gone) ->
+                gone == null
+                    ? summaries.put(id, new Summary(Retention.jobOf(info), info.bytes()))
+                    : null,
+            scope)
         .thenCompose(known -> jobOf(id, nodes.subList(0, nodes.size() - 1)));
   }
 
@@ -310,7 +372,7 @@ final class CheckpointCopyMaintainer {
 
   /** Passes on the checkpoints and pins that no peer lists. Reads no other checkpoint. */
   CompletableFuture<Void> shareSoleCopies() {
-    List<NodeId> others = keepers.get().peers();
+    List<NodeId> others = placement.keepers().peers();
     return CheckpointHolderSurvey.ask(peers, others, others.size(), scope)
         .thenCompose(
             holders ->
@@ -323,7 +385,9 @@ final class CheckpointCopyMaintainer {
   private CompletableFuture<Void> shareIfSole(
       CheckpointId id, CheckpointHolderSurvey.Listed own, CheckpointHolderSurvey holders) {
     List<NodeId> others = holders.of(id);
-    if (others.isEmpty()) {
+    if (spareCopies.awaitsTrainers(holders)) {
+      return DONE;
+    } else if (others.isEmpty()) {
       return files.isKnownDamaged(id) ? DONE : handOver(id, holders, 1);
     }
     return holders.pins().containsKey(id) || !own.pins().containsKey(id)

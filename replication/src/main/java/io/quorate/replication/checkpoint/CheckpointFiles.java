@@ -75,6 +75,10 @@ final class CheckpointFiles {
     this.locks = new CheckpointLockTable(storage);
   }
 
+  long usableBytes() {
+    return storage.usableBytes();
+  }
+
   /** The checkpoints that must not be deleted now. */
   Busy busy() {
     return busy;

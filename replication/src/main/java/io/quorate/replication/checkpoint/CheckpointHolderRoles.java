@@ -19,8 +19,8 @@ import java.util.concurrent.Executor;
 
 /**
  * Distinguishes the holders of a checkpoint store from its standbys. A standby maintains the store
- * without files: it answers its peers, but fetches nothing. It becomes a holder when it succeeds
- * one, or when a peer needs it for a copy. Thread-safe.
+ * without files, and only answers its peers. It becomes a holder when it succeeds one, when a peer
+ * needs it for a copy, or when it has room for a third copy. Thread-safe.
  */
 final class CheckpointHolderRoles {
   private final NodeId self;
@@ -57,6 +57,11 @@ final class CheckpointHolderRoles {
     return catalog.isEmpty() || !catalog.get().knownHolders(id).isEmpty();
   }
 
+  /** Returns whether this node has opened the store without its application. */
+  boolean isMaintained() {
+    return generation.isPresent();
+  }
+
   boolean isStandby(NodeId node) {
     if (catalog.isEmpty()) {
       return false;
@@ -70,7 +75,7 @@ final class CheckpointHolderRoles {
     return nodes.stream().filter(node -> !isStandby(node)).toList();
   }
 
-  /** The other holders that the catalog names, including those that are leaving. */
+  /** The other holders that the catalog names, including leaving and removed nodes. */
   List<NodeId> otherHolders() {
     return catalog.stream()
         .flatMap(known -> known.knownHolders(id).stream())
@@ -96,6 +101,23 @@ final class CheckpointHolderRoles {
                     confirmed = true;
                   }
                 });
+  }
+
+  /** Makes this standby a holder, unless {@code maxHolders} of the {@code members} are holders. */
+  CompletableFuture<Boolean> joinHolders(int maxHolders, List<NodeId> members) {
+    return catalog
+        .orElseThrow()
+        .hold(
+            id,
+            generation.orElseThrow(),
+            holders -> members.stream().filter(holders::contains).count() < maxHolders)
+        .thenApply(
+            held -> {
+              if (held) {
+                confirmed = true;
+              }
+              return held;
+            });
   }
 
   /** Completes on {@code loop} once this node may have files of the store. */

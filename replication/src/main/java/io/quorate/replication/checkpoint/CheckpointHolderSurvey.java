@@ -9,6 +9,7 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
@@ -86,6 +87,10 @@ record CheckpointHolderSurvey(
     if (of(id).size() > 1) {
       of(id).remove(node);
     }
+  }
+
+  Optional<CheckpointId> newest() {
+    return byId.keySet().stream().findFirst();
   }
 
   List<NodeId> of(CheckpointId id) {

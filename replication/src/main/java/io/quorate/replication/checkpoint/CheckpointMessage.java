@@ -11,7 +11,7 @@ import io.quorate.core.codec.Codec;
  * <pre>
  * 1 byte    version, 1
  * 1 byte    kind
- * varint, text   sequence and origin (not in List and Collect)
+ * varint, text   sequence and origin (not in List, Collect and IsMaintained)
  * Chunk:    text shard, varint offset, then the bytes to the end
  * Fetch:    text shard, varint offset, varint most bytes
  * Commit, Delete:   the manifest to the end
@@ -53,6 +53,12 @@ sealed interface CheckpointMessage {
   /** Delete this checkpoint, unless its id has other contents by now. Answered by nothing. */
   record Delete(CheckpointInfo info) implements CheckpointMessage {}
 
+  /** Answered by one byte: whether the node has opened the store without its application. */
+  record IsMaintained() implements CheckpointMessage {
+    /** The protocol level that has this message. */
+    static final int LEVEL = 3;
+  }
+
   /** The table above. */
   Codec<CheckpointMessage> CODEC =
       new Codec<>() {
@@ -87,6 +93,8 @@ sealed interface CheckpointMessage {
           } else if (message instanceof Delete delete) {
             id(out.int8(10), delete.info.id());
             ManifestCodec.INSTANCE.write(out, delete.info);
+          } else if (message instanceof IsMaintained) {
+            out.int8(11);
           } else {
             throw new AssertionError("unhandled message " + message);
           }
@@ -98,6 +106,8 @@ sealed interface CheckpointMessage {
           int kind = in.uint8();
           if (kind == 1 || kind == 9) {
             return kind == 1 ? new ListAll() : new Collect();
+          } else if (kind == 11) {
+            return new IsMaintained();
           }
           CheckpointId id = readId(in);
           return switch (kind) {

@@ -173,6 +173,9 @@ final class CheckpointOperations implements Operable.Movable, WriteHandoff {
                     .with(
                         "ready",
                         copies.upkeep().map(CheckpointCopyMaintainer::hasData).orElse(true))
+                    .with(
+                        "missingCopy",
+                        copies.upkeep().flatMap(CheckpointCopyMaintainer::missingCopy))
                     .with("copies", copies.keepers().copies())));
   }
 

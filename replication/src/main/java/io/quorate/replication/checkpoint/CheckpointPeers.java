@@ -13,6 +13,7 @@ import io.quorate.core.codec.MalformedException;
 import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.remote.RangeCopy;
 import io.quorate.core.remote.RequestTimeouts;
+import io.quorate.core.remote.Result;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Handler;
@@ -193,6 +194,16 @@ final class CheckpointPeers implements Handler, AutoCloseable {
                         .thenRun(() -> {}));
   }
 
+  /** Removes a pin on {@code peer}, unless the checkpoint has been pinned here again. */
+  CompletableFuture<Void> copyUnpin(NodeId peer, CheckpointMessage.Unpin unpin) {
+    return onDisk(() -> files.pinned(unpin.id()))
+        .thenCompose(
+            isPinned ->
+                isPinned
+                    ? CompletableFuture.completedFuture(null)
+                    : ask(peer, unpin, options.copyTimeout()).thenRun(() -> {}));
+  }
+
   private CompletableFuture<CheckpointInfo> fetchNow(NodeId peer, CheckpointId id) {
     return describe(peer, id)
         .thenCompose(
@@ -213,6 +224,32 @@ final class CheckpointPeers implements Handler, AutoCloseable {
             });
   }
 
+  /**
+   * Asks whether {@code peer} has opened the store without its application. Fails if the peer does
+   * not answer. An older release counts as an application.
+   */
+  CompletableFuture<Boolean> isMaintained(NodeId peer) {
+    return requireLevel(peer)
+        .thenCompose(known -> ask(peer, new CheckpointMessage.IsMaintained(), options.copyTimeout()))
+        .thenApply(ByteReader::bool)
+        .exceptionallyCompose(
+            failure -> isOlder(failure) ? CompletableFuture.completedFuture(false) : CompletableFuture.failedFuture(failure));
+  }
+
+  /** Completes with whether {@code peer} is known to run a release that has no spare holders. */
+  CompletableFuture<Boolean> runsOlderRelease(NodeId peer) {
+    return requireLevel(peer).handle((known, failure) -> failure != null && isOlder(failure));
+  }
+
+  private static boolean isOlder(Throwable failure) {
+    return Result.ofFailure(FailureInspector.cause(failure)) instanceof Result.NotOpen<?> refusal
+        && refusal.isOlder();
+  }
+
+  private CompletableFuture<Void> requireLevel(NodeId peer) {
+    return channel.requireLevel(peer, CheckpointMessage.IsMaintained.LEVEL, options.copyTimeout());
+  }
+
   /** Sends {@code message} to {@code peer}; completes with whether it was carried out. */
   CompletableFuture<Boolean> tell(NodeId peer, CheckpointMessage message) {
     return ask(peer, message, options.copyTimeout()).handle((done, failure) -> failure == null);
@@ -225,6 +262,11 @@ final class CheckpointPeers implements Handler, AutoCloseable {
       message = CheckpointMessage.CODEC.decode(request.payload());
     } catch (MalformedException e) {
       request.refuse(e.getMessage());
+      return;
+    }
+    if (message instanceof CheckpointMessage.IsMaintained) {
+      // A slow disk must not delay this answer.
+      request.respond(new ByteWriter().bool(roles.isMaintained()).toByteArray());
       return;
     }
     CompletableFuture<?> turn = CompletableFuture.completedFuture(null);

@@ -1,9 +1,11 @@
 package io.quorate.replication.checkpoint;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.Scope;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
 import io.quorate.replication.cluster.JobStoreRegistry;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -19,6 +21,9 @@ import java.util.function.Supplier;
 final class JobPlacement implements JobStoreRegistry.Placement {
   private static final long REFRESH_NANOS = 30_000_000_000L;
 
+  /** The longest wait for the role of a holder. */
+  private static final long ROLE_NANOS = 1_000_000_000L;
+
   private final Scope scope;
   private final Copies copies;
 
@@ -26,6 +31,17 @@ final class JobPlacement implements JobStoreRegistry.Placement {
   private final Optional<Supplier<CompletableFuture<SortedSet<NodeId>>>> openers;
 
   private final Map<String, List<NodeId>> excusedByJob = new TreeMap<>();
+
+  private final Map<String, List<NodeId>> participantsByJob = new TreeMap<>();
+
+  /** The holders that the jobs have not excused, as last read. */
+  private List<NodeId> holders = List.of();
+
+  /**
+   * For each holder that has ever answered, whether it last had the store open without its
+   * application.
+   */
+  private final Map<NodeId, Boolean> isMaintained = new TreeMap<>();
 
   JobPlacement(Copies copies, Optional<Supplier<CompletableFuture<SortedSet<NodeId>>>> openers) {
     this.scope = copies.scope();
@@ -39,7 +55,8 @@ final class JobPlacement implements JobStoreRegistry.Placement {
   }
 
   @Override
-  public CompletableFuture<Void> narrow(String job, List<NodeId> excused) {
+  public CompletableFuture<Void> narrow(
+      String job, List<NodeId> participants, List<NodeId> excused) {
     if (openers.isEmpty()) {
       return CompletableFuture.completedFuture(null);
     }
@@ -49,6 +66,7 @@ final class JobPlacement implements JobStoreRegistry.Placement {
             scope.every(REFRESH_NANOS, this::refreshIfNarrowed);
           }
           excusedByJob.put(job, excused);
+          participantsByJob.put(job, participants);
           return refresh();
         });
   }
@@ -64,8 +82,65 @@ final class JobPlacement implements JobStoreRegistry.Placement {
     return openers
         .orElseThrow()
         .get()
-        .thenAcceptAsync(
-            nodes -> copies.narrow(node -> nodes.contains(node) && !isExcused(node)), scope);
+        .thenComposeAsync(
+            nodes -> {
+              holders = nodes.stream().filter(node -> !isExcused(node)).toList();
+              isMaintained.keySet().retainAll(holders);
+              // A job needs two holders in any case.
+              return members().size() > 2 ? askRoles() : CompletableFuture.allOf();
+            },
+            scope)
+        .thenRunAsync(this::place, scope);
+  }
+
+  /** Waits briefly for the holders that have never answered. A late answer takes effect too. */
+  private CompletableFuture<Void> askRoles() {
+    List<CompletableFuture<?>> awaited = new ArrayList<>();
+    CompletableFuture<Void> asked = new CompletableFuture<>();
+    for (NodeId node : members()) {
+      CompletableFuture<Void> answered = new CompletableFuture<>();
+      if (!isMaintained.containsKey(node) && !participates(node)) {
+        awaited.add(answered);
+      }
+      scope.then(
+          copies.isMaintained(node),
+          (answer, silent) -> {
+            if (silent == null
+                && !answer.equals(isMaintained.put(node, answer))
+                && asked.isDone()) {
+              place();
+            }
+            answered.complete(null);
+          });
+    }
+    FutureCombinators.pipe(FutureCombinators.all(awaited), asked);
+    scope.finishAfter(ROLE_NANOS, () -> asked.complete(null));
+    return asked;
+  }
+
+  /**
+   * A single silent holder outside the jobs is taken for a spare that is down. Several such holders
+   * may have all copies of a checkpoint, so they count.
+   */
+  private void place() {
+    List<NodeId> unknown =
+        members().stream()
+            .filter(node -> !isMaintained.containsKey(node) && !participates(node))
+            .toList();
+    copies.narrow(
+        holders,
+        holders.stream()
+            .filter(node -> isMaintained.getOrDefault(node, unknown.equals(List.of(node))))
+            .toList());
+  }
+
+  /** The holders without the removed nodes. */
+  private List<NodeId> members() {
+    return holders.stream().filter(copies.listed()::contains).toList();
+  }
+
+  private boolean participates(NodeId node) {
+    return participantsByJob.values().stream().anyMatch(nodes -> nodes.contains(node));
   }
 
   private boolean isExcused(NodeId node) {

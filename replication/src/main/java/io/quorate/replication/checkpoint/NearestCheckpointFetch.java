@@ -4,10 +4,13 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.Scope;
+import io.quorate.replication.cluster.CheckpointLostException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.SortedSet;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -33,6 +36,14 @@ final class NearestCheckpointFetch {
   private final CompletableFuture<CheckpointInfo> result = new CompletableFuture<>();
   private final List<NodeId> near = new ArrayList<>();
   private final List<NodeId> far = new ArrayList<>();
+  private final List<NodeId> reserve = new ArrayList<>();
+
+  /** The nodes that must all lack the checkpoint before it counts as lost. */
+  private final List<NodeId> members = new ArrayList<>();
+
+  /** The nodes whose last answer has not listed the checkpoint. */
+  private final SortedSet<NodeId> without = new TreeSet<>();
+
   private String problem = "no node that answers has it";
 
   /** The length of the checkpoint; -1 until a node of another zone has described it. */
@@ -46,8 +57,13 @@ final class NearestCheckpointFetch {
     this.beganNanos = scope.nowNanos();
   }
 
-  CompletableFuture<CheckpointInfo> from(List<NodeId> nodes, Predicate<NodeId> isFar) {
-    nodes.forEach(node -> (isFar.test(node) ? far : near).add(node));
+  /** Asks {@code others} only if no keeper supplies the checkpoint. */
+  CompletableFuture<CheckpointInfo> from(
+      CheckpointPlacement placement, List<NodeId> others, Predicate<NodeId> isFar) {
+    members.addAll(placement.keepers().peers());
+    members.forEach(node -> (isFar.test(node) ? far : near).add(node));
+    reserve.addAll(others);
+    others.stream().filter(placement.listed()::contains).forEach(members::add);
     look(FIRST_PAUSE_NANOS);
     return scope.call(() -> result);
   }
@@ -58,10 +74,11 @@ final class NearestCheckpointFetch {
         () -> {
           long earlier = inZone.lacking.stream().filter(node -> node.compareTo(self) < 0).count();
           long turnNanos = TURN_NANOS + Math.max(0, bytes) * NANOS_PER_BYTE;
-          if (scope.nowNanos() - beganNanos >= earlier * turnNanos) {
-            new Search(far, this::fetch).otherwise(this::fail);
+          if (scope.nowNanos() - beganNanos >= earlier * turnNanos
+              || (far.isEmpty() && without.containsAll(near))) {
+            new Search(far, this::fetch).otherwise(this::useReserve);
           } else if (bytes < 0 && pauseNanos == MAX_PAUSE_NANOS) {
-            new Search(far, this::measure).otherwise(this::fail);
+            new Search(far, this::measure).otherwise(this::useReserve);
           } else {
             scope.later(pauseNanos, () -> look(Math.min(MAX_PAUSE_NANOS, 2 * pauseNanos)));
           }
@@ -84,9 +101,15 @@ final class NearestCheckpointFetch {
             scope);
   }
 
+  private void useReserve() {
+    new Search(reserve, this::fetch).otherwise(this::fail);
+  }
+
   private void fail() {
+    boolean isLost = !without.isEmpty() && without.containsAll(members);
+    String message = "checkpoint " + id + " was not fetched: " + problem;
     result.completeExceptionally(
-        new RefusedException("checkpoint " + id + " was not fetched: " + problem));
+        isLost ? new CheckpointLostException(message) : new RefusedException(message));
   }
 
   /** Asks some nodes, and tries the holders in the order of their answers until one succeeds. */
@@ -113,8 +136,12 @@ final class NearestCheckpointFetch {
             peers.list(node),
             (listed, silent) -> {
               unanswered--;
-              if (silent == null) {
-                (listed.ids().contains(id) ? holders : lacking).add(node);
+              without.remove(node);
+              if (silent == null && listed.ids().contains(id)) {
+                holders.add(node);
+              } else if (silent == null) {
+                lacking.add(node);
+                without.add(node);
               }
               proceed();
             });

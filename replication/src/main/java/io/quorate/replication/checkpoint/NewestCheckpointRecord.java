@@ -11,17 +11,23 @@ import io.quorate.replication.cluster.BackgroundFailureLogger;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * An agreed value that names the newest checkpoint with fewer copies than a quorum of the whole
- * cluster needs. Jobs on a few nodes save such checkpoints, and a survey of the other nodes cannot
- * find them. Owned by the event loop.
+ * An agreed value that names the newest checkpoint, so that a node numbers its saves correctly
+ * while all holders are down. It also names the newest <em>sparse</em> checkpoint, which has fewer
+ * copies than a quorum of the whole cluster needs. Jobs on a few nodes save such checkpoints, and a
+ * survey of the other nodes cannot find them. Owned by the event loop.
  *
  * <pre>
- * int8 version 1 | id, as in {@link CheckpointMessage}
+ * int8 version 1 | newest id, as in {@link CheckpointMessage}
+ * unless the newest checkpoint is sparse: int8 number of sparse ids, 0 or 1 | that id
  * </pre>
+ *
+ * <p>Release 0.2.0 reads only the first line, and takes the newest checkpoint for a sparse one.
  */
 final class NewestCheckpointRecord {
   private static final Logger log = LoggerFactory.getLogger(NewestCheckpointRecord.class);
@@ -33,17 +39,56 @@ final class NewestCheckpointRecord {
   private static final StepRetryRule INSISTING =
       StepRetryRule.pausing(200_000_000L, 5_000_000_000L);
 
+  /** The content of the record; {@code sparse} is at most {@code newest}. */
+  record Entry(CheckpointId newest, Optional<CheckpointId> sparse) {
+    Entry merge(Optional<Entry> other) {
+      return other
+          .map(
+              its ->
+                  new Entry(
+                      follows(newest, Optional.of(its.newest)) ? newest : its.newest,
+                      sparse.filter(own -> follows(own, its.sparse)).or(its::sparse)))
+          .orElse(this);
+    }
+
+    Entry atMost(CheckpointId limit) {
+      UnaryOperator<CheckpointId> lowered = id -> id.compareTo(limit) > 0 ? limit : id;
+      return new Entry(lowered.apply(newest), sparse.map(lowered));
+    }
+
+    byte[] encode() {
+      ByteWriter out = new ByteWriter().int8(VERSION);
+      CheckpointMessage.writeId(out, newest);
+      if (!sparse.equals(Optional.of(newest))) {
+        out.bool(sparse.isPresent());
+        sparse.ifPresent(id -> CheckpointMessage.writeId(out, id));
+      }
+      return out.toByteArray();
+    }
+
+    static Entry decode(byte[] bytes) {
+      ByteReader in = new ByteReader(bytes);
+      in.expectVersion(VERSION, "record of the newest checkpoint");
+      CheckpointId newest = CheckpointMessage.readId(in);
+      if (in.remaining() == 0) {
+        return new Entry(newest, Optional.of(newest));
+      }
+      return new Entry(
+          newest, in.bool() ? Optional.of(CheckpointMessage.readId(in)) : Optional.empty());
+    }
+  }
+
   private final AgreedValue<byte[]> value;
   private final Scope scope;
   private final Consumer<CheckpointId> heardOf;
 
   /** The result of the last successful read. */
-  private Optional<CheckpointId> known = Optional.empty();
+  private Optional<Entry> known = Optional.empty();
 
   private boolean wasRead;
 
-  /** The newest id that this node has yet to store; present while a write is in progress. */
-  private Optional<CheckpointId> unwritten = Optional.empty();
+  /** The ids that this node has yet to store; present while a write is in progress. */
+  private Optional<Entry> unwritten = Optional.empty();
 
   NewestCheckpointRecord(AgreedValue<byte[]> value, Scope scope, Consumer<CheckpointId> heardOf) {
     this.value = value;
@@ -55,18 +100,6 @@ final class NewestCheckpointRecord {
     return new StoreName(options.name()).service("checkpoint-newest");
   }
 
-  static byte[] encode(CheckpointId id) {
-    ByteWriter out = new ByteWriter().int8(VERSION);
-    CheckpointMessage.writeId(out, id);
-    return out.toByteArray();
-  }
-
-  static CheckpointId decode(byte[] bytes) {
-    ByteReader in = new ByteReader(bytes);
-    in.expectVersion(VERSION, "record of the newest checkpoint");
-    return CheckpointMessage.readId(in);
-  }
-
   /** Returns whether the last read has succeeded in time. */
   boolean wasRead() {
     return wasRead;
@@ -74,7 +107,18 @@ final class NewestCheckpointRecord {
 
   /** Returns whether the record, as last read, names a newer checkpoint than {@code found}. */
   boolean isAfter(Optional<CheckpointId> found) {
-    return known.isPresent() && follows(known.get(), found);
+    return known.filter(entry -> follows(entry.newest, found)).isPresent();
+  }
+
+  /** As {@link #isAfter}, for the checkpoints that a quorum may miss. */
+  boolean hasSparseAfter(Optional<CheckpointId> found) {
+    return known.flatMap(Entry::sparse).filter(id -> follows(id, found)).isPresent();
+  }
+
+  /** Makes the next id exceed both the record and {@code found} by {@code gap}. */
+  void skipIds(CheckpointId found, long gap) {
+    Stream.concat(known.map(Entry::newest).stream(), Stream.of(found))
+        .forEach(id -> heardOf.accept(new CheckpointId(id.sequence() + gap, id.origin())));
   }
 
   private static boolean follows(CheckpointId id, Optional<CheckpointId> other) {
@@ -86,11 +130,11 @@ final class NewestCheckpointRecord {
     CompletableFuture<Boolean> succeeded = new CompletableFuture<>();
     scope.finishAfter(READ_NANOS, () -> succeeded.complete(false));
     scope.then(
-        value.read().thenApply(found -> found.map(its -> decode(its.value()))),
+        value.read().thenApply(found -> found.map(its -> Entry.decode(its.value()))),
         (found, failure) -> {
           if (failure == null) {
             known = found;
-            found.ifPresent(heardOf);
+            found.map(Entry::newest).ifPresent(heardOf);
           } else if (!scope.isClosed()) {
             log.warn(
                 "record of the newest checkpoint not read reason={}",
@@ -102,11 +146,10 @@ final class NewestCheckpointRecord {
   }
 
   /** Records {@code id} in the background, unless a newer checkpoint is recorded. */
-  void raise(CheckpointId id) {
+  void raise(CheckpointId id, boolean isSparse) {
     boolean isWriting = unwritten.isPresent();
-    if (follows(id, unwritten)) {
-      unwritten = Optional.of(id);
-    }
+    unwritten =
+        Optional.of(new Entry(id, Optional.of(id).filter(any -> isSparse)).merge(unwritten));
     if (!isWriting) {
       BackgroundFailureLogger.watch(
           scope, "record the newest checkpoint", scope.repeat(this::write, INSISTING));
@@ -119,25 +162,31 @@ final class NewestCheckpointRecord {
         .read()
         .thenCompose(
             found ->
-                found.isPresent() && decode(found.get().value()).compareTo(id) > 0
-                    ? value.compareAndSet(found.get().version(), encode(id)).thenRun(() -> {})
-                    : CompletableFuture.allOf())
+                found
+                    .map(its -> Entry.decode(its.value()))
+                    .map(stored -> replace(found, stored.atMost(id)))
+                    .orElse(CompletableFuture.completedFuture(true)))
         .thenRunAsync(() -> known = Optional.empty(), scope);
   }
 
+  /** Completes with false if another node has changed the record since it was {@code found}. */
+  private CompletableFuture<Boolean> replace(
+      Optional<AgreedValue.Version<byte[]>> found, Entry next) {
+    return scope.isClosed()
+            || found.filter(its -> Entry.decode(its.value()).equals(next)).isPresent()
+        ? CompletableFuture.completedFuture(true)
+        : value.compareAndSet(found.map(AgreedValue.Version::version).orElse(0L), next.encode());
+  }
+
   private CompletableFuture<Void> write() {
-    CheckpointId id = unwritten.orElseThrow();
+    Entry entry = unwritten.orElseThrow();
     return value
         .read()
         .thenCompose(
-            found ->
-                !scope.isClosed() && follows(id, found.map(its -> decode(its.value())))
-                    ? value.compareAndSet(
-                        found.map(AgreedValue.Version::version).orElse(0L), encode(id))
-                    : CompletableFuture.completedFuture(true))
+            found -> replace(found, entry.merge(found.map(its -> Entry.decode(its.value())))))
         .thenComposeAsync(
             stored -> {
-              unwritten = unwritten.filter(newest -> !stored || !newest.equals(id));
+              unwritten = unwritten.filter(latest -> !stored || !latest.equals(entry));
               return unwritten.isPresent() ? write() : CompletableFuture.allOf();
             },
             scope);

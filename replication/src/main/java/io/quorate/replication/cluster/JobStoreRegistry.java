@@ -20,11 +20,11 @@ public final class JobStoreRegistry {
     boolean followsCluster();
 
     /**
-     * Keeps copies only on the nodes that have opened the store, except those that all jobs of the
-     * store have {@code excused}. A quorum of a smaller set may miss a checkpoint, so the job must
-     * record its newest one. Has no effect on a store with fixed peers.
+     * Keeps copies only on the nodes whose application has the store open, except those that all
+     * jobs of the store have {@code excused}. A quorum of a smaller set may miss a checkpoint, so
+     * the job must record its newest one. Has no effect on a store with fixed peers.
      */
-    CompletableFuture<Void> narrow(String job, List<NodeId> excused);
+    CompletableFuture<Void> narrow(String job, List<NodeId> participants, List<NodeId> excused);
 
     /** The nodes whose copies completed this node's last save for {@code job}. */
     CompletableFuture<List<NodeId>> lastHolders(String job);

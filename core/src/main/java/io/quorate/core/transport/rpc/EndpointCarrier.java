@@ -10,7 +10,7 @@ public interface EndpointCarrier extends PeerCheckingTransport {
   int LOWEST_LEVEL = 1;
 
   /** The newest level of this release. A release that adds a kind of message raises it by one. */
-  int NEWEST_LEVEL = 2;
+  int NEWEST_LEVEL = 3;
 
   /** See {@link io.quorate.core.transport.Transport#isReceivingSlowly}. */
   long SLOW_FRAME_NANOS = 50_000_000;

@@ -251,7 +251,7 @@ class BadInputTest {
 
   @Test
   void item_11_another_protocol_version_is_refused_with_a_reason() throws IOException {
-    for (int[] versions : new int[][] {{3, 9}, {0, 0}}) {
+    for (int[] versions : new int[][] {{8, 9}, {0, 0}}) {
       assertRefusedHello(
           Wire.hello(versions[0], versions[1], 0, "test", "x", 1, 1 << 20, 7, 0), "version");
     }

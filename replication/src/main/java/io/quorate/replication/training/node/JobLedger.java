@@ -312,7 +312,11 @@ final class JobLedger {
         () ->
             JobStoreRegistry.of(environment)
                 .named(state.master().store())
-                .map(store -> store.placement().narrow(job, state.excused()))
+                .map(
+                    store ->
+                        store
+                            .placement()
+                            .narrow(job, state.nodes().participants(), state.excused()))
                 .orElseGet(CompletableFuture::allOf),
         INSISTING);
   }

@@ -73,6 +73,7 @@ final class RunArgumentReconciler {
   private final RunData<?> data;
   private final Outcomes outcomes;
   private final StandingRequest standing;
+  private final RunWaitMonitor waitMonitor;
   private RunInputs own;
 
   /** The state in which the application has found its run. */
@@ -117,6 +118,8 @@ final class RunArgumentReconciler {
     this.data = factory.data();
     this.outcomes = outcomes;
     this.standing = new StandingRequest(cluster.environment(), scope, ledger, this::outrun);
+    this.waitMonitor =
+        new RunWaitMonitor(scope, ledger, arguments.options().limits().stepTimeout());
   }
 
   /** Upholds the request of {@code ended}. Call this before {@link #open}. */
@@ -140,6 +143,7 @@ final class RunArgumentReconciler {
     if (standing.current().filter(request -> request.after() != state.attempt()).isPresent()) {
       standing.withdraw();
       obstacle = "";
+      waitMonitor.waits(false);
     }
   }
 
@@ -159,7 +163,11 @@ final class RunArgumentReconciler {
 
   /** The node's request, as fields of its report. Thread-safe. */
   Report report() {
-    return standing.current().map(RunRequest::report).orElse(Report.EMPTY);
+    Optional<String> stall =
+        finding()
+            .filter(any -> waitMonitor.isOverdue())
+            .map(wait -> wait.problem() + ": " + wait.cause() + "; " + wait.remedy());
+    return standing.current().map(RunRequest::report).orElse(Report.EMPTY).with("stalled", stall);
   }
 
   /** Describes a long wait that keeps the node from training. Thread-safe. */
@@ -207,6 +215,7 @@ final class RunArgumentReconciler {
       first = Optional.of(state);
     }
     waitsForRun = isEarlier;
+    waitMonitor.waits(waitsForRun || !obstacle.isEmpty());
     List<Object> key = List.of(state.attempt(), state.phase());
     if (compared.equals(Optional.of(key))) {
       return;
@@ -346,6 +355,7 @@ final class RunArgumentReconciler {
     }
     String missed = obstacle;
     obstacle = state.phase() == Phase.ACTIVE ? opened.difference : "";
+    waitMonitor.waits(!obstacle.isEmpty());
     if (differs || isRetry(state)) {
       uphold(state, opened, differs);
     } else {
@@ -358,6 +368,10 @@ final class RunArgumentReconciler {
     boolean awaitsMajority = differs && challenged == state.attempt() && !requestExpired;
     if (!obstacle.isEmpty()) {
       outcomes.waiting();
+      if (!hasRestartedInto(state)) {
+        long number = round;
+        waitMonitor.whenStalled(() -> number == round, () -> outcomes.refuse(state, stalled()));
+      }
     } else if (state.phase() == Phase.ACTIVE) {
       outcomes.enter(state, opened.data);
     } else if (isBackground && standing.current().isEmpty()) {
@@ -365,6 +379,25 @@ final class RunArgumentReconciler {
     } else if (!isBackground && !awaitsMajority) {
       conclude(state, opened, differs, missed);
     }
+  }
+
+  /**
+   * Returns whether this node took part in the run before it opened the job. Its difference then
+   * belongs to a deployment, which may take any time.
+   */
+  private boolean hasRestartedInto(JobState state) {
+    return counted.isEmpty() && isAsFound(state) && state.nodes().participants().contains(self);
+  }
+
+  private TrainingException stalled() {
+    return new TrainingException(
+        "node "
+            + self
+            + " has "
+            + obstacle
+            + "; the run has saved no checkpoint for "
+            + arguments.options().limits().stepTimeout().toSeconds()
+            + " s. Give all nodes the same data and settings, and begin a new run");
   }
 
   /** Gives the application the outcome of an attempt that has ended. */

@@ -3,12 +3,13 @@ package io.quorate.replication.training.node;
 import io.quorate.core.Environment;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.ClosingStage;
+import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.catalog.Phase;
-import io.quorate.replication.checkpoint.CheckpointId;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
+import io.quorate.replication.cluster.CheckpointLostException;
 import io.quorate.replication.cluster.JobStoreRegistry;
 import io.quorate.replication.training.BatchSource;
 import io.quorate.replication.training.TrainingException;
@@ -17,6 +18,7 @@ import io.quorate.replication.training.core.DataDescription;
 import io.quorate.replication.training.core.JobState;
 import io.quorate.replication.training.core.RunInputs;
 import io.quorate.replication.training.core.RunProvenance;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -134,15 +136,48 @@ final class RunResultReader {
   private <T> CompletableFuture<T> fetch(
       JobState state, BiFunction<CheckpointStore, CheckpointInfo, CompletableFuture<T>> read) {
     Scope scope = reader.scope();
-    CheckpointId id = state.checkpoint().orElseThrow().id();
+    JobState.Saved saved = state.checkpoint().orElseThrow();
     Registration closing = ClosingStage.JOBS.add(environment, this::stopFetching);
     return scope
         .blocking(environment.callbackExecutor(), () -> storeOf(state.master()))
         .thenCompose(
             store ->
                 scope.repeat(
-                    () -> store.fetch(id).thenCompose(info -> read.apply(store, info)), FETCHING))
+                    () -> fetch(store, saved).thenCompose(info -> read.apply(store, info)),
+                    FETCHING))
         .whenComplete((value, failure) -> closing.close());
+  }
+
+  private CompletableFuture<CheckpointInfo> fetch(CheckpointStore store, JobState.Saved saved) {
+    return store
+        .fetch(saved.id())
+        .exceptionallyCompose(
+            failure ->
+                FailureInspector.cause(failure) instanceof CheckpointLostException
+                    ? fromArchive(store, saved)
+                    : CompletableFuture.failedFuture(failure));
+  }
+
+  /** Only the search for the newest checkpoint reads the store's archive. */
+  private CompletableFuture<CheckpointInfo> fromArchive(
+      CheckpointStore store, JobState.Saved saved) {
+    return store
+        .latestOf(job)
+        .thenApply(
+            newest ->
+                newest.filter(info -> info.id().equals(saved.id())).orElseThrow(() -> lost(saved)));
+  }
+
+  private TrainingException lost(JobState.Saved saved) {
+    return new TrainingException(
+        String.format(
+            Locale.ROOT,
+            "checkpoint %s of job %s, with step %d, is lost: it was saved on %s, and no node has it"
+                + " any more. Restore a backup, or train a new run with MasterBuilder.run",
+            saved.id(),
+            job,
+            saved.step(),
+            saved.holders()));
   }
 
   private CompletableFuture<Void> stopFetching() {

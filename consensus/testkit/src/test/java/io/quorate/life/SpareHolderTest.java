@@ -1,0 +1,219 @@
+package io.quorate.life;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.catalog.ComponentId;
+import io.quorate.replication.checkpoint.CheckpointId;
+import io.quorate.replication.checkpoint.CheckpointStore;
+import io.quorate.replication.training.TrainingException;
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** A voter with room keeps a third copy of the checkpoints of two trainers. */
+@Tag("slow")
+class SpareHolderTest {
+  private static final String STORE = "checkpoints/ranker";
+  private static final List<String> VOTERS = List.of("n1", "n2", "n3");
+  private static final List<String> TRAINERS = List.of("n4", "n5");
+
+  private final OperatedStores shop = new OperatedStores(5);
+  private final NightlyTrainers job = new NightlyTrainers(shop);
+
+  @AfterEach
+  void close() {
+    shop.close();
+  }
+
+  private List<String> spares() {
+    return shop.await(shop.cluster("n4").holders(ComponentId.parse(STORE))).stream()
+        .map(NodeId::value)
+        .filter(VOTERS::contains)
+        .toList();
+  }
+
+  private Stream<String> filesOn(String node) {
+    return shop.node(node).disk().paths().stream().filter(path -> path.startsWith("ranker/"));
+  }
+
+  private CheckpointStore store(String node) {
+    return (CheckpointStore) shop.store(node, STORE).component();
+  }
+
+  private void trainAndRest(int night) {
+    job.train(TRAINERS, night);
+    shop.run(65);
+  }
+
+  private void wipeTrainers() {
+    TRAINERS.forEach(node -> shop.node(node).wipe());
+    TRAINERS.forEach(node -> shop.node(node).restart());
+    shop.run(10);
+  }
+
+  @Test
+  void the_model_outlives_the_disks_of_both_trainers() {
+    trainAndRest(1);
+    assertThat(shop.succeed("doctor").text()).doesNotContain("has copies only on");
+    TRAINERS.forEach(node -> shop.node(node).stop());
+    shop.run(30);
+    shop.succeed("backup -");
+    int computed = job.gradients;
+    wipeTrainers();
+
+    assertThat(job.train(TRAINERS, 1)).containsExactly(2, 1);
+    assertThat(job.gradients).isEqualTo(computed);
+  }
+
+  @Test
+  void a_running_job_resumes_from_the_third_copy() {
+    job.steps = 100;
+    job.checkpointEvery = 10;
+    TRAINERS.forEach(node -> job.open(node, 1));
+    shop.run(95);
+    wipeTrainers();
+    job.gradients = 0;
+
+    assertThat(job.train(TRAINERS, 1)).containsExactly(100, 1);
+    assertThat(job.gradients).isLessThan(60);
+  }
+
+  @Test
+  void new_checkpoints_follow_those_of_a_spare_that_is_down() {
+    trainAndRest(1);
+    trainAndRest(2);
+    String spare = spares().get(0);
+    shop.node(spare).stop();
+    shop.node("n4").wipe();
+    shop.restart("n4");
+    shop.node("n5").wipe();
+    shop.restart("n5");
+    job.train(TRAINERS, 3);
+    shop.restart(spare);
+    shop.run(5);
+
+    assertThat(job.train(TRAINERS, 3)).containsExactly(2, 3);
+    CheckpointId newest = shop.await(store(spare).latest()).orElseThrow().id();
+    assertThat(newest.sequence()).isGreaterThan(2);
+  }
+
+  @Test
+  void standbys_that_get_room_together_add_one_holder() {
+    job.parameters = 200_000;
+    VOTERS.forEach(node -> shop.node(node).disk().freeBytes(7 << 20));
+    trainAndRest(1);
+    assertThat(spares()).isEmpty();
+
+    VOTERS.forEach(node -> shop.node(node).disk().freeBytes(1L << 30));
+    shop.run(100);
+
+    assertThat(spares()).hasSize(1);
+  }
+
+  @Test
+  void a_job_sends_nothing_to_a_spare_that_lacks_room_for_its_new_model() {
+    trainAndRest(1);
+    String spare = spares().get(0);
+    List<String> files = filesOn(spare).toList();
+    shop.node(spare).disk().freeBytes(7 << 20);
+    job.parameters = 200_000;
+    trainAndRest(2);
+
+    assertThat(filesOn(spare)).containsExactlyElementsOf(files);
+    assertThat(shop.succeed("doctor").text()).contains(spare + " has too little room");
+  }
+
+  @Test
+  void a_spare_that_is_cut_off_delays_a_night_by_a_second_at_most() {
+    trainAndRest(1);
+    NodeId spare = NodeId.of(spares().get(0));
+    long usualNanos = nightAfterRestarts(2);
+    shop.simulation.network().isolate(spare);
+
+    assertThat(nightAfterRestarts(3)).isLessThan(usualNanos + 2_000_000_000L);
+  }
+
+  private long nightAfterRestarts(int night) {
+    TRAINERS.forEach(node -> shop.node(node).stop());
+    TRAINERS.forEach(node -> shop.node(node).restart());
+    shop.run(40);
+    long beganNanos = shop.simulation.nowNanos();
+    job.train(TRAINERS, night);
+    return shop.simulation.nowNanos() - beganNanos;
+  }
+
+  @Test
+  void the_spare_may_stop_while_the_trainers_are_off_and_adds_no_holder() {
+    for (String node : List.of("n6", "n7")) {
+      shop.start(node);
+      shop.run(2);
+      shop.succeed("add " + node + " --execute");
+    }
+    List<String> added = List.of("n6", "n7");
+    job.train(added, 1);
+    shop.run(65);
+    String spare = spares().get(0);
+    added.forEach(node -> shop.node(node).stop());
+    shop.run(20);
+
+    assertThat(shop.page(spare, "/can-stop").status()).isEqualTo(200);
+    assertThat(shop.await(shop.cluster(spare).holders(ComponentId.parse(STORE)))).hasSize(3);
+  }
+
+  @Test
+  void a_spare_follows_the_pins_and_the_retention_even_across_its_restart() {
+    TRAINERS.forEach(this::store);
+    trainAndRest(1);
+    String spare = spares().get(0);
+    CheckpointId first = shop.await(store("n4").latest()).orElseThrow().id();
+    shop.await(store("n4").pin(first));
+    shop.run(1);
+    assertThat(filesOn(spare)).anyMatch(path -> path.endsWith("pinned"));
+
+    shop.node(spare).stop();
+    shop.await(store("n4").unpin(first));
+    shop.run(5);
+    shop.restart(spare);
+    List.of(2, 3, 4, 5).forEach(this::trainAndRest);
+
+    assertThat(filesOn(spare)).noneMatch(path -> path.contains(first.toString()));
+    assertThat(filesOn(spare).filter(path -> path.endsWith("manifest"))).hasSizeBetween(1, 3);
+  }
+
+  @Test
+  void no_standby_joins_while_a_trainer_runs_an_older_release() {
+    shop.node("n5").stop();
+    shop.node("n5").speaks(1, 2);
+    shop.restart("n5");
+    trainAndRest(1);
+    assertThat(spares()).isEmpty();
+
+    shop.node("n5").stop();
+    shop.node("n5").speaks(1, 3);
+    shop.restart("n5");
+    shop.run(65);
+    assertThat(spares()).hasSize(1);
+  }
+
+  @Test
+  void without_room_doctor_warns_and_a_lost_model_is_named_at_once() {
+    job.parameters = 200_000;
+    VOTERS.forEach(node -> shop.node(node).disk().freeBytes(7 << 20));
+    trainAndRest(1);
+    assertThat(shop.succeed("doctor").text()).contains(STORE + " has copies only on n4");
+    wipeTrainers();
+    long beganNanos = shop.simulation.nowNanos();
+
+    assertThatThrownBy(() -> job.train(TRAINERS, 1))
+        .hasCauseInstanceOf(TrainingException.class)
+        .hasMessageContaining("of job ranker, with step 2, is lost");
+    assertThat(Duration.ofNanos(shop.simulation.nowNanos() - beganNanos))
+        .isLessThan(Duration.ofSeconds(10));
+    assertThat(job.train(TRAINERS, 2)).containsExactly(2, 2);
+  }
+}
