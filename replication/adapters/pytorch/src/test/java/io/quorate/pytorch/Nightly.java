@@ -53,8 +53,7 @@ public final class Nightly {
                     FEATURES.stream().mapToDouble(row::number).toArray(), row.integer("label")));
     DeltaTable newest = DeltaTable.of(DataFolder.of(tables.resolve(table)));
     FileBatchOptions options = FileBatchOptions.of(64, SHARDS, 42);
-    return FileBatches.open(cluster.environment(), newest, format.withLabel("label"), options)
-        .join();
+    return FileBatches.open(cluster.environment(), newest, format, options).join();
   }
 
   /** Trains the model of one night. Safe to repeat after any restart. */
