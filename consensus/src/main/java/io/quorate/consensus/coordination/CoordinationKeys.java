@@ -19,8 +19,14 @@ final class CoordinationKeys implements InternalKeyCodec {
   private static final Pattern PREFIX = Pattern.compile("(store|semaphore|limit)/[^/]+(?=/)");
 
   private static final Pattern JOB = Pattern.compile("(?:owner/lock/)?daily/([^/]+).*");
+
+  /** The line in which additions wait has the counter's key and a zero byte. */
   private static final Pattern SINGLE =
-      Pattern.compile("(?:owner/)?((?:lock|election|counter|item)/[^/]+)");
+      Pattern.compile("(?:owner/)?((?:lock|election|counter|item)/[^/]+?)\\x00?");
+
+  /** The record of a training run contains values from its rows, so it needs a grant. */
+  private static final Pattern PUBLIC_ITEM = Pattern.compile("item/(?!training-run\\.)[^/]+");
+
   private static final Pattern OF_NODES =
       Pattern.compile("(nodes|entry|cluster|first|begun|catalog)/");
 
@@ -58,7 +64,9 @@ final class CoordinationKeys implements InternalKeyCodec {
   @Override
   public List<RequiredRight> toRead(String group, byte[] key, boolean whole) {
     String text = textOf(key);
-    if (text.startsWith(NodeList.PREFIX) || isBound(key) || whole && text.matches("item/[^/]+")) {
+    if (text.startsWith(NodeList.PREFIX)
+        || isBound(key)
+        || (whole && PUBLIC_ITEM.matcher(text).matches())) {
       // Clients need the list and the layouts to find the data, and reports show both.
       return List.of();
     }

@@ -261,7 +261,8 @@ final class SharedLimitDriver {
       return CompletableFuture.completedFuture(null);
     }
     advancedNanos = roundNanos;
-    return store.transaction().commit();
+    // A command that names no key would need the right to write everything.
+    return store.transaction().ifAbsent(LimitKeys.MARK).commit();
   }
 
   /** Reads all keys: the former format has one for each reservation of the last period. */

@@ -128,9 +128,17 @@ final class TransactionCommitter {
   /**
    * Locks {@code keys}, so that no other operation changes them before {@link #commit}.
    *
-   * @return {@link PessimisticLocks#NONE} if another transaction has locked one of them
+   * @return {@link PessimisticLocks#NONE} if another transaction has locked one of them, or if the
+   *     transaction only reads and this client has no right to write locks
    */
   CompletableFuture<PessimisticLocks> hold(TransactionFootprint keys) {
+    return keys.writes().isEmpty()
+        ? locks.ifGranted(
+            () -> lock(keys), () -> CompletableFuture.completedFuture(PessimisticLocks.NONE))
+        : lock(keys);
+  }
+
+  private CompletableFuture<PessimisticLocks> lock(TransactionFootprint keys) {
     SortedMap<Integer, TransactionFootprint> parts = keys.toLock().byShard(shards::shardOf);
     return new TwoPhaseCommit(shards, clock, begin(parts.firstKey()), parts).hold();
   }

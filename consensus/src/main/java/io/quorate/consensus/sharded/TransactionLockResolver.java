@@ -1,5 +1,6 @@
 package io.quorate.consensus.sharded;
 
+import io.quorate.consensus.replica.FinalFailureClassifier;
 import io.quorate.consensus.store.Transaction;
 import io.quorate.consensus.store.Versioned;
 import io.quorate.core.callback.FutureCombinators;
@@ -8,15 +9,18 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 
 /**
  * Resolves the locks of transactions. The home shard of a transaction knows its verdict, so any
- * node can complete a committed transaction, and abort one whose caller has died. Thread-safe.
+ * node can complete a committed transaction, and abort one whose caller has died. A client that may
+ * only read waits until the caller or the {@link LockSweeper} has done that. Thread-safe.
  */
 final class TransactionLockResolver {
   /** The time after which a transaction that has not ended is aborted. */
@@ -36,13 +40,39 @@ final class TransactionLockResolver {
   /** An upper bound for the lengths, version and time to live of one key in a command. */
   private static final int OVERHEAD_BYTES = 48;
 
+  /** The time for which a reader waits for the removal of an ended transaction's locks. */
+  private static final long REMOVAL_NANOS = 10_000_000_000L;
+
+  /** The time for which a denied write is not tried again, since the members log each denial. */
+  private static final long DENIAL_NANOS = 60_000_000_000L;
+
   private final ShardContext shards;
+  private volatile OptionalLong deniedAtNanos = OptionalLong.empty();
 
   /** The version of a lock, the time at which it was first seen, and the number of checks since. */
   private record Seen(long version, long sinceNanos, int looks) {}
 
   TransactionLockResolver(ShardContext shards) {
     this.shards = shards;
+  }
+
+  /** Runs an optional {@code write}, or {@code instead} if this client has no right to write. */
+  <T> CompletableFuture<T> ifGranted(
+      Supplier<CompletableFuture<T>> write, Supplier<CompletableFuture<T>> instead) {
+    OptionalLong denied = deniedAtNanos;
+    if (denied.isPresent() && shards.scope().nowNanos() - denied.getAsLong() < DENIAL_NANOS) {
+      return instead.get();
+    }
+    return write
+        .get()
+        .exceptionallyCompose(
+            failure -> {
+              if (!FinalFailureClassifier.isDenied(failure)) {
+                return CompletableFuture.failedFuture(failure);
+              }
+              deniedAtNanos = OptionalLong.of(shards.scope().nowNanos());
+              return instead.get();
+            });
   }
 
   /** Returns the lock on {@code key}, if there is one. */
@@ -68,8 +98,35 @@ final class TransactionLockResolver {
             found ->
                 found.isEmpty()
                     ? CompletableFuture.completedFuture(false)
-                    : end(shard, version, keys, TransactionVerdict.isCommit(found.get().value()))
+                    : endOrAwait(
+                            shard, version, keys, TransactionVerdict.isCommit(found.get().value()))
                         .thenApply(done -> true));
+  }
+
+  /** A reader whose wait is in vain tries the write, so that it fails with the reason. */
+  private CompletableFuture<Void> endOrAwait(
+      int shard, long version, SortedMap<byte[], Optional<ShardWrite>> keys, boolean committed) {
+    Supplier<CompletableFuture<Void>> end = () -> end(shard, version, keys, committed);
+    long sinceNanos = shards.scope().nowNanos();
+    return ifGranted(
+        end,
+        () ->
+            awaitRemoval(shard, keys.firstKey(), version, sinceNanos)
+                .thenCompose(
+                    removed -> removed ? CompletableFuture.completedFuture(null) : end.get()));
+  }
+
+  /** Completes with false if the lock is still there after {@link #REMOVAL_NANOS}. */
+  private CompletableFuture<Boolean> awaitRemoval(
+      int shard, byte[] key, long version, long sinceNanos) {
+    return isLocked(shard, key, version)
+        .thenCompose(
+            locked ->
+                !locked || shards.scope().nowNanos() - sinceNanos >= REMOVAL_NANOS
+                    ? CompletableFuture.completedFuture(!locked)
+                    : shards
+                        .pause(POLL_NANOS)
+                        .thenCompose(paused -> awaitRemoval(shard, key, version, sinceNanos)));
   }
 
   private CompletableFuture<Boolean> settle(int shard, byte[] key, Versioned<byte[]> lock) {
@@ -132,7 +189,9 @@ final class TransactionLockResolver {
 
   private CompletableFuture<Void> abort(Versioned<byte[]> lock) {
     ShardLock content = ShardLock.CODEC.decode(lock.value());
-    return abort(content.home(), content.transaction()).thenApply(aborted -> null);
+    return ifGranted(
+        () -> abort(content.home(), content.transaction()).thenApply(aborted -> null),
+        () -> shards.pause(POLL_NANOS));
   }
 
   /** Aborts a transaction; returns false if it had ended before. */

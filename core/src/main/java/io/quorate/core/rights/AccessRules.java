@@ -8,7 +8,7 @@ import java.util.regex.Pattern;
 
 /**
  * The content of a file of rights. A name or target may end in {@code *}, which stands for any
- * characters.
+ * characters. No wildcard gives the right to write the store of the model registry.
  *
  * <pre>
  * members NAME...
@@ -19,6 +19,8 @@ import java.util.regex.Pattern;
  */
 public record AccessRules(List<String> members, List<String> operators, List<Grant> grants) {
   static final AccessRules NONE = new AccessRules(List.of(), List.of(), List.of());
+
+  private static final String REGISTRY = "store/quorate-models";
 
   private static final String KINDS =
       "store|topic|lock|election|semaphore|counter|limit|job|item|group|service";
@@ -120,9 +122,12 @@ public record AccessRules(List<String> members, List<String> operators, List<Gra
   }
 
   boolean grants(String client, RequiredRight need) {
+    boolean needsExactTarget = need.writes() && need.target().equals(REGISTRY);
     for (Grant grant : grants) {
       if (matches(grant.client, client)
-          && matches(grant.target, need.target())
+          && (needsExactTarget
+              ? grant.target.equals(REGISTRY)
+              : matches(grant.target, need.target()))
           && (grant.writes
               || !need.writes()
               || !need.group().isEmpty() && matches(grant.group, need.group()))) {

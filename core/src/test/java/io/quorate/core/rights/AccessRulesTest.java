@@ -32,6 +32,18 @@ class AccessRulesTest {
   }
 
   @Test
+  void only_a_grant_that_names_the_registry_gives_the_right_to_write_it() {
+    AccessRules rules =
+        AccessRules.parse(
+            "members n1\nclient office write store/*\nclient ci write store/quorate-models");
+
+    assertThat(rules.grants("office", RequiredRight.toWrite("store/quorate-models"))).isFalse();
+    assertThat(rules.grants("office", RequiredRight.toRead("store/quorate-models"))).isTrue();
+    assertThat(rules.grants("office", RequiredRight.toWrite("store/quorate-models2"))).isTrue();
+    assertThat(rules.grants("ci", RequiredRight.toWrite("store/quorate-models"))).isTrue();
+  }
+
+  @Test
   void a_byte_order_mark_tabs_and_line_ends_of_windows_change_nothing() {
     String saved = "\uFEFF" + TEXT.replace("\n", " \r\n").replace("web ", "web\t");
 

@@ -2,6 +2,7 @@ package io.quorate.consensus.store.access;
 
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.replica.FinalFailureClassifier;
+import io.quorate.consensus.store.state.KeyCondition;
 import io.quorate.consensus.store.state.ScanRange;
 import io.quorate.consensus.store.state.StoreCommand;
 import io.quorate.consensus.store.state.StoreMachine;
@@ -65,10 +66,15 @@ public final class StoreQueries {
   /** A log time, and the index of the entry with that time. */
   public record LogTime(long index, long timeMillis) {}
 
-  /** Returns the present log time. Appends an empty entry, since only entries carry the time. */
+  /**
+   * Returns the present log time. Appends an entry without changes, since only entries carry the
+   * time. Its condition names a key of {@code access}, so that the right to read that store
+   * suffices.
+   */
   public static CompletableFuture<LogTime> timeMillis(StoreAccess access) {
+    KeyCondition any = new KeyCondition(new byte[1], KeyCondition.Kind.ABSENT, 0);
     return access
-        .submit(new StoreCommand(List.of(), List.of(), List.of()), StoreResult::version)
+        .submit(new StoreCommand(List.of(any), List.of(), List.of()), StoreResult::version)
         .thenCompose(
             index -> access.timeMillis(index).thenApply(millis -> new LogTime(index, millis)));
   }
