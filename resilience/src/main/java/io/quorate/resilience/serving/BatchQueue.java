@@ -55,6 +55,9 @@ final class BatchQueue<R extends BatchQueue.Item> {
   /** The size of {@link #requests}, for readers without the lock. */
   private volatile int size;
 
+  /** The callers' patience as of the last batch, if the queue was overloaded then; else 0. */
+  private volatile long overloadTimeoutNanos;
+
   BatchQueue(int capacity, LongSupplier clock) {
     this.capacity = capacity;
     this.clock = clock;
@@ -64,6 +67,11 @@ final class BatchQueue<R extends BatchQueue.Item> {
   /** The number of waiting requests, without barriers. */
   int size() {
     return size;
+  }
+
+  /** The time after which callers leave, while the queue is overloaded; 0 at other times. */
+  long overloadTimeoutNanos() {
+    return overloadTimeoutNanos;
   }
 
   boolean isEmpty() {
@@ -147,6 +155,7 @@ final class BatchQueue<R extends BatchQueue.Item> {
       if (overload.beginBatch(clock.getAsLong())) {
         deferredBelow = nextSequence;
       }
+      overloadTimeoutNanos = overload.isOverloaded() ? overload.patienceNanos() : 0;
     } finally {
       lock.unlock();
     }
