@@ -12,17 +12,26 @@ import java.util.concurrent.CompletionStage;
  * <p>It is settled once: by its stage, by its timeout, or because nobody waits for it any more,
  * whichever comes first. Breaker and picker are told then. It ends once, when its work has ended,
  * and not before: only then is the permit of the limit given back.
+ *
+ * <p>The work can end while another thread is still reporting a timeout to the picker. Each of the
+ * two threads sets its bit in {@code progress}, and the second thread ends the pick.
  */
 final class AsyncAttempt<T, R> implements Attempt {
+  /** The work has ended. */
+  private static final int ENDED = 1;
+
+  /** The attempt was abandoned, and the picker awaits the end of its work. */
+  private static final int PICK_GOES_ON = 2;
+
   private static final VarHandle SETTLED;
-  private static final VarHandle ENDED;
+  private static final VarHandle PROGRESS;
   private static final VarHandle ACTION;
 
   static {
     try {
       MethodHandles.Lookup lookup = MethodHandles.lookup();
       SETTLED = lookup.findVarHandle(AsyncAttempt.class, "settled", boolean.class);
-      ENDED = lookup.findVarHandle(AsyncAttempt.class, "ended", boolean.class);
+      PROGRESS = lookup.findVarHandle(AsyncAttempt.class, "progress", int.class);
       ACTION = lookup.findVarHandle(AsyncAttempt.class, "action", Guard.Action.class);
     } catch (ReflectiveOperationException e) {
       throw new ExceptionInInitializerError(e);
@@ -45,7 +54,6 @@ final class AsyncAttempt<T, R> implements Attempt {
   T target;
   CompletableFuture<R> future;
   private long pick;
-  private boolean pickGoesOn;
   private long admission;
   /** The token of a failure that the breaker counts if the call fails; else {@code REFUSED}. */
   long uncounted;
@@ -57,7 +65,8 @@ final class AsyncAttempt<T, R> implements Attempt {
   /** The action that the work has registered for its cancellation; null if none. */
   private volatile Guard.Action<?> action;
   private volatile boolean settled;
-  private volatile boolean ended;
+  /** The bits {@link #ENDED} and {@link #PICK_GOES_ON}, which are never cleared. */
+  private volatile int progress;
   /** True if other callers waited for the stage when the attempt was stopped. */
   private volatile boolean wasShared;
 
@@ -166,9 +175,11 @@ final class AsyncAttempt<T, R> implements Attempt {
   /** Bounds the attempt. */
   void startTimer(Runnable onTimeout) {
     if (allowedNanos != Long.MAX_VALUE) {
-      cancelTimer = p.scheduleTimeout(allowedNanos, onTimeout);
+      Runnable cancelTimeout = p.scheduleTimeout(allowedNanos, onTimeout);
+      cancelTimer = cancelTimeout;
       if (settled) {
-        cancelTimer.run();
+        // The field may already hold the timer of the grace period, which must keep running.
+        cancelTimeout.run();
       }
     }
   }
@@ -184,7 +195,7 @@ final class AsyncAttempt<T, R> implements Attempt {
    */
   void endAtOnce(long nowNanos) {
     SETTLED.setRelease(this, true);
-    ENDED.setRelease(this, true);
+    PROGRESS.setRelease(this, ENDED);
     if (p.breaker != null) {
       p.breaker.settle(admission, Outcome.SUCCESS, nowNanos);
     }
@@ -213,9 +224,16 @@ final class AsyncAttempt<T, R> implements Attempt {
   void reportAbandoned(Outcome outcome, long nowNanos, Throwable lateness) {
     this.lateness = lateness;
     judge(outcome, nowNanos, lateness);
-    if (picker != null) {
-      pickGoesOn = !p.abandonPick(picker, pick, this.outcome, nowNanos);
+    if (picker != null
+        && !p.abandonPick(picker, pick, this.outcome, nowNanos)
+        && (mark(PICK_GOES_ON) & ENDED) != 0) {
+      p.endPick(picker, pick, Verdict.CANCELLED, nowNanos);
     }
+  }
+
+  /** Sets a bit of {@link #progress}, and returns the bits that were set before. */
+  private int mark(int bit) {
+    return (int) PROGRESS.getAndBitwiseOr(this, bit);
   }
 
   private void judge(Outcome outcome, long nowNanos, Throwable failure) {
@@ -234,11 +252,12 @@ final class AsyncAttempt<T, R> implements Attempt {
 
   /** The work has ended: what it held is free. False if that is known already. */
   boolean end(long nowNanos) {
-    if (!ENDED.compareAndSet(this, false, true)) {
+    int before = mark(ENDED);
+    if ((before & ENDED) != 0) {
       return false;
     }
     cancelTimer.run();
-    if (pickGoesOn) {
+    if ((before & PICK_GOES_ON) != 0) {
       p.endPick(picker, pick, Verdict.CANCELLED, nowNanos);
     }
     if (p.limiter != null) {
@@ -277,7 +296,9 @@ final class AsyncAttempt<T, R> implements Attempt {
   }
 
   private boolean isCounted(boolean counted) {
-    return counted || pickGoesOn || p.limiter != null && LimiterChain.counts(p.limiter);
+    return counted
+        || (progress & PICK_GOES_ON) != 0
+        || p.limiter != null && LimiterChain.counts(p.limiter);
   }
 
   private void awaitEnd(Runnable givenUp) {
@@ -289,7 +310,7 @@ final class AsyncAttempt<T, R> implements Attempt {
                 cancelUnlessShared();
                 givenUp.run();
               });
-      if (ended) {
+      if ((progress & ENDED) != 0) {
         cancelTimer.run();
       }
     } catch (RuntimeException e) {
