@@ -9,6 +9,7 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -16,6 +17,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -35,6 +37,10 @@ final class ModelOutline {
   private final CodedInputStream in;
   private final Set<String> weightFiles = new HashSet<>();
   private final Set<String> unranked = new HashSet<>();
+  private final List<RowWiseGraphCheck.Node> nodes = new ArrayList<>();
+
+  /** The number of dimensions of each initializer. */
+  private final Map<String, Long> weightRanks = new HashMap<>();
 
   /** The number of classes, by the output of a ZipMap node or of an Identity node behind one. */
   private final Map<String, Long> classes = new HashMap<>();
@@ -50,6 +56,7 @@ final class ModelOutline {
     } catch (InvalidProtocolBufferException e) {
       // The runtime reports a damaged file, and reads its own format, which has a single file.
       log.debug("model is not a protocol buffer", e);
+      outline.nodes.clear();
     }
     return outline;
   }
@@ -63,6 +70,11 @@ final class ModelOutline {
               .mapToLong(name -> new File(file.getParent(), name).length())
               .sum();
     }
+  }
+
+  /** Returns whether the operators of the graph prove that no row affects another. */
+  boolean isRowWise() {
+    return RowWiseGraphCheck.passes(nodes, weightRanks);
   }
 
   /** Returns false for an input or output without a shape, which the runtime calls a scalar. */
@@ -87,42 +99,52 @@ final class ModelOutline {
   }
 
   private void readGraph() throws IOException {
-    Field initializer = () -> read(Map.of(13, this::readExternalData));
-    read(Map.of(1, this::readNode, 5, initializer, 11, this::readPort, 12, this::readPort));
+    read(
+        Map.of(
+            1, this::readNode, 5, this::readInitializer, 11, this::readPort, 12, this::readPort));
+  }
+
+  private void readInitializer() throws IOException {
+    StringBuilder name = new StringBuilder();
+    List<Long> dimensions = new ArrayList<>();
+    read(Map.of(8, textInto(name), 13, this::readExternalData), Map.of(1, dimensions::add));
+    weightRanks.put(name.toString(), (long) dimensions.size());
   }
 
   /** Nodes are sorted topologically, so a node's input is known before the node. */
   private void readNode() throws IOException {
-    StringBuilder input = new StringBuilder();
-    StringBuilder output = new StringBuilder();
+    List<String> inputs = new ArrayList<>();
+    List<String> outputs = new ArrayList<>();
     StringBuilder operator = new StringBuilder();
+    StringBuilder domain = new StringBuilder();
+    Map<String, Long> integers = new HashMap<>();
     AtomicLong labels = new AtomicLong();
-    Field attribute = () -> labels.addAndGet(countListEntries());
-    read(Map.of(1, textInto(input), 2, textInto(output), 4, textInto(operator), 5, attribute));
-    if (operator.toString().equals("ZipMap") && labels.get() > 0) {
-      classes.put(output.toString(), labels.get());
-    } else if (operator.toString().equals("Identity") && classes(input.toString()) > 0) {
-      classes.put(output.toString(), classes(input.toString()));
+    Field input = () -> inputs.add(readText());
+    Field output = () -> outputs.add(readText());
+    Field attribute = () -> readAttribute(integers, labels);
+    read(Map.of(1, input, 2, output, 4, textInto(operator), 5, attribute, 7, textInto(domain)));
+    String type = operator.toString();
+    nodes.add(new RowWiseGraphCheck.Node(domain.toString(), type, inputs, outputs, integers));
+    if (inputs.isEmpty() || outputs.isEmpty()) {
+      return;
+    }
+    if (type.equals("ZipMap") && labels.get() > 0) {
+      classes.put(outputs.get(0), labels.get());
+    } else if (type.equals("Identity") && classes(inputs.get(0)) > 0) {
+      classes.put(outputs.get(0), classes(inputs.get(0)));
     }
   }
 
-  /** Counts the integers (field 8, which may be packed) and texts (field 9) of an attribute. */
-  private long countListEntries() throws IOException {
-    long count = 0;
-    for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
-      int field = WireFormat.getTagFieldNumber(tag);
-      if (field == 8 && WireFormat.getTagWireType(tag) == WireFormat.WIRETYPE_LENGTH_DELIMITED) {
-        int outer = in.pushLimit(in.readRawVarint32());
-        for (; !in.isAtEnd(); count++) {
-          in.readRawVarint64();
-        }
-        in.popLimit(outer);
-      } else {
-        count += field == 8 || field == 9 ? 1 : 0;
-        in.skipField(tag);
-      }
-    }
-    return count;
+  /** Stores an attribute's single integer, and counts the entries of a list. */
+  private void readAttribute(Map<String, Long> integers, AtomicLong listEntries)
+      throws IOException {
+    StringBuilder name = new StringBuilder();
+    // A writer of proto3 omits a value of 0.
+    AtomicLong single = new AtomicLong();
+    read(
+        Map.of(1, textInto(name), 9, listEntries::incrementAndGet),
+        Map.of(3, single::set, 8, entry -> listEntries.incrementAndGet()));
+    integers.put(name.toString(), single.get());
   }
 
   private void readExternalData() throws IOException {
@@ -147,17 +169,35 @@ final class ModelOutline {
   }
 
   private Field textInto(StringBuilder text) {
-    return () -> {
-      byte[] bytes = in.readRawBytes(Math.min(MAX_TEXT_BYTES, in.getBytesUntilLimit()));
-      text.replace(0, text.length(), new String(bytes, StandardCharsets.UTF_8));
-    };
+    return () -> text.replace(0, text.length(), readText());
   }
 
-  /** Reads the given fields of the current message, and skips all others. */
+  private String readText() throws IOException {
+    byte[] bytes = in.readRawBytes(Math.min(MAX_TEXT_BYTES, in.getBytesUntilLimit()));
+    return new String(bytes, StandardCharsets.UTF_8);
+  }
+
   private void read(Map<Integer, Field> fields) throws IOException {
+    read(fields, Map.of());
+  }
+
+  /**
+   * Reads the given fields of the current message, and skips all others.
+   *
+   * @param integers receive each value of a field of integers, which may be packed
+   */
+  private void read(Map<Integer, Field> fields, Map<Integer, LongConsumer> integers)
+      throws IOException {
     for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
-      Field field = fields.get(WireFormat.getTagFieldNumber(tag));
-      if (field != null && WireFormat.getTagWireType(tag) == WireFormat.WIRETYPE_LENGTH_DELIMITED) {
+      int type = WireFormat.getTagWireType(tag);
+      LongConsumer integer = integers.get(WireFormat.getTagFieldNumber(tag));
+      Field field =
+          integer == null
+              ? fields.get(WireFormat.getTagFieldNumber(tag))
+              : () -> readPacked(integer);
+      if (integer != null && type == WireFormat.WIRETYPE_VARINT) {
+        integer.accept(in.readRawVarint64());
+      } else if (field != null && type == WireFormat.WIRETYPE_LENGTH_DELIMITED) {
         int outer = in.pushLimit(in.readRawVarint32());
         field.read();
         in.skipRawBytes(in.getBytesUntilLimit());
@@ -165,6 +205,12 @@ final class ModelOutline {
       } else {
         in.skipField(tag);
       }
+    }
+  }
+
+  private void readPacked(LongConsumer integers) throws IOException {
+    while (!in.isAtEnd()) {
+      integers.accept(in.readRawVarint64());
     }
   }
 }

@@ -1,8 +1,6 @@
 package io.quorate.onnx;
 
 import ai.onnxruntime.NodeInfo;
-import ai.onnxruntime.OnnxJavaType;
-import ai.onnxruntime.OrtEnvironment;
 import ai.onnxruntime.OrtException;
 import ai.onnxruntime.OrtSession;
 import ai.onnxruntime.TensorInfo;
@@ -11,18 +9,10 @@ import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.Signature;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
-import java.io.ByteArrayInputStream;
-import java.io.IOException;
-import java.io.InputStream;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
-import java.nio.file.FileSystems;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
-import java.util.Collections;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -35,7 +25,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.UnaryOperator;
-import java.util.stream.Stream;
 
 /**
  * A model in ONNX format, as frameworks export it: any number of inputs and outputs of the usual
@@ -48,20 +37,20 @@ import java.util.stream.Stream;
  * do not have one row for each row of the input, such as the objects found in all images.
  *
  * <p>A request of more than 65,536 independent rows is computed in steps, unless the batch size is
- * 1. Working memory is kept while requests of a similar size keep coming. An answer may take an
- * eighth of the heap.
+ * 1. For a network of dense layers, steps begin above 4,096 rows. Working memory is kept while
+ * requests of a similar size keep coming. An answer may take an eighth of the heap.
  *
  * <p>An output that maps classes to probabilities, scikit-learn's ZipMap, becomes a matrix with one
  * column for each class in ascending order, as {@code predict_proba} returns it. Thread-safe.
  */
 public final class OnnxModel implements Model<Tensors, Tensors> {
-  private static final OrtEnvironment RUNTIME = OrtLibraryLoader.load();
-  private static final String WEIGHTS_FOLDER =
-      "session.model_external_initializers_file_folder_path";
   private static final int CORES = Math.min(1_024, Runtime.getRuntime().availableProcessors());
 
-  /** No request of up to this many rows is answered in steps. */
-  private static final int WHOLE_ROWS = 65_536;
+  /** A request of up to this many rows may be a series, which steps would cut. */
+  private static final int SERIES_ROWS = 65_536;
+
+  /** The most rows that are computed whole if the graph is known to treat each row alone. */
+  private static final int ROW_WISE_ROWS = 4_096;
 
   /** A longer request is computed alone: a batch would gain no time, and multiply its memory. */
   private static final int JOINED_ROWS = 1_024;
@@ -73,16 +62,8 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   private record OutputSelection(
       Set<String> names,
       VerifiedRequestBatcher together,
-      RowIndependenceCheck fixed,
-      LargeRequestSplitter steps) {
-    OutputSelection(String source, Set<String> names) {
-      this(
-          names,
-          new VerifiedRequestBatcher(source),
-          new RowIndependenceCheck(),
-          new LargeRequestSplitter(RealTime.clock(), OutputSizeLimit.OF_HEAP));
-    }
-  }
+      FixedRowsAdapter fixed,
+      LargeRequestSplitter steps) {}
 
   private final ArenaSession session;
   private final Map<String, TensorInfo> inputs;
@@ -95,6 +76,9 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
 
   /** True if inputs and outputs have the same number of rows, as far as the model declares it. */
   private final boolean joins;
+
+  /** No request of up to this many rows is answered in steps. */
+  private final int wholeRows;
 
   /** The model's file or size, for the log. */
   private final String source;
@@ -116,7 +100,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   /** True if the model takes texts apart, and would misread the encoding of Java's binding. */
   private final boolean readsCharacters;
 
-  private OnnxModel(
+  OnnxModel(
       String source, OrtSession session, ModelOutline outline, long bytes, boolean readsCharacters)
       throws OrtException {
     this.readsCharacters = readsCharacters;
@@ -145,9 +129,18 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
             && outputs.values().stream()
                 .allMatch(port -> port.isRanked() && port.shape().indexOf(rows) == 0);
     this.joins = alike;
+    this.wholeRows = outline.isRowWise() ? ROW_WISE_ROWS : SERIES_ROWS;
     this.fixedRows = alike && rows > 0 ? Math.toIntExact(rows) : 0;
-    this.session = new ArenaSession(RUNTIME, session, inputs);
-    this.allOutputs = new OutputSelection(source, outputs.keySet());
+    this.session = new ArenaSession(OrtLibraryLoader.runtime(), session, inputs);
+    this.allOutputs = select(outputs.keySet());
+  }
+
+  private OutputSelection select(Set<String> names) {
+    return new OutputSelection(
+        names,
+        new VerifiedRequestBatcher(source),
+        new FixedRowsAdapter(fixedRows, inputs),
+        new LargeRequestSplitter(RealTime.clock(), OutputSizeLimit.OF_HEAP));
   }
 
   /**
@@ -155,56 +148,10 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
    *
    * @throws IllegalArgumentException if the runtime cannot read the model, or if an input or output
    *     is neither a tensor nor a ZipMap
+   * @throws IllegalStateException if the runtime's native libraries cannot be loaded
    */
   public static OnnxModel open(Path path) {
-    if (!Files.isReadable(path)) {
-      throw new IllegalArgumentException("model " + path + " does not exist or cannot be read");
-    }
-    if (path.getFileSystem() != FileSystems.getDefault()) {
-      throw new IllegalArgumentException(
-          "model "
-              + path.toUri()
-              + " must be an ordinary file; open a model in a jar by its bytes");
-    }
-    return open(
-        "the model " + path,
-        ", which must be a complete ONNX file",
-        new Opening() {
-          @Override
-          public OrtSession open(OrtSession.SessionOptions options)
-              throws OrtException, IOException {
-            List<String> missing = ModelOutline.missingWeights(path);
-            if (!missing.isEmpty()) {
-              throw new IOException("its weights are missing; put " + missing + " beside it");
-            }
-            options.addConfigEntry(WEIGHTS_FOLDER, path.toAbsolutePath().getParent().toString());
-            return RUNTIME.createSession(path.toString(), options);
-          }
-
-          @Override
-          public long fileBytes() throws IOException {
-            return ModelOutline.totalBytes(path);
-          }
-
-          @Override
-          public InputStream stream() throws IOException {
-            return Files.newInputStream(path);
-          }
-
-          @Override
-          public ByteBuffer content() throws IOException {
-            try (FileChannel file = FileChannel.open(path)) {
-              return file.map(FileChannel.MapMode.READ_ONLY, 0, file.size());
-            }
-          }
-
-          @Override
-          public boolean mayBeIncomplete(Exception failure) {
-            return failure instanceof IOException
-                || (failure instanceof OrtException refusal
-                    && refusal.getCode() == OrtException.OrtErrorCode.ORT_INVALID_PROTOBUF);
-          }
-        });
+    return OnnxModelOpener.open(path);
   }
 
   /**
@@ -213,85 +160,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
    * @throws IllegalArgumentException as {@link #open(Path)}
    */
   public static OnnxModel open(byte[] model) {
-    return open(
-        "a model of " + model.length + " bytes",
-        " (if its weights are in a second file, open it by its path, or export it in"
-            + " one file; PyTorch: external_data=False)",
-        new Opening() {
-          @Override
-          public OrtSession open(OrtSession.SessionOptions options) throws OrtException {
-            return RUNTIME.createSession(model, options);
-          }
-
-          @Override
-          public long fileBytes() {
-            return model.length;
-          }
-
-          @Override
-          public InputStream stream() {
-            return new ByteArrayInputStream(model);
-          }
-
-          @Override
-          public ByteBuffer content() {
-            return ByteBuffer.wrap(model);
-          }
-        });
-  }
-
-  private interface Opening {
-    OrtSession open(OrtSession.SessionOptions options) throws OrtException, IOException;
-
-    long fileBytes() throws IOException;
-
-    InputStream stream() throws IOException;
-
-    ByteBuffer content() throws IOException;
-
-    /** Returns whether a missing part of the model can explain the failure. */
-    default boolean mayBeIncomplete(Exception failure) {
-      return true;
-    }
-  }
-
-  /** The runtime's message comes last, since it can be long and a registry shortens the text. */
-  private static OnnxModel open(String model, String advice, Opening opening) {
-    OrtSession session = null;
-    try (OrtSession.SessionOptions options = new OrtSession.SessionOptions();
-        InputStream stream = opening.stream();
-        NativeMemoryMeter memory = new NativeMemoryMeter()) {
-      // Cores are shared by concurrent batches, which scales better than threads within a batch.
-      options.setIntraOpNumThreads(1);
-      // Weights in the arena would keep its blocks from being freed.
-      options.addConfigEntry("session.use_device_allocator_for_initializers", "1");
-      // The runtime would keep a memory pattern for each shape that it has seen.
-      options.setMemoryPatternOptimization(false);
-      session = opening.open(options);
-      boolean readsCharacters = false;
-      if (hasTexts(session)) {
-        ModelTextRecoder texts = ModelTextRecoder.of(opening.content());
-        readsCharacters = texts.readsCharacters();
-        if (texts.recoded().isPresent()) {
-          OrtSession original = session;
-          session = RUNTIME.createSession(texts.recoded().orElseThrow(), options);
-          ArenaSession.close(original);
-        }
-      }
-      long bytes = Math.max(memory.grownBytes(), opening.fileBytes());
-      return new OnnxModel(model, session, ModelOutline.of(stream), bytes, readsCharacters);
-    } catch (OrtException | IOException | RuntimeException e) {
-      ArenaSession.close(session);
-      String subject = opening.mayBeIncomplete(e) ? model + advice : model;
-      throw new IllegalArgumentException("cannot load " + subject + ": " + e.getMessage(), e);
-    }
-  }
-
-  private static boolean hasTexts(OrtSession session) throws OrtException {
-    return Stream.concat(
-            session.getInputInfo().values().stream(), session.getOutputInfo().values().stream())
-        .anyMatch(
-            node -> node.getInfo() instanceof TensorInfo info && info.type == OnnxJavaType.STRING);
+    return OnnxModelOpener.open(model);
   }
 
   private static Map<String, TensorInfo> tensors(Collection<NodeInfo> inputs) {
@@ -534,7 +403,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     }
     Set<String> names = Set.copyOf(requested);
     return selections.size() < MAX_SELECTIONS
-        ? selections.computeIfAbsent(names, first -> new OutputSelection(source, names))
+        ? selections.computeIfAbsent(names, this::select)
         : selections.getOrDefault(names, allOutputs);
   }
 
@@ -548,63 +417,15 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
             .map(outputs::get)
             .mapToLong(OutputSizeLimit::declaredRowBytes)
             .sum();
-    return (rows > WHOLE_ROWS && !keepsRequestsWhole)
+    return (rows > wholeRows && !keepsRequestsWhole)
         || rowBytes > OutputSizeLimit.OF_HEAP.maxBytes() / rows;
   }
 
-  /** Computes in steps, each with the number of rows for which the model was exported. */
   private Tensors computeRows(OnnxBatchRun run, OutputSelection selection, Tensors input) {
     UnaryOperator<Tensors> model = step -> session.compute(run, step, selection.names, keepsHalves);
-    int rows = input.rows();
-    if (fixedRows == 0 || rows == fixedRows) {
-      return model.apply(input);
-    }
-    TreeMap<String, List<Tensor>> parts = new TreeMap<>();
-    // Even a request without rows is computed, since only the answer shows its shape.
-    for (int from = 0; from < Math.max(1, rows); from += fixedRows) {
-      Tensors step = filled(input, from);
-      Tensors output = model.apply(step);
-      if (!selection.fixed.holdFor(model, step, output)) {
-        String name = input.byName().firstKey();
-        throw new IllegalArgumentException(
-            "input "
-                + name
-                + " must be "
-                + OrtTensorConverter.text(inputs.get(name))
-                + ", was "
-                + input.get(name)
-                + ": the rows of this model affect each other, so none can be added or split off");
-      }
-      OutputSizeLimit.OF_HEAP.checkWhole(output, rows);
-      output
-          .byName()
-          .forEach((name, part) -> parts.computeIfAbsent(name, key -> new ArrayList<>()).add(part));
-    }
-    TreeMap<String, Tensor> whole = new TreeMap<>();
-    parts.forEach((name, list) -> whole.put(name, Tensor.joined(list).rows(0, rows)));
-    return new Tensors(whole);
-  }
-
-  /**
-   * The rows of one step. Missing rows are copies of the first, since zeros may be invalid, as
-   * divisors for example. A request without rows gets ones for its integers.
-   */
-  private Tensors filled(Tensors input, int from) {
-    int present = Math.min(fixedRows, input.rows() - from);
-    Tensors filler = VerifiedRequestBatcher.rows(input, from, 1);
-    if (present == 0) {
-      for (Tensor tensor : filler.byName().values()) {
-        if (tensor.values() instanceof long[] longs) {
-          Arrays.fill(longs, 1);
-        } else if (tensor.values() instanceof int[] ints) {
-          Arrays.fill(ints, 1);
-        }
-      }
-    }
-    List<Tensors> rows =
-        new ArrayList<>(List.of(VerifiedRequestBatcher.rows(input, from, present)));
-    rows.addAll(Collections.nCopies(fixedRows - present, filler));
-    return VerifiedRequestBatcher.joined(rows);
+    return fixedRows == 0 || input.rows() == fixedRows
+        ? model.apply(input)
+        : selection.fixed.compute(model, input);
   }
 
   /** Must not be called during a prediction. May be called twice. */

@@ -9,6 +9,7 @@ import java.lang.reflect.Method;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.slf4j.Logger;
@@ -21,13 +22,48 @@ final class OrtLibraryLoader {
   private static final Pattern UNPACKED =
       Pattern.compile("(?m) (/.*/onnxruntime-java[0-9]+)/libonnxruntime4j_jni\\.so$");
 
+  /** Loads on first use. A failure is kept, since the JVM reports its cause only once. */
+  private static final class Attempt {
+    static final Supplier<OrtEnvironment> RESULT = tryLoad();
+  }
+
   private OrtLibraryLoader() {}
+
+  /**
+   * Returns the runtime of this process.
+   *
+   * @throws IllegalStateException if its native libraries cannot be loaded
+   */
+  static OrtEnvironment runtime() {
+    return Attempt.RESULT.get();
+  }
+
+  private static Supplier<OrtEnvironment> tryLoad() {
+    try {
+      OrtEnvironment runtime = load();
+      return () -> runtime;
+    } catch (LinkageError | RuntimeException e) {
+      Throwable root = e;
+      while (root.getCause() != null) {
+        root = root.getCause();
+      }
+      String message =
+          "cannot load ONNX Runtime; java.io.tmpdir must be a writable folder that allows"
+              + " executable files, was "
+              + System.getProperty("java.io.tmpdir")
+              + ": "
+              + root;
+      return () -> {
+        throw new IllegalStateException(message, e);
+      };
+    }
+  }
 
   /**
    * Loads the runtime. On Linux, deletes the unpacked files at once, which stay mapped: the runtime
    * deletes them only at an orderly exit, so each killed process would leave 24 MB.
    */
-  static OrtEnvironment load() {
+  private static OrtEnvironment load() {
     OrtEnvironment runtime = OrtEnvironment.getEnvironment();
     retainEnvironment();
     if (Files.isReadable(MAPPINGS) && System.getProperty("onnxruntime.native.path") == null) {

@@ -34,7 +34,7 @@ class RequestMemoryTest {
   private static final int MAX_ROWS = 30_000;
 
   /** A request of this many rows is computed in steps. */
-  private static final int SPLIT_ROWS = 70_000;
+  private static final int SPLIT_ROWS = 60_000;
 
   private static final String LISTENING = "listening on ";
 
@@ -46,6 +46,7 @@ class RequestMemoryTest {
     Layer last = new Layer(WIDTH, 1, Layer.Activation.RELU);
     float[] parameters = new float[hidden.parameters() + last.parameters()];
     Files.write(folder.resolve("wide.onnx"), OnnxExport.dense(parameters, List.of(hidden, last)));
+    Files.copy(folder.resolve("wide.onnx"), folder.resolve("whole.onnx"));
     Scale.forEachSeed(1, 1, this::measure);
   }
 
@@ -53,16 +54,20 @@ class RequestMemoryTest {
     Random random = new Random(seed);
     Process server = start();
     try {
-      RemoteModel model = RemoteModel.of(address(server), "wide");
+      URI address = address(server);
+      RemoteModel stepwise = RemoteModel.of(address, "wide");
+      RemoteModel model = RemoteModel.of(address, "whole");
+      call(stepwise, 1, random);
       call(model, 1, random);
       long idle = mebibytes(server, "VmRSS");
       long idlePeak = mebibytes(server, "VmHWM");
       int requests = Scale.of(30, 1_000);
 
-      call(model, SPLIT_ROWS, random);
+      call(stepwise, SPLIT_ROWS, random);
       assertThat(mebibytes(server, "VmHWM")).as("peak").isLessThanOrEqualTo(idlePeak + LIMIT_MIB);
 
       call(model, MAX_ROWS, random);
+      assertThat(mebibytes(server, "VmHWM")).as("control").isGreaterThan(idlePeak + LIMIT_MIB);
       for (int i = 1; i < requests; i++) {
         call(model, (int) Math.pow(MAX_ROWS, random.nextDouble()), random);
       }
@@ -90,7 +95,8 @@ class RequestMemoryTest {
             "-cp",
             System.getProperty("java.class.path"),
             Main.class.getName(),
-            folder.resolve("wide.onnx").toString(),
+            folder.toString(),
+            "--batch-size=whole=1",
             "--port=0",
             "--memory=" + LIMIT_MIB + "m");
     command.environment().put("MALLOC_MMAP_THRESHOLD_", "131072");
