@@ -26,8 +26,12 @@ public final class CrashJudge {
   /** In a smaller fleet, most of the replicas may be a single machine. */
   private static final int SMALLEST_FLEET = 3;
 
-  /** The time for which an event that has ended most replicas counts. */
-  private static final long OUTAGE_MEMORY_NANOS = 86_400_000_000_000L;
+  /**
+   * The time for which an event that has ended most replicas counts. Callers retry a fatal input
+   * within an hour, whereas an autoscaler rarely halves a fleet twice. The two further minutes
+   * cover an hourly job.
+   */
+  private static final long OUTAGE_MEMORY_NANOS = 62 * 60_000_000_000L;
 
   /** The events with several ends, and the machine of each replica just before the event. */
   private final Map<CrashLog.Event, List<String>> fleets = new LinkedHashMap<>();
@@ -96,6 +100,8 @@ public final class CrashJudge {
     recent.stream()
         .filter(event -> event.ends.size() > 1)
         .forEach(event -> fleets.computeIfAbsent(event, first -> machines(event, leases)));
+    // A partition can outlast the log's memory of its event.
+    fleets.keySet().forEach(event -> event.dropReturned(leases));
     fleets
         .keySet()
         .removeIf(
@@ -114,7 +120,7 @@ public final class CrashJudge {
         .toList();
   }
 
-  /** An outage counts for a day, during which the replicas of other machines may stop. */
+  /** An outage counts for an hour, during which the replicas of other machines may stop. */
   private boolean servedElsewhere(List<CrashLog.Event> outages, String machine) {
     return outages.stream()
         .flatMap(outage -> Objects.requireNonNull(fleets.get(outage)).stream())

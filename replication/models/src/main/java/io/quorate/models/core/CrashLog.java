@@ -59,6 +59,11 @@ public final class CrashLog {
       return leases.nowNanos() - noticedNanos;
     }
 
+    /** Drops the processes that have returned, since only their connection was interrupted. */
+    void dropReturned(ReplicaLeaseTable leases) {
+      ends.removeIf(end -> isRunning(leases, end.process));
+    }
+
     /** Returns whether the process was running at this event; false if the time is unknown. */
     boolean fallsWithin(ReplicaLeaseTable.Lease lease) {
       return nanos.isPresent()
@@ -106,8 +111,7 @@ public final class CrashLog {
     }
     entries.forEach(entry -> recordPilots(leases, entry, reported));
     recorded.retainAll(reported);
-    // A process whose connection was only interrupted has returned.
-    events.forEach(event -> event.ends.removeIf(end -> isRunning(leases, end.process)));
+    events.forEach(event -> event.dropReturned(leases));
     events.removeIf(
         event -> event.ends.isEmpty() || event.ageNanos(leases) > ReplicaLeaseTable.MEMORY_NANOS);
   }

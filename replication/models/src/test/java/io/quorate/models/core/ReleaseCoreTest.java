@@ -300,6 +300,7 @@ class ReleaseCoreTest {
   @CsvSource({
     "3, 3, 180, true",
     "3, 2, 3600, true",
+    "7, 4, 3800, false",
     "9, 5, 180, true",
     "8, 4, 180, false",
     "2, 2, 180, false",
@@ -314,6 +315,21 @@ class ReleaseCoreTest {
     IntStream.range(0, ended).forEach(i -> restarts.put(i, 2L));
     assertThat(run(PROBATION, 700))
         .isInstanceOf(rollsBack ? TrialDecision.RollBack.class : TrialDecision.Wait.class);
+  }
+
+  @Test
+  void two_long_partitions_of_most_replicas_are_no_outages() {
+    all(5, i -> TrialTally.NONE);
+    run(PROBATION, 300);
+    for (int partition = 0; partition < 2; partition++) {
+      for (int i = 0; i < 3; i++) {
+        replicas.remove(i);
+        leases.disconnect(NodeId.of("n" + i));
+      }
+      assertThat(run(PROBATION, 900)).isInstanceOf(TrialDecision.Wait.class);
+      all(5, i -> TrialTally.NONE);
+      assertThat(run(PROBATION, 60)).isInstanceOf(TrialDecision.Wait.class);
+    }
   }
 
   /** Ends a first release, while no replica runs, after {@code wave} was admitted. */
