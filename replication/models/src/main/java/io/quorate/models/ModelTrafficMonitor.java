@@ -1,16 +1,19 @@
 package io.quorate.models;
 
-import io.quorate.core.Text;
-import io.quorate.core.callback.FailureInspector;
+import java.util.HashSet;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.LongAdder;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Monitors the calls to one model on this node, with the outcomes that the callers see.
  * Thread-safe.
  */
 final class ModelTrafficMonitor {
+  private static final Logger log = LoggerFactory.getLogger(ModelTrafficMonitor.class);
   private static final long BUSY_NANOS = 3_000_000_000L;
   private static final long SAMPLE_NANOS = 100_000_000L;
 
@@ -26,6 +29,7 @@ final class ModelTrafficMonitor {
     CompletableFuture<Void> compare(ReplicaTrial trial, ModelRoute route);
   }
 
+  private final String name;
   private final LongAdder calls = new LongAdder();
   private final LongAdder failures = new LongAdder();
   private volatile Optional<Sample> sample = Optional.empty();
@@ -37,7 +41,11 @@ final class ModelTrafficMonitor {
   private double recentCalls;
   private double recentFailures;
 
-  ModelTrafficMonitor(long nowNanos) {
+  /** The kinds of failure that were logged since the model began to fail. */
+  private final Set<String> logged = new HashSet<>();
+
+  ModelTrafficMonitor(String name, long nowNanos) {
+    this.name = name;
     sampledNanos = nowNanos - BUSY_NANOS;
   }
 
@@ -76,15 +84,23 @@ final class ModelTrafficMonitor {
     if (all > 0) {
       recentFailures = KEPT * recentFailures + failed;
       recentCalls = KEPT * recentCalls + all;
-      failing =
-          recentFailures < Math.max(FEWEST_FAILURES, FAILING_SHARE * recentCalls)
-              ? Optional.empty()
-              : Optional.of(
-                  "fails "
-                      + Math.round(100 * recentFailures / recentCalls)
-                      + " % of its calls: "
-                      + Text.excerpt(FailureInspector.reason(lastFailure), 200));
+      if (recentFailures < Math.max(FEWEST_FAILURES, FAILING_SHARE * recentCalls)) {
+        failing = Optional.empty();
+        logged.clear();
+      } else {
+        long percent = Math.round(100 * recentFailures / recentCalls);
+        failing = Optional.of("fails " + percent + " % of its calls: " + describe(lastFailure));
+      }
     }
+  }
+
+  /** Returns the text for reports, and logs the message of each kind of failure once. */
+  private String describe(Throwable failure) {
+    String kind = CallFailureText.forReport(failure);
+    if (logged.add(kind)) {
+      log.warn("model fails calls name={} reason={}", name, CallFailureText.forLog(failure));
+    }
+    return kind;
   }
 
   /** Drops the counts, since another version serves from now on. */
@@ -93,6 +109,7 @@ final class ModelTrafficMonitor {
     failures.reset();
     recentCalls = 0;
     recentFailures = 0;
+    logged.clear();
     failing = Optional.empty();
   }
 }

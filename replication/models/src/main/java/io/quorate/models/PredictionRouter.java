@@ -151,7 +151,7 @@ final class PredictionRouter<I, O> {
     Optional<String> cause = nonFinite(value).flatMap(found -> nonFinite(input));
     throw cause.isPresent()
         ? new IllegalArgumentException("input " + cause.orElseThrow() + ", so " + rejection, thrown)
-        : new IllegalStateException(rejection, thrown);
+        : new CallFailureText.RejectedAnswerException(rejection, thrown);
   }
 
   private static Optional<String> nonFinite(Object value) {

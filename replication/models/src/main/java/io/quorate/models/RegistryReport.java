@@ -6,6 +6,7 @@ import io.quorate.core.status.StatusReportCodec;
 import io.quorate.models.core.CanaryJudge;
 import io.quorate.models.core.ModelEntry;
 import io.quorate.models.core.RegistryReplicaState;
+import io.quorate.models.core.ReleaseCore;
 import io.quorate.models.core.TrialTally;
 import io.quorate.models.core.TrialTally.Count;
 import io.quorate.models.core.VersionRollout;
@@ -13,6 +14,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
+import java.util.regex.Pattern;
 
 /** Writes the state of a registry for operators. Runs on the event loop. */
 final class RegistryReport {
@@ -89,9 +91,11 @@ final class RegistryReport {
 
   private static HealthFinding withdrawn(String name, ModelEntry.Event rollback) {
     String command = "quorate release " + name + " " + rollback.version() + " --execute";
+    // Every peer may read a report, and the text of a model's exception may quote a caller's input.
+    String reason = rollback.detail().split(Pattern.quote(ReleaseCore.QUOTE_PREFIX), 2)[0];
     return new HealthFinding(
         "Model " + name + " was withdrawn, so all calls to it fail.",
-        "Version " + rollback.version() + " was rolled back: " + rollback.detail() + ".",
+        "Version " + rollback.version() + " was rolled back: " + reason + ".",
         "If the version was not at fault, run: "
             + command
             + ". Otherwise release another version, or delete the model.");

@@ -59,7 +59,7 @@ final class ServedModel {
     this.name = name;
     this.isServed = isServed;
     this.entry = ModelEntry.empty(name);
-    this.traffic = new ModelTrafficMonitor(context.scope().nowNanos());
+    this.traffic = new ModelTrafficMonitor(name, context.scope().nowNanos());
     Metrics metrics = context.environment().metrics();
     metrics.describe(
         FAILING, "1 while callers of a model on this node see more than a few failures.");

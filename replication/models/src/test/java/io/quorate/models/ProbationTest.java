@@ -6,6 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.core.NodeId;
 import io.quorate.resilience.serving.Signature;
 import io.quorate.resilience.serving.Tensor;
+import java.io.ByteArrayOutputStream;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -134,6 +137,41 @@ class ProbationTest {
       all.publish("flaky");
       assertThat(all.failureOf(all.first().release(MODEL, "flaky")))
           .hasMessageContainingAll("calls failed", "one input in twenty fails");
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void the_text_of_a_models_exception_reaches_the_log_and_no_report(boolean isOnTrial) {
+    PrintStream errors = System.err;
+    ByteArrayOutputStream log = new ByteArrayOutputStream();
+    System.setErr(new PrintStream(log, true, StandardCharsets.UTF_8));
+    try (Replicas all = Replicas.of("a")) {
+      all.release("one");
+      all.onCall =
+          (node, word, input) -> {
+            if (word.equals(isOnTrial ? "two" : "one")) {
+              throw new IllegalStateException("cannot parse customer-4711");
+            }
+          };
+      all.traffic(20);
+      if (isOnTrial) {
+        all.publish("two");
+        assertThat(all.first().release(MODEL, "two")).isNotDone();
+      }
+      StringBuilder reports = new StringBuilder();
+      for (int second = 0; second < 20; second++) {
+        all.run(1);
+        reports.append(all.report("a").toJson());
+      }
+
+      assertThat(reports).doesNotContain("customer-4711");
+      assertThat(log.toString(StandardCharsets.UTF_8)).contains("cannot parse customer-4711");
+      if (!isOnTrial) {
+        assertThat(reports).contains("of its calls: java.lang.IllegalStateException");
+      }
+    } finally {
+      System.setErr(errors);
     }
   }
 

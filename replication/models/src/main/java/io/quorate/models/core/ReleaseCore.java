@@ -12,6 +12,9 @@ import java.util.Optional;
  * with a new core, and repeats the wait of the present phase. Pure, and not thread-safe.
  */
 public final class ReleaseCore {
+  /** Precedes the text of a model's exception in the reason of a rollback. */
+  public static final String QUOTE_PREFIX = "; for example: ";
+
   /** The recent evidence has between one and two times this number of pairs. */
   private static final int RECENT_PAIRS = 2_000;
 
@@ -127,7 +130,7 @@ public final class ReleaseCore {
             .state
             .trial(name, id)
             .filter(trial -> !trial.stage().isFailure() && !trial.reason().isEmpty())
-            .ifPresent(trial -> quote = "; for example: " + trial.reason());
+            .ifPresent(trial -> quote = QUOTE_PREFIX + trial.reason());
       }
     }
     counted.keySet().removeIf(process -> leases.find(process).isEmpty());
