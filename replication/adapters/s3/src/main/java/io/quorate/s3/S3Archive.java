@@ -173,39 +173,16 @@ public final class S3Archive implements CheckpointArchive {
 
   private List<ListObjectsV2Response> pages(
       String prefix, Consumer<ListObjectsV2Request.Builder> settings) throws IOException {
-    Set<String> tokens = new TreeSet<>();
     Consumer<ListObjectsV2Request.Builder> request =
         list -> settings.accept(list.bucket(bucket).prefix(prefix));
     try {
-      return send(
-          () ->
-              client.listObjectsV2Paginator(request).stream()
-                  .map(page -> requireListing(page, tokens))
-                  .toList());
+      return send(() -> S3Lister.pages(client, request).toList());
     } catch (SdkException e) {
       if (S3FailureClassifier.isMissingKey(e)) {
         throw failure("list " + prefix, e, "check that the endpoint does not contain the bucket");
       }
       throw failure("list " + prefix, e);
     }
-  }
-
-  /** The client reads any page with status 200 as an empty list, and training would start over. */
-  private static ListObjectsV2Response requireListing(
-      ListObjectsV2Response page, Set<String> tokens) {
-    if (page.name() == null && page.isTruncated() == null && !page.hasContents()) {
-      throw SdkClientException.create(
-          "the answer is not a list of objects; check the client's endpoint and proxy");
-    }
-    String token = page.nextContinuationToken();
-    boolean isLast = token == null || token.isEmpty();
-    // The client would follow a repeated token for ever.
-    if (isLast ? Boolean.TRUE.equals(page.isTruncated()) : !tokens.add(token)) {
-      throw SdkClientException.create(
-          "the list is incomplete and has no new continuation token; the server must support"
-              + " ListObjectsV2");
-    }
-    return page;
   }
 
   private String pieceKey(CheckpointId id, ShardInfo shard, int index) {

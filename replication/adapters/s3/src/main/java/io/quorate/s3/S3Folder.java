@@ -112,13 +112,18 @@ public final class S3Folder implements DataFolder {
     return call(directory, () -> sizesBelow(prefix + directory + "/"));
   }
 
+  /** Uses no listing, since a directory bucket refuses a prefix without a final slash. */
   private Optional<S3Object> objectAt(String key) {
-    return client
-        .listObjectsV2(list -> list.bucket(bucket).prefix(key).maxKeys(1))
-        .contents()
-        .stream()
-        .filter(object -> object.key().equals(key))
-        .findFirst();
+    try {
+      HeadObjectResponse head = client.headObject(request -> request.bucket(bucket).key(key));
+      return Optional.of(
+          S3Object.builder().key(key).eTag(head.eTag()).size(head.contentLength()).build());
+    } catch (S3Exception e) {
+      if (e.statusCode() == NOT_FOUND) {
+        return Optional.empty();
+      }
+      throw e;
+    }
   }
 
   private SortedMap<String, Long> sizesBelow(String start) {
@@ -129,9 +134,8 @@ public final class S3Folder implements DataFolder {
 
   private SortedMap<String, S3Object> objectsBelow(String start) {
     SortedMap<String, S3Object> objects = new TreeMap<>();
-    client
-        .listObjectsV2Paginator(list -> list.bucket(bucket).prefix(start))
-        .contents()
+    S3Lister.pages(client, list -> list.bucket(bucket).prefix(start))
+        .flatMap(page -> page.contents().stream())
         .forEach(object -> objects.put(object.key().substring(start.length()), object));
     return objects;
   }

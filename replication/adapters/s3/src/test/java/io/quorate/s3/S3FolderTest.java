@@ -41,12 +41,15 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.core.SdkResponse;
 import software.amazon.awssdk.core.interceptor.Context;
 import software.amazon.awssdk.core.interceptor.ExecutionAttributes;
 import software.amazon.awssdk.core.interceptor.ExecutionInterceptor;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.model.GetObjectResponse;
+import software.amazon.awssdk.services.s3.model.ListObjectsV2Request;
+import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
 
 /** Training data in a bucket of a real server. */
 class S3FolderTest {
@@ -421,6 +424,47 @@ class S3FolderTest {
                   .examples())
           .isEqualTo(2_000);
       assertThat(requests.sum()).isEqualTo(3);
+    }
+  }
+
+  @Test
+  void a_list_that_is_cut_without_a_continuation_token_is_refused() {
+    put("cut/0", new byte[1]);
+    ExecutionInterceptor cutting =
+        new ExecutionInterceptor() {
+          @Override
+          public SdkResponse modifyResponse(
+              Context.ModifyResponse context, ExecutionAttributes attributes) {
+            return context.response() instanceof ListObjectsV2Response page
+                ? page.toBuilder().isTruncated(true).nextContinuationToken(null).build()
+                : context.response();
+          }
+        };
+    try (S3Client client = server.connect(cutting)) {
+      assertThatThrownBy(S3Folder.of(client, S3Server.BUCKET, "cut")::files)
+          .isInstanceOf(IOException.class)
+          .hasMessageContaining("the list is incomplete");
+    }
+  }
+
+  @Test
+  void a_single_object_is_found_in_a_bucket_that_lists_only_directories() throws IOException {
+    put("express/rows.csv", new byte[3]);
+    ExecutionInterceptor directoriesOnly =
+        new ExecutionInterceptor() {
+          @Override
+          public void beforeExecution(
+              Context.BeforeExecution context, ExecutionAttributes attributes) {
+            if (context.request() instanceof ListObjectsV2Request list) {
+              assertThat(list.prefix()).endsWith("/");
+            }
+          }
+        };
+    try (S3Client client = server.connect(directoriesOnly)) {
+      DataFolder single = S3Folder.of(client, S3Server.BUCKET, "express/rows.csv");
+
+      assertThat(single.files()).containsExactly("rows.csv");
+      assertThat(single.bytes("rows.csv")).isEqualTo(3);
     }
   }
 }
