@@ -113,6 +113,40 @@ def widened(path):
            [("seen", "timestamp", stored(1, "c1")), ("user", user, stored(2, "c2"))])
 
 
-for write in history, vectors, mapped, scattered, widened:
+def void(path):
+    """A column without values, which Spark gives the type "void". Version 1 has a checkpoint."""
+    write_deltalake(path, users(0, 10, nothing=pa.nulls(10, pa.string())))
+    log = path / "_delta_log" / f"{0:020}.json"
+    actions = [json.loads(line) for line in log.read_text(encoding="utf-8").splitlines()]
+    pq.write_table(users(0, 10), path / "part.parquet")
+    for action in actions:
+        if "add" in action:
+            action["add"].update(path="part.parquet", size=(path / "part.parquet").stat().st_size)
+    log.write_text("".join(json.dumps(action) + "\n" for action in actions))
+    expect(path)
+    write_deltalake(path, users(10, 20), mode="append", schema_mode="merge")
+    DeltaTable(path).create_checkpoint()
+    expect(path)
+
+    def voided(schema):
+        parsed = json.loads(schema)
+        parsed["fields"][-1]["type"] = "void"
+        return json.dumps(parsed)
+
+    for action in actions:
+        if "metaData" in action:
+            action["metaData"]["schemaString"] = voided(action["metaData"]["schemaString"])
+    log.write_text("".join(json.dumps(action) + "\n" for action in actions))
+    checkpoint = path / "_delta_log" / f"{1:020}.checkpoint.parquet"
+    stored = pq.read_table(checkpoint)
+    column = stored["metaData"].to_pylist()
+    for metadata in filter(None, column):
+        metadata["schemaString"] = voided(metadata["schemaString"])
+    field = stored.schema.field("metaData")
+    pq.write_table(stored.set_column(stored.schema.get_field_index("metaData"), field, pa.array(column, field.type)),
+                   checkpoint)
+
+
+for write in history, vectors, mapped, scattered, widened, void:
     (ROOT / write.__name__).mkdir()
     write(ROOT / write.__name__)

@@ -43,7 +43,8 @@ final class DataFolderFileSystem implements FileIO {
       throw new IOException(
           "the log refers to "
               + path
-              + " by a path outside the table, as a shallow clone does: use the Spark adapter,"
+              + ", but only relative paths within the table are read. Some writers store"
+              + " absolute paths, and so does a shallow clone: use the Spark adapter,"
               + " quorate-spark");
     }
     return path.substring(ROOT.length() + 1);

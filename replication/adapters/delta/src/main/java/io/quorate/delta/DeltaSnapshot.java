@@ -79,7 +79,7 @@ final class DeltaSnapshot {
 
   /** Reads {@code version}, or the latest one. */
   static DeltaSnapshot read(DataFolder folder, OptionalLong version) throws IOException {
-    Engine engine = DefaultEngine.create(new DataFolderFileSystem(folder));
+    Engine engine = new VoidColumnEngine(DefaultEngine.create(new DataFolderFileSystem(folder)));
     try {
       SnapshotBuilder latest = TableManager.loadSnapshot(DataFolderFileSystem.ROOT);
       SnapshotBuilder wanted = version.isPresent() ? latest.atVersion(version.getAsLong()) : latest;

@@ -84,7 +84,9 @@ class DeltaTableTest {
     "history, 5, 600, a compaction",
     "history, 6, 399, another delete",
     "vectors, 0, 615, a deletion vector",
-    "mapped, 0, 500, a rename"
+    "mapped, 0, 500, a rename",
+    "void, 0, 10, a column of the type void",
+    "void, 1, 20, a checkpoint with such a column"
   })
   void the_rows_equal_those_of_delta_rs(String name, int version, int rows, String change)
       throws IOException {
@@ -119,7 +121,7 @@ class DeltaTableTest {
   @ParameterizedTest
   @CsvSource({
     "'[\"columnMapping\"]', '[\"columnMapping\", \"futureFeature\"]', futureFeature",
-    "part.parquet, file:/elsewhere/part.parquet, shallow clone",
+    "part.parquet, file:/elsewhere/part.parquet, only relative paths within the table",
     "'mode\": \"name', 'mode\": \"id', column mapping by id"
   })
   void an_unsupported_log_is_refused(String text, String replacement, String reason)
