@@ -67,7 +67,8 @@ final class DeadLetterWriter {
       buffer.gone(item);
     } else if (neverFits(failure)) {
       log.warn(
-          "dead letter exceeds the limits of its topic and is dropped topic={} source={}"
+          "dead letter is too large or invalid, and is dropped; check the producer's"
+              + " max.request.size and the topic's max.message.bytes topic={} source={}"
               + " partition={} offset={}",
           letters,
           item.part.topic,
