@@ -2,6 +2,7 @@ package io.quorate.geodns;
 
 import io.quorate.resilience.balance.RegionRouter;
 import io.quorate.resilience.balance.RegionRouter.RegionStats;
+import java.net.Inet6Address;
 import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -47,6 +48,27 @@ final class RegionAddressSource implements HostAddressSource {
     this.nearest = nearest;
     if (nearest instanceof Networks table) {
       warnOfUnknown(table.regions());
+    }
+    warnOfPartialIpv6();
+  }
+
+  /** A resolver may cache a negative answer for all its clients (RFC 7871, 7.4). */
+  private void warnOfPartialIpv6() {
+    List<String> served =
+        addresses.keySet().stream()
+            .filter(region -> !addresses.get(region).isEmpty())
+            .sorted()
+            .toList();
+    List<String> lacking =
+        served.stream()
+            .filter(
+                region -> addresses.get(region).stream().noneMatch(Inet6Address.class::isInstance))
+            .toList();
+    if (!lacking.isEmpty() && lacking.size() < served.size()) {
+      log.warn(
+          "some regions have no IPv6 address, so resolvers may cache an empty AAAA answer for"
+              + " all clients; give all regions an IPv6 address, or none regions={}",
+          lacking);
     }
   }
 
