@@ -94,6 +94,28 @@ class SmallHeapTest {
     }
   }
 
+  @Test
+  void a_text_whose_copies_exceed_the_heap_is_refused(@TempDir Path folder) throws Exception {
+    Files.write(folder.resolve("digits.onnx"), SevenSegmentData.trainedModel(new Random(1)));
+    byte[] body = request("BYTES", 1, "\"" + "a".repeat(15_000_000) + "\u20ac\"");
+
+    try (ServerProcess server =
+        ServerProcess.start(List.of("-Xmx128m"), FolderServer.class, folder.toString(), "0")) {
+      HttpRequest request =
+          HttpRequest.newBuilder(server.uri().resolve("/v2/models/digits/infer"))
+              .POST(HttpRequest.BodyPublishers.ofByteArray(body))
+              .build();
+      HttpResponse<String> response =
+          RemoteModel.Options.defaults()
+              .client()
+              .send(request, HttpResponse.BodyHandlers.ofString());
+
+      // With another garbage collector, the text may fit. The model then refuses its type.
+      assertThat(response.statusCode()).as(response.body()).isIn(413, 400);
+      System.out.println(response.body());
+    }
+  }
+
   /** Without a known length, the server learns the size only while it reads. */
   private static List<byte[]> chunks(byte[] body) {
     return IntStream.iterate(0, at -> at < body.length, at -> at + 65_536)

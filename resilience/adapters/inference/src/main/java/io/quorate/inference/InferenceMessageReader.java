@@ -302,6 +302,12 @@ final class InferenceMessageReader {
               fields.type == Tensor.Type.BYTES ? InferenceJson.TEXTS : InferenceJson.FACTORY,
               fields.dataAt)) {
         return readData(json, fields);
+      } catch (OutOfMemoryError e) {
+        // The parser copies a text several times. A small request is not the cause, and may be
+        // retried.
+        throw new StatusException(
+            jsonLength > Runtime.getRuntime().maxMemory() / 16 ? 413 : 503,
+            "the data does not fit into the server's heap; send less, or as binary data");
       }
     }
     if (fields.values != null) {

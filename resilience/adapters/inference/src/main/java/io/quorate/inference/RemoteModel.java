@@ -32,7 +32,8 @@ import java.util.concurrent.TimeoutException;
  * <p>Each status becomes the exception that gives a guard the right {@link Verdict}:
  *
  * <ul>
- *   <li>400, 413, 415 and 422: {@link IllegalArgumentException}, an invalid request;
+ *   <li>400, 413, 415 and 422: {@link IllegalArgumentException}, an invalid request. After a 400
+ *       the server is asked whether the model is ready; if it is not, the call is rejected;
  *   <li>404, 429 and 503: {@link RejectedException}, so that another replica is tried;
  *   <li>408, 504 or a passed deadline: {@link TimeoutException};
  *   <li>any other status, a lost connection or a malformed response: {@link IOException}.
@@ -120,7 +121,17 @@ public final class RemoteModel implements Model<Tensors, Tensors> {
         HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
   }
 
+  /** Status 400, which MLServer also answers while it loads the model. */
+  private static final class BadRequestException extends IllegalArgumentException {
+    private static final long serialVersionUID = 1;
+
+    BadRequestException(String message) {
+      super(message);
+    }
+  }
+
   private static final int LONGEST_ERROR = 1000;
+  private static final long READY_PROBE_NANOS = 1_000_000_000L;
 
   private final String server;
   private final String path;
@@ -218,8 +229,40 @@ public final class RemoteModel implements Model<Tensors, Tensors> {
       body = body.compressed("gzip");
       request.header("Content-Encoding", "gzip").header("Accept-Encoding", "gzip");
     }
+    Deadline end = Deadline.afterNanos(nanos, RealTime.clock());
+    CompletableFuture<Tensors> sent =
+        send(
+            request.POST(HttpRequest.BodyPublishers.ofByteArray(body.bytes())),
+            nanos,
+            this::outputs);
+    CompletableFuture<Tensors> answer = new CompletableFuture<>();
+    sent.whenComplete(
+        (outputs, failure) -> {
+          if (failure == null) {
+            answer.complete(outputs);
+          } else if (failure instanceof BadRequestException) {
+            classifyBadRequest(failure.getMessage(), end).thenAccept(answer::completeExceptionally);
+          } else {
+            answer.completeExceptionally(failure);
+          }
+        });
+    return new Call<>(answer, () -> sent.cancel(true));
+  }
+
+  /**
+   * Distinguishes an invalid request from a model that is not ready. Such a model's readiness has
+   * status 400 and no body. Any other answer, or none, leaves the request invalid.
+   */
+  private CompletableFuture<RuntimeException> classifyBadRequest(String error, Deadline end) {
     return send(
-        request.POST(HttpRequest.BodyPublishers.ofByteArray(body.bytes())), nanos, this::outputs);
+            request(path + "/ready").GET(),
+            Math.min(READY_PROBE_NANOS, end.remainingNanos() / 2),
+            response -> response.statusCode() == 400 && response.body().length == 0)
+        .handle(
+            (isLoading, failure) ->
+                failure == null && isLoading
+                    ? RejectedException.limitExceeded(error)
+                    : new IllegalArgumentException(error));
   }
 
   /**
@@ -355,7 +398,8 @@ public final class RemoteModel implements Model<Tensors, Tensors> {
             + new String(
                 body.bytes(), 0, Math.min(body.length(), LONGEST_ERROR), StandardCharsets.UTF_8);
     switch (status) {
-      case 400, 413, 415, 422 -> throw new IllegalArgumentException(error);
+      case 400 -> throw new BadRequestException(error);
+      case 413, 415, 422 -> throw new IllegalArgumentException(error);
       case 404, 429, 503 -> throw RejectedException.limitExceeded(error);
       case 408, 504 -> throw new TimeoutException(error);
       default -> throw new IOException(error);

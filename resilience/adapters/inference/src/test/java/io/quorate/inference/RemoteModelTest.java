@@ -2,13 +2,22 @@ package io.quorate.inference;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
+import io.quorate.resilience.Deadline;
+import io.quorate.resilience.RejectedException;
+import io.quorate.resilience.serving.Tensor;
+import io.quorate.resilience.serving.Tensors;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.URI;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Map;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class RemoteModelTest {
   private static final Duration MINUTE = Duration.ofMinutes(1);
@@ -36,5 +45,46 @@ class RemoteModelTest {
     } finally {
       server.stop(0);
     }
+  }
+
+  /** MLServer answers 400 both for an invalid request and while it loads the model. */
+  @ParameterizedTest
+  @CsvSource({"400, '', true", "200, '', false", "404, '', false", "400, no token, false"})
+  void status_400_is_a_refusal_only_if_the_model_is_not_ready(
+      int readyStatus, String readyBody, boolean isRefusal) throws IOException {
+    HttpServer server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+    server.createContext("/v2/models/ranker/infer", exchange -> answer(exchange, 400, "no"));
+    server.createContext(
+        "/v2/models/ranker/ready", exchange -> answer(exchange, readyStatus, readyBody));
+    server.start();
+    try {
+      URI uri = URI.create("http://127.0.0.1:" + server.getAddress().getPort());
+      Tensors input = Tensors.of("x", Tensor.row(new float[1]));
+      RemoteModel model = RemoteModel.of(uri, "ranker");
+      Supplier<Throwable> call =
+          () -> model.infer(input, Deadline.none()).handle((answer, failure) -> failure).join();
+
+      // On a busy machine, a question for the readiness can time out.
+      Deadline patience = Deadline.after(MINUTE);
+      Throwable failure = call.get();
+      while (isRefusal && !(failure instanceof RejectedException) && !patience.isPassed()) {
+        failure = call.get();
+      }
+      assertThat(failure)
+          .isInstanceOf(isRefusal ? RejectedException.class : IllegalArgumentException.class)
+          .hasMessageContaining("answered 400 no");
+    } finally {
+      server.stop(0);
+    }
+  }
+
+  private static void answer(HttpExchange exchange, int status, String body) throws IOException {
+    byte[] bytes = body.getBytes(StandardCharsets.UTF_8);
+    exchange.getRequestBody().readAllBytes();
+    exchange.sendResponseHeaders(status, bytes.length == 0 ? -1 : bytes.length);
+    if (bytes.length > 0) {
+      exchange.getResponseBody().write(bytes);
+    }
+    exchange.close();
   }
 }
