@@ -12,14 +12,11 @@ import io.quorate.core.transport.TlsOptions;
 import io.quorate.core.transport.TransportOptions;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermission;
 import java.security.GeneralSecurityException;
 import java.time.Instant;
 import java.util.EnumSet;
-import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
@@ -30,27 +27,24 @@ import java.util.Set;
 final class TlsContexts {
   private static final String PROTOCOL = "TLSv1.3";
 
-  private final TlsOptions options;
-  private final Network.Node node;
   private final long handshakeMillis;
-  private volatile Loaded loaded;
+
+  /** Null without TLS. */
+  private final TlsFileReloader<Loaded> reloader;
+
   private volatile boolean closed;
 
   /** {@code problem} is the reason why peers would refuse these files; empty if there is none. */
-  private record Loaded(
-      SslContext server,
-      SslContext client,
-      List<FileTime> changed,
-      TlsFiles files,
-      String problem) {}
+  private record Loaded(SslContext server, SslContext client, TlsFiles files, String problem) {}
 
   private TlsContexts(TlsOptions options, Network.Node node, long handshakeMillis) {
-    this.options = options;
-    this.node = node;
     this.handshakeMillis = handshakeMillis;
-    this.loaded = options == null ? null : load(options);
-    if (loaded != null && !loaded.problem().isEmpty()) {
-      NettyLoops.log.warn("{} file={}", loaded.problem(), options.certificates());
+    this.reloader =
+        options == null
+            ? null
+            : new TlsFileReloader<>(options, () -> load(options, node), Loaded::problem);
+    if (reloader != null && !reloader.current().problem().isEmpty()) {
+      NettyLoops.log.warn("{} file={}", reloader.current().problem(), options.certificates());
     }
   }
 
@@ -72,24 +66,24 @@ final class TlsContexts {
 
   /** The end of the validity of the certificate in use; empty without TLS. */
   Optional<Instant> expiry() {
-    return Optional.ofNullable(loaded)
-        .map(its -> its.files().chain().get(0).getNotAfter().toInstant());
+    return Optional.ofNullable(reloader)
+        .map(its -> its.current().files().chain().get(0).getNotAfter().toInstant());
   }
 
   /** The reason why this node's certificate cannot be used today; empty if there is none. */
   String problemWithDates() {
-    return loaded == null ? "" : loaded.files().problemWithDates();
+    return reloader == null ? "" : reloader.current().files().problemWithDates();
   }
 
   void addClient(ChannelPipeline pipeline) {
-    if (loaded != null) {
-      add(pipeline, loaded.client());
+    if (reloader != null) {
+      add(pipeline, reloader.current().client());
     }
   }
 
   void addServer(ChannelPipeline pipeline) {
-    if (loaded != null) {
-      add(pipeline, loaded.server());
+    if (reloader != null) {
+      add(pipeline, reloader.current().server());
     }
   }
 
@@ -105,45 +99,14 @@ final class TlsContexts {
   }
 
   private void reload() {
-    try {
-      if (!closed && !changed(options).equals(loaded.changed())) {
-        Loaded next = load(options);
-        // A problem that the files had from the start may be intended, as with separate
-        // authorities.
-        if (!next.problem().isEmpty() && loaded.problem().isEmpty()) {
-          throw new IllegalArgumentException(next.problem());
-        }
-        loaded = next;
-        NettyLoops.log.info("certificates reloaded file={}", options.certificates());
-      }
-    } catch (IOException | IllegalArgumentException e) {
-      NettyLoops.log.warn(
-          "certificates not reloaded file={} cause={}", options.certificates(), e.toString());
+    if (!closed) {
+      reloader.reload();
     }
   }
 
-  private Loaded load(TlsOptions options) {
-    try {
-      checkRights(options.privateKey());
-      return build(options);
-    } catch (NoSuchFileException e) {
-      throw new IllegalArgumentException("TLS file does not exist: " + e.getFile(), e);
-    } catch (IOException | GeneralSecurityException e) {
-      throw new IllegalArgumentException(
-          "TLS files cannot be used: "
-              + options.certificates()
-              + ", "
-              + options.privateKey()
-              + ", "
-              + options.authorities()
-              + ": "
-              + e.getMessage(),
-          e);
-    }
-  }
-
-  private Loaded build(TlsOptions options) throws IOException, GeneralSecurityException {
-    List<FileTime> changed = changed(options);
+  private static Loaded load(TlsOptions options, Network.Node node)
+      throws IOException, GeneralSecurityException {
+    checkRights(options.privateKey());
     TlsFiles files = TlsFiles.read(options);
     SslContext server =
         SslContextBuilder.forServer(files.key(), files.chain())
@@ -161,15 +124,7 @@ final class TlsContexts {
             // The peer is identified by its node id, not by its address.
             .endpointIdentificationAlgorithm(null)
             .build();
-    return new Loaded(
-        server, client, changed, files, files.problemForPeers(node.cluster(), node.self()));
-  }
-
-  private static List<FileTime> changed(TlsOptions options) throws IOException {
-    return List.of(
-        Files.getLastModifiedTime(options.certificates()),
-        Files.getLastModifiedTime(options.privateKey()),
-        Files.getLastModifiedTime(options.authorities()));
+    return new Loaded(server, client, files, files.problemForPeers(node.cluster(), node.self()));
   }
 
   /**
