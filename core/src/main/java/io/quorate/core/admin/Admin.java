@@ -354,9 +354,16 @@ public final class Admin {
     String line = "action operator={} action={} component={} outcome={}";
     if (outcome.equals("refused")) {
       log.warn(line, from, Text.quote(auditedAction(request)), target, outcome);
+    } else if (isPoll(request) && !outcome.equals("failed")) {
+      log.debug(line, from, Text.quote(auditedAction(request)), target, outcome);
     } else {
       log.info(line, from, Text.quote(auditedAction(request)), target, outcome);
     }
+  }
+
+  /** Returns whether a command repeats this request while it waits. It changes nothing. */
+  private static boolean isPoll(Report request) {
+    return request.text("kind").equals("models") && request.text("action").equals("outcome");
   }
 
   /** The operator's name for an action: a model is published by a restore to its registry. */
