@@ -60,9 +60,15 @@ spec:
         runAsUser: 1000
         runAsNonRoot: true
         fsGroup: 1000
+        seccompProfile:
+          type: RuntimeDefault
       containers:
         - name: node
           image: quorate-node:1
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop: [ALL]
           env:
             - name: POD_NAME
               valueFrom:
@@ -75,6 +81,8 @@ spec:
           command:
             - java
             - -XX:MaxRAMPercentage=50
+            # A restarted pod has a new address, and the JVM would cache the old one for 30 s.
+            - -Dsun.net.inetaddr.ttl=2
             - -jar
             - /examples.jar
             - member

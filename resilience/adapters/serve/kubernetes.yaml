@@ -52,8 +52,6 @@ spec:
   replicas: 3
   # One member alone has no majority, and never becomes ready.
   podManagementPolicy: Parallel
-  # A restarted member catches up before an update stops the next one.
-  minReadySeconds: 30
   selector:
     matchLabels: { app: quorate-member }
   template:
@@ -62,7 +60,11 @@ spec:
       annotations: { prometheus.io/scrape: "true", prometheus.io/port: "8000" }
     spec:
       terminationGracePeriodSeconds: 90
-      securityContext: { runAsUser: 1000, runAsNonRoot: true, fsGroup: 1000 }
+      securityContext:
+        runAsUser: 1000
+        runAsNonRoot: true
+        fsGroup: 1000
+        seccompProfile: { type: RuntimeDefault }
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -72,7 +74,13 @@ spec:
       containers:
         - name: member
           image: quorate-serve:1
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
           env:
+            # A restarted pod has a new address, and the JVM would cache the old one for 30 s.
+            - name: JDK_JAVA_OPTIONS
+              value: -Dsun.net.inetaddr.ttl=2
             - name: POD_NAME
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
@@ -130,7 +138,11 @@ spec:
       annotations: { prometheus.io/scrape: "true", prometheus.io/port: "8000" }
     spec:
       terminationGracePeriodSeconds: 90
-      securityContext: { runAsUser: 1000, runAsNonRoot: true, fsGroup: 1000 }
+      securityContext:
+        runAsUser: 1000
+        runAsNonRoot: true
+        fsGroup: 1000
+        seccompProfile: { type: RuntimeDefault }
       # A preference, so that the autoscaler can still add replicas when a machine is full.
       topologySpreadConstraints:
         - maxSkew: 1
@@ -142,7 +154,13 @@ spec:
       containers:
         - name: replica
           image: quorate-serve:1
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
           env:
+            # A restarted pod has a new address, and the JVM would cache the old one for 30 s.
+            - name: JDK_JAVA_OPTIONS
+              value: -Dsun.net.inetaddr.ttl=2
             - name: POD_IP
               valueFrom:
                 fieldRef: { fieldPath: status.podIP }
