@@ -84,8 +84,9 @@ final class ClusterModelOpener {
               .ended()
               .applyToEither(cluster.ready().thenCompose(ready -> cluster.ended()), end -> end);
       if (node.servesNothing) {
-        return new ServedModels(
-            RegistrySource.of(registry), ended, server -> {}, () -> {}, cluster::close);
+        // A rollout stops the next member once this one is ready, so it must have rejoined by then.
+        RegistrySource<Tensors, Tensors> source = RegistrySource.after(cluster.ready(), registry);
+        return new ServedModels(source, ended, server -> {}, () -> {}, cluster::close);
       }
       return new ServedModels(
           RegistrySource.of(registry),

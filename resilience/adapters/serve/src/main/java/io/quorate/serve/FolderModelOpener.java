@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletionException;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -55,9 +56,9 @@ final class FolderModelOpener {
         out.println(name + ": is loaded at its first request");
       } else {
         try {
-          out.println(load(server, name));
+          out.println(TerminalText.escape(load(server, name)));
         } catch (CompletionException e) {
-          problems.add(e.getCause().getMessage());
+          problems.add(Objects.toString(e.getCause().getMessage(), e.getCause().toString()));
         }
       }
     }
@@ -65,7 +66,7 @@ final class FolderModelOpener {
       server.close();
       throw new IllegalArgumentException(String.join(System.lineSeparator(), problems));
     }
-    problems.forEach(problem -> out.println("not served: " + problem));
+    problems.forEach(problem -> out.println("not served: " + TerminalText.escape(problem)));
     batchSizes.keySet().stream()
         .filter(name -> !names.contains(name))
         .forEach(

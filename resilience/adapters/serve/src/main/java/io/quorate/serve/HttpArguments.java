@@ -1,6 +1,7 @@
 package io.quorate.serve;
 
 import io.quorate.inference.InferenceOptions;
+import io.quorate.resilience.RealTime;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -31,7 +32,8 @@ final class HttpArguments {
       names = "--https-certificate",
       paramLabel = "FILE",
       converter = OptionConverters.File.class,
-      description = "The server's certificate and its chain in PEM, for TLS.")
+      description =
+          "The server's certificate and its chain in PEM, for TLS. Reloaded when it changes.")
   private Optional<Path> certificate = Optional.empty();
 
   @Option(
@@ -55,6 +57,14 @@ final class HttpArguments {
       description = "The longest time for a request. Default: 60s.")
   private Duration timeout = Duration.ofMinutes(1);
 
+  @Option(
+      names = "--client-timeout",
+      paramLabel = "TIME",
+      converter = OptionConverters.Time.class,
+      description = "The time for an HTTP client to send, to read, or to stay idle. Default: 60s.")
+  private Duration clientTimeout = Duration.ofMinutes(1);
+
+  /** Checks all arguments, and returns the options except for TLS. */
   InferenceOptions options() {
     require(port >= 0 && port <= 65_535, "--port must be 0 to 65535, was " + port);
     int grpc = grpcPort.orElse(0);
@@ -64,20 +74,28 @@ final class HttpArguments {
     require(
         maxRequestBytes <= 1 << 30,
         "--max-request must be at most 1g, was " + (maxRequestBytes >> 20) + "m");
-    require(
-        !timeout.isZero() && timeout.compareTo(Duration.ofDays(1)) <= 0,
-        "--timeout must be 1ms to a day, was " + timeout.toSeconds() + "s");
+    requireTimeout("--timeout", timeout);
+    requireTimeout("--client-timeout", clientTimeout);
     require(
         certificate.isPresent() == key.isPresent(),
         "--https-certificate and --https-key need each other");
-    InferenceOptions options =
-        InferenceOptions.port(port)
-            .withAddress(address)
-            .withMaxRequestBytes((int) maxRequestBytes)
-            .withTimeout(timeout);
-    return certificate
-        .map(file -> options.withTls(HttpsContextFactory.context(file, key.orElseThrow())))
-        .orElse(options);
+    return InferenceOptions.port(port)
+        .withAddress(address)
+        .withMaxRequestBytes((int) maxRequestBytes)
+        .withTimeout(timeout)
+        .withClientTimeout(clientTimeout);
+  }
+
+  /** Begins to follow the certificate's files, if there are any. The caller closes the result. */
+  Optional<HttpsCertificate> followCertificate() {
+    return certificate.map(
+        file -> HttpsCertificate.follow(file, key.orElseThrow(), RealTime.timer()));
+  }
+
+  private static void requireTimeout(String flag, Duration value) {
+    require(
+        !value.isZero() && value.compareTo(Duration.ofDays(1)) <= 0,
+        flag + " must be 1ms to a day, was " + value.toSeconds() + "s");
   }
 
   private static void require(boolean condition, String problem) {

@@ -84,6 +84,10 @@ public final class Main implements Callable<Integer> {
     setLog("log.io.quorate.resilience.serving", "info");
     setLog("log.io.quorate.models", "info");
     setLog("log.io.quorate.onnx", "info");
+    // Operators' actions, and reloads of the rights and of certificates.
+    setLog("log.io.quorate.core.admin.Admin", "info");
+    setLog("log.io.quorate.core.rights", "info");
+    setLog("log.io.quorate.core.transport.tcp.NettyLoops", "info");
     setLog("showDateTime", "true");
     setLog("dateTimeFormat", "yyyy-MM-dd'T'HH:mm:ss.SSSXXX");
     setLog("showShortLogName", "true");
@@ -139,7 +143,8 @@ public final class Main implements Callable<Integer> {
             : thrown;
     // The message of a file system's exception is only a path.
     boolean isBare = failure.getMessage() == null || failure instanceof FileSystemException;
-    errors.println("error: " + (isBare ? failure.toString() : failure.getMessage()));
+    errors.println(
+        "error: " + TerminalText.escapeLines(isBare ? failure.toString() : failure.getMessage()));
     return thrown instanceof IllegalArgumentException ? 2 : 1;
   }
 
@@ -149,8 +154,17 @@ public final class Main implements Callable<Integer> {
       throw new CommandLine.ParameterException(
           spec.commandLine(), "give either MODEL_OR_FOLDER, or --join, or --node and --founders");
     }
-    MetricsRegistry metrics = new MetricsRegistry();
-    InferenceOptions options = http.options().withMetrics(metrics);
+    InferenceOptions plain = http.options().withMetrics(new MetricsRegistry());
+    Optional<HttpsCertificate> certificate = http.followCertificate();
+    try {
+      serve(certificate.map(HttpsCertificate::context).map(plain::withTls).orElse(plain));
+    } finally {
+      certificate.ifPresent(HttpsCertificate::close);
+    }
+    return 0;
+  }
+
+  private void serve(InferenceOptions options) throws IOException {
     PrintWriter out = spec.commandLine().getOut();
     ServingOptions serving =
         ServingOptions.memory(memoryBytes.orElseGet(Main::halfOfMemory))
@@ -177,7 +191,6 @@ public final class Main implements Callable<Integer> {
     } finally {
       models.closing().run();
     }
-    return 0;
   }
 
   /** Keeps serving until probes and resolvers have noticed, and then finishes running requests. */

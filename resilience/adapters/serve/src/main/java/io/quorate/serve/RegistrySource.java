@@ -27,14 +27,20 @@ public final class RegistrySource<I, O> implements ModelSource<I, O> {
   /** Stays complete, so that the first release of another model takes no replica out of service. */
   private final CompletableFuture<Void> ready;
 
-  private RegistrySource(ModelRegistry<I, O> registry) {
+  private RegistrySource(ModelRegistry<I, O> registry, CompletableFuture<Void> ready) {
     this.registry = registry;
-    this.ready = registry.ready();
+    this.ready = ready;
   }
 
   /** Creates a source. Leave the server's repository calls off: only the registry may load. */
   public static <I, O> RegistrySource<I, O> of(ModelRegistry<I, O> registry) {
-    return new RegistrySource<>(registry);
+    return new RegistrySource<>(registry, registry.ready());
+  }
+
+  /** Creates a source that is not ready before {@code joined} has completed too. */
+  static <I, O> RegistrySource<I, O> after(
+      CompletableFuture<?> joined, ModelRegistry<I, O> registry) {
+    return new RegistrySource<>(registry, CompletableFuture.allOf(joined, registry.ready()));
   }
 
   @Override

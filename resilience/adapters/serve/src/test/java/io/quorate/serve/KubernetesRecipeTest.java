@@ -9,7 +9,7 @@ import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
-/** Checks the text of the recipe; no test applies it to a Kubernetes cluster. */
+/** Checks the text of the recipe. {@code .ci/kubernetes} applies it to an API server. */
 class KubernetesRecipeTest {
   private static String file(String name) throws IOException {
     return Files.readString(Path.of(name));

@@ -21,10 +21,12 @@ import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.net.Socket;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyStore;
@@ -178,6 +180,7 @@ class MainTest {
         ~/good.onnx --memory much|was much
         ~/good.onnx --max-request 2g|--max-request must be at most 1g
         ~/good.onnx --timeout 0s|--timeout must be
+        ~/good.onnx --client-timeout 0s|--client-timeout must be
         ~/good.onnx --drain 5|was 5
         ~/good.onnx --https-key ~/model.pt|need each other
         ~/good.onnx --https-key ~/absent.pem|absent.pem is no file
@@ -363,5 +366,28 @@ class MainTest {
     model("ranker.onnx", 1);
     start("~ --batch-size rnaker=1");
     assertThat(out.toString()).contains("warning: --batch-size names rnaker");
+  }
+
+  @Test
+  void a_control_character_in_the_name_of_an_input_is_escaped() throws Exception {
+    Path file = model("model.onnx", 7);
+    // In the file, a name follows its length.
+    String bytes = Files.readString(file, StandardCharsets.ISO_8859_1);
+    Files.writeString(file, bytes.replace("\1x", "\1\33"), StandardCharsets.ISO_8859_1);
+    start("~/model.onnx");
+
+    assertThat(out.toString()).contains("model 1: \\u001b FP32").doesNotContain("\33");
+  }
+
+  @Test
+  void an_idle_connection_closes_after_the_client_timeout() throws Exception {
+    model("model.onnx", 7);
+    URI server = start("~/model.onnx --client-timeout 200ms");
+
+    try (Socket idle = new Socket(server.getHost(), server.getPort())) {
+      // Below the default, which would close the connection too.
+      idle.setSoTimeout(55_000);
+      assertThat(idle.getInputStream().read()).isEqualTo(-1);
+    }
   }
 }

@@ -56,4 +56,20 @@ class ProcessesTest {
   void a_server_fetches_only_requested_outputs_and_obeys_and_logs_its_batching() throws Exception {
     assertThat(run("answers.py")).contains("each request got its own answer");
   }
+
+  @Test
+  @Tag("slow")
+  void a_member_without_models_is_ready_only_with_a_majority_and_logs_its_operators()
+      throws Exception {
+    assertThat(run("members.py"))
+        .contains(
+            "actions and reloads are logged, and polls are not",
+            "a member is ready only with a majority");
+  }
+
+  @Test
+  @Tag("slow")
+  void a_runtime_that_cannot_unpack_itself_is_explained() throws Exception {
+    assertThat(run("unpacking.py")).contains("the error names the folder");
+  }
 }

@@ -1,0 +1,67 @@
+package io.quorate.serve;
+
+import java.security.KeyManagementException;
+import java.security.SecureRandom;
+import java.util.function.Supplier;
+import javax.net.ssl.KeyManager;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLContextSpi;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLServerSocketFactory;
+import javax.net.ssl.SSLSessionContext;
+import javax.net.ssl.SSLSocketFactory;
+import javax.net.ssl.TrustManager;
+
+/**
+ * Creates each connection's engine from the current context. Replacing only the key manager would
+ * let clients resume their sessions under the old certificate.
+ */
+final class ForwardingSslContext extends SSLContext {
+  ForwardingSslContext(Supplier<SSLContext> current) {
+    super(new Forwarder(current), current.get().getProvider(), current.get().getProtocol());
+  }
+
+  private static final class Forwarder extends SSLContextSpi {
+    private final Supplier<SSLContext> current;
+
+    Forwarder(Supplier<SSLContext> current) {
+      this.current = current;
+    }
+
+    @Override
+    protected void engineInit(KeyManager[] keys, TrustManager[] trust, SecureRandom random)
+        throws KeyManagementException {
+      throw new KeyManagementException("this context takes its keys from files");
+    }
+
+    @Override
+    protected SSLSocketFactory engineGetSocketFactory() {
+      return current.get().getSocketFactory();
+    }
+
+    @Override
+    protected SSLServerSocketFactory engineGetServerSocketFactory() {
+      return current.get().getServerSocketFactory();
+    }
+
+    @Override
+    protected SSLEngine engineCreateSSLEngine() {
+      return current.get().createSSLEngine();
+    }
+
+    @Override
+    protected SSLEngine engineCreateSSLEngine(String host, int port) {
+      return current.get().createSSLEngine(host, port);
+    }
+
+    @Override
+    protected SSLSessionContext engineGetServerSessionContext() {
+      return current.get().getServerSessionContext();
+    }
+
+    @Override
+    protected SSLSessionContext engineGetClientSessionContext() {
+      return current.get().getClientSessionContext();
+    }
+  }
+}
