@@ -70,7 +70,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        parts: [netty, build regions, build applications, release, jdk25]
+        parts: [netty, build regions, build applications, kubernetes, release, jdk25]
     steps:
       - uses: actions/checkout@v7
         with:
