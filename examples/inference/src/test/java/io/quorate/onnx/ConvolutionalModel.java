@@ -83,7 +83,8 @@ public final class ConvolutionalModel {
     return attribute;
   }
 
-  private static OnnxProtoBuilder value(String name, int... row) {
+  /** Declares an input or output of floats, with any number of rows. */
+  static OnnxProtoBuilder value(String name, int... row) {
     OnnxProtoBuilder shape =
         new OnnxProtoBuilder().message(1, new OnnxProtoBuilder().text(2, "rows"));
     for (int dimension : row) {

@@ -23,6 +23,17 @@ record ServerProcess(Process process, int port) implements AutoCloseable {
 
   static ServerProcess start(List<String> flags, Class<?> main, String... arguments)
       throws IOException {
+    return launch(List.of(), flags, main, arguments);
+  }
+
+  /** Starts a JVM with default settings on one core. Needs Linux. */
+  static ServerProcess onCore(int core, Class<?> main, String... arguments) throws IOException {
+    return launch(List.of("taskset", "-c", Integer.toString(core)), List.of(), main, arguments);
+  }
+
+  private static ServerProcess launch(
+      List<String> launcher, List<String> flags, Class<?> main, String... arguments)
+      throws IOException {
     List<String> command =
         new ArrayList<>(
             List.of(
@@ -32,6 +43,7 @@ record ServerProcess(Process process, int port) implements AutoCloseable {
                 System.getProperty("java.class.path"),
                 main.getName()));
     command.addAll(1, flags);
+    command.addAll(0, launcher);
     command.addAll(List.of(arguments));
     Process process =
         new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
@@ -41,6 +53,11 @@ record ServerProcess(Process process, int port) implements AutoCloseable {
       throw new IOException(main.getSimpleName() + " must print its port, printed " + line);
     }
     return new ServerProcess(process, Integer.parseInt(line));
+  }
+
+  /** The CPU time of the whole process so far, including the kernel's. */
+  long cpuNanos() {
+    return process.info().totalCpuDuration().orElseThrow().toNanos();
   }
 
   URI uri() {

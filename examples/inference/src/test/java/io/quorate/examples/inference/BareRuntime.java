@@ -30,9 +30,9 @@ final class BareRuntime implements AutoCloseable {
     }
   }
 
-  /** Computes one batch, and returns its outputs row after row. */
-  FloatBuffer run(List<float[]> rows) throws OrtException {
-    try (OnnxTensor input = tensor(rows);
+  /** Computes one batch, and returns its outputs row after row. Requests have equal sizes. */
+  FloatBuffer run(List<float[]> requests, int width) throws OrtException {
+    try (OnnxTensor input = tensor(requests, width);
         OrtSession.Result result = session.run(Map.of("x", input))) {
       return ((OnnxTensor) result.get(0)).getFloatBuffer();
     }
@@ -43,7 +43,7 @@ final class BareRuntime implements AutoCloseable {
       throws OrtException, InterruptedException, ExecutionException {
     int cores = Runtime.getRuntime().availableProcessors();
     ExecutorService threads = Executors.newFixedThreadPool(cores);
-    try (OnnxTensor input = tensor(Collections.nCopies(BATCH_ROWS, row))) {
+    try (OnnxTensor input = tensor(Collections.nCopies(BATCH_ROWS, row), row.length)) {
       long beganNanos = System.nanoTime();
       Callable<Long> loop =
           () -> {
@@ -63,11 +63,11 @@ final class BareRuntime implements AutoCloseable {
     }
   }
 
-  private OnnxTensor tensor(List<float[]> rows) throws OrtException {
-    int width = rows.get(0).length;
-    FloatBuffer values = FloatBuffer.allocate(rows.size() * width);
-    rows.forEach(values::put);
-    return OnnxTensor.createTensor(runtime, values.flip(), new long[] {rows.size(), width});
+  private OnnxTensor tensor(List<float[]> requests, int width) throws OrtException {
+    FloatBuffer values = FloatBuffer.allocate(requests.size() * requests.get(0).length);
+    requests.forEach(values::put);
+    long[] shape = {values.capacity() / width, width};
+    return OnnxTensor.createTensor(runtime, values.flip(), shape);
   }
 
   @Override

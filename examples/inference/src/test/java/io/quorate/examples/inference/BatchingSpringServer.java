@@ -19,7 +19,7 @@ import org.springframework.web.bind.annotation.RestController;
 
 /**
  * A peer like {@link SpringServer} that batches: one thread for each core computes the requests
- * that are waiting. Each request has one row.
+ * that are waiting. All requests have the same number of rows.
  */
 @RestController
 @EnableAutoConfiguration
@@ -45,7 +45,8 @@ public class BatchingSpringServer {
     Waiting waiting = new Waiting(request.inputs().get(0), new CompletableFuture<>());
     queue.add(waiting);
     float[] y = waiting.output().join();
-    Values output = new Values("y", new long[] {1, y.length}, "FP32", y);
+    long rows = waiting.input().shape()[0];
+    Values output = new Values("y", new long[] {rows, y.length / rows}, "FP32", y);
     return Map.of("model_name", "ranker", "outputs", List.of(output));
   }
 
@@ -53,7 +54,7 @@ public class BatchingSpringServer {
     try {
       while (true) {
         List<Waiting> batch = new ArrayList<>(List.of(queue.take()));
-        queue.drainTo(batch, BareRuntime.BATCH_ROWS - 1);
+        queue.drainTo(batch, BareRuntime.BATCH_ROWS / (int) batch.get(0).input().shape()[0] - 1);
         compute(batch);
       }
     } catch (InterruptedException e) {
@@ -63,7 +64,10 @@ public class BatchingSpringServer {
 
   private void compute(List<Waiting> batch) {
     try {
-      FloatBuffer outputs = runtime.run(batch.stream().map(each -> each.input().data()).toList());
+      FloatBuffer outputs =
+          runtime.run(
+              batch.stream().map(each -> each.input().data()).toList(),
+              (int) batch.get(0).input().shape()[1]);
       int width = outputs.remaining() / batch.size();
       for (Waiting waiting : batch) {
         float[] row = new float[width];

@@ -18,7 +18,7 @@ final class ClosedLoad {
   record Result(double perSecond, double p99Millis, double cpuMicros) {}
 
   private static final class Line {
-    final ByteBuffer response = ByteBuffer.allocate(4096);
+    final ByteBuffer response = ByteBuffer.allocate(16_384);
     long sentNanos;
   }
 
@@ -42,7 +42,7 @@ final class ClosedLoad {
             .configureBlocking(false)
             .register(selector, SelectionKey.OP_READ, new Line());
       }
-      long cpuNanos = cpuNanos(server);
+      long cpuNanos = server.cpuNanos();
       long beganNanos = System.nanoTime();
       for (SelectionKey key : selector.keys()) {
         send(key, request);
@@ -68,12 +68,8 @@ final class ClosedLoad {
       return new Result(
           count / seconds,
           latencies.get(count * 99 / 100) / 1e6,
-          (cpuNanos(server) - cpuNanos) / 1e3 / count);
+          (server.cpuNanos() - cpuNanos) / 1e3 / count);
     }
-  }
-
-  private static long cpuNanos(ServerProcess server) {
-    return server.process().info().totalCpuDuration().orElseThrow().toNanos();
   }
 
   private static void send(SelectionKey key, byte[] request) throws IOException {

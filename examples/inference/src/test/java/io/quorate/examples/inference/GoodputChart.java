@@ -1,63 +1,105 @@
 package io.quorate.examples.inference;
 
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 
-/** Draws goodput against offered load, as an SVG image with up to three curves. */
-final class GoodputChart {
-  private static final List<String> STROKES =
-      List.of("stroke='#0072b2'", "stroke='#009e73' stroke-dasharray='6 4'", "stroke='#d55e00'");
+/** Prints the results of {@link OverloadBenchmark} as a table, and draws them as an SVG image. */
+public final class GoodputChart {
   private static final int MAX_LOAD = 5;
+
+  /** The load is a multiple of the capacity, and the goodput is in percent of it. */
+  private record Point(double load, double percent) {}
+
+  private record Curve(String name, String stroke, List<Point> points) {}
 
   private final StringBuilder svg = new StringBuilder();
 
   private GoodputChart() {}
 
-  /**
-   * Returns the image.
-   *
-   * @param loads multiples of the capacity
-   * @param curves the goodput at each load in percent of the capacity, by the server's name
-   */
-  static String svg(List<Double> loads, Map<String, List<Double>> curves) {
-    GoodputChart chart = new GoodputChart();
-    chart.add("<svg xmlns='http://www.w3.org/2000/svg' width='640' height='350'");
-    chart.add("    font-family='sans-serif' font-size='13'>");
-    chart.add("<rect width='640' height='350' fill='white'/>");
-    chart.axes();
-    int index = 0;
-    for (Map.Entry<String, List<Double>> curve : curves.entrySet()) {
-      chart.curve(index++, curve.getKey(), loads, curve.getValue());
+  /** Takes the folder with the results, and the file for the image. */
+  public static void main(String[] arguments) throws IOException {
+    Path folder = Path.of(arguments[0]);
+    List<Curve> curves =
+        List.of(
+            new Curve("Quorate, HTTP", "stroke='#0072b2'", read(folder, "http")),
+            new Curve(
+                "Quorate, gRPC", "stroke='#009e73' stroke-dasharray='6 4'", read(folder, "grpc")),
+            new Curve("Spring MVC", "stroke='#d55e00'", read(folder, "spring")));
+    System.out.print("| offered load |");
+    curves.forEach(curve -> System.out.print(" " + curve.name() + " |"));
+    for (int i = 0; i < curves.get(0).points().size(); i++) {
+      System.out.printf(Locale.ROOT, "%n| %.0f %% |", 100 * curves.get(0).points().get(i).load());
+      for (Curve curve : curves) {
+        System.out.printf(Locale.ROOT, " %.0f %% |", curve.points().get(i).percent());
+      }
     }
-    chart.add("</svg>");
-    return chart.svg.toString();
+    System.out.println();
+    Files.writeString(Path.of(arguments[1]), new GoodputChart().draw(curves));
+  }
+
+  private static List<Point> read(Path folder, String server) throws IOException {
+    List<Point> points = new ArrayList<>();
+    for (String line : Files.readAllLines(folder.resolve(server + ".txt"))) {
+      String[] values = line.split(" ", 2);
+      points.add(new Point(Double.parseDouble(values[0]), Double.parseDouble(values[1])));
+    }
+    return points;
+  }
+
+  private String draw(List<Curve> curves) {
+    add("<svg xmlns='http://www.w3.org/2000/svg' width='660' height='380'");
+    add("    font-family='sans-serif' font-size='13' fill='#222'>");
+    add("<rect width='660' height='380' fill='white'/>");
+    add("<g font-size='16' font-weight='bold'>");
+    text(20, 28, "start", "Work answered within 1 s, as a model server is overloaded");
+    add("</g><g fill='#555'>");
+    text(20, 48, "start", "A real ONNX model, requests of unequal size, default settings");
+    add("</g>");
+    axes();
+    for (int i = 0; i < curves.size(); i++) {
+      curve(curves.get(i), y(43) + 20 * i);
+    }
+    add("</svg>");
+    return svg.toString();
   }
 
   private void axes() {
-    text(x(0), 24, "start", "Answers in time, relative to the capacity");
-    text(x(MAX_LOAD / 2.0), 338, "middle", "Offered load, relative to the capacity");
+    add("<path d='M%d %dH%dV%dH%dz' fill='#f6f3ee'/>", x(1), y(0), x(MAX_LOAD), y(100), x(1));
+    add("<g transform='translate(26 %d) rotate(-90)'>", y(50));
+    text(0, 0, "middle", "Answered in time, % of capacity");
+    add("</g>");
+    text(x(MAX_LOAD / 2.0), 366, "middle", "Offered load, as a multiple of the model's capacity");
     for (int percent = 0; percent <= 100; percent += 25) {
       add("<path d='M%d %dH%d' stroke='#ddd'/>", x(0), y(percent), x(MAX_LOAD));
       text(x(0) - 8, y(percent) + 4, "end", percent + " %");
     }
     for (int load = 0; load <= MAX_LOAD; load++) {
-      text(x(load), y(0) + 22, "middle", 100 * load + " %");
+      text(x(load), y(0) + 22, "middle", load == 0 ? "0" : load + "×");
     }
+    add("<g fill='#776f60' font-style='italic'>");
+    text(x(3), y(62), "middle", "overload: more requests than the model can compute");
+    add("</g>");
   }
 
-  private void curve(int index, String name, List<Double> loads, List<Double> percents) {
-    int legendY = y(45) + 18 * index;
-    add("<g fill='none' stroke-width='2' %s>", STROKES.get(index));
+  private void curve(Curve curve, int legendY) {
+    add("<g fill='white' stroke-width='2.5' %s>", curve.stroke());
     StringBuilder path = new StringBuilder();
-    for (int i = 0; i < loads.size(); i++) {
-      int x = x(loads.get(i));
-      int y = y(percents.get(i));
-      path.append(i == 0 ? "M" : "L").append(x).append(' ').append(y);
-      add("<circle cx='%d' cy='%d' r='3' stroke-dasharray='none'/>", x, y);
+    for (Point point : curve.points()) {
+      path.append(path.isEmpty() ? "M" : "L").append(x(point.load()));
+      path.append(' ').append(y(point.percent()));
     }
-    add("<path d='%sM%d %dh30'/></g>", path, x(3.5), legendY);
-    text(x(3.5) + 38, legendY + 4, "start", name);
+    add("<path fill='none' d='%sM%d %dh30'/>", path, x(3.5), legendY);
+    for (Point point : curve.points()) {
+      add(
+          "<circle cx='%d' cy='%d' r='3' stroke-dasharray='none'/>",
+          x(point.load()), y(point.percent()));
+    }
+    add("</g>");
+    text(x(3.5) + 38, legendY + 4, "start", curve.name());
   }
 
   private void text(int x, int y, String anchor, String text) {
@@ -69,10 +111,10 @@ final class GoodputChart {
   }
 
   private static int x(double load) {
-    return (int) Math.round(60 + 108 * load);
+    return (int) Math.round(85 + 110 * load);
   }
 
   private static int y(double percent) {
-    return (int) Math.round(290 - 2.4 * percent);
+    return (int) Math.round(320 - 2.4 * percent);
   }
 }

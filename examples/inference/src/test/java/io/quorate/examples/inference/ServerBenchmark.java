@@ -14,9 +14,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Random;
+import java.util.TreeMap;
 import java.util.stream.IntStream;
 
 /**
@@ -51,27 +54,26 @@ public final class ServerBenchmark {
     }
   }
 
-  /** Takes a folder for the model files. */
+  /**
+   * Takes a folder for the model files, and optionally one model: {@code large} or {@code small}.
+   */
   public static void main(String[] arguments) throws Exception {
+    Path folder = Files.createDirectories(Path.of(arguments[0]));
+    List<String> models = arguments.length > 1 ? List.of(arguments[1]) : List.of("large", "small");
     Random random = new Random(1);
     float[] x = new float[INPUTS];
     IntStream.range(0, INPUTS).forEach(i -> x[i] = random.nextFloat());
-    String json =
-        "{\"inputs\":[{\"name\":\"x\",\"shape\":[1,"
-            + INPUTS
-            + "],\"datatype\":\"FP32\",\"data\":"
-            + Arrays.toString(x)
-            + "}]}";
-    Path folder = Files.createDirectories(Path.of(arguments[0]));
-    try (ServerProcess echo = ServerProcess.start(FLAGS, Echo.class)) {
-      System.out.printf(
-          Locale.ROOT,
-          "without a model: %.0f µs of CPU for each request%n",
-          best(List.of(echo), json, 10 * WARM_UP).get(0).cpuMicros());
+    double httpMicros = cpuMicros(FixedAnswerServer.class, x);
+    System.out.printf(Locale.ROOT, "a fixed answer: %.0f µs of CPU%n", httpMicros);
+    if (models.contains("small")) {
+      System.out.printf(Locale.ROOT, "without a model: %.0f µs of CPU%n", cpuMicros(Echo.class, x));
     }
     System.out.println(
-        "| parameters | contender | requests/s | ratio of Quorate to it | µs of CPU |");
-    for (int width : new int[] {1024, 32}) {
+        "| parameters | rows | contender | rows/s | ratio of Quorate to it | µs of CPU a request"
+            + " |");
+    for (String model : models) {
+      boolean isLarge = model.equals("large");
+      int width = isLarge ? 1024 : 32;
       List<Layer> layers =
           List.of(
               new Layer(INPUTS, width, Layer.Activation.RELU),
@@ -81,32 +83,64 @@ public final class ServerBenchmark {
       IntStream.range(0, parameters.length)
           .forEach(i -> parameters[i] = (float) (random.nextGaussian() / Math.sqrt(width)));
       Path file = Files.write(folder.resolve("ranker.onnx"), OnnxExport.dense(parameters, layers));
-      compare(file, parameters.length, json, x);
+      Map<Integer, List<ClosedLoad.Result>> results =
+          measure(file, x, isLarge ? List.of(1, 16) : List.of(1));
+      try (BareRuntime runtime = new BareRuntime(file.toString())) {
+        double alone = Math.max(runtime.rowsPerSecond(x, TURN), runtime.rowsPerSecond(x, TURN));
+        results.forEach((rows, best) -> print(parameters.length, rows, best, alone, httpMicros));
+      }
     }
   }
 
-  private static void compare(Path file, int parameters, String json, float[] x) throws Exception {
-    List<String> names = List.of("Quorate", "Spring MVC", "Spring MVC with batches");
-    String row = "| %,d | %s | %,.0f | %.2f | %s |%n";
-    List<ClosedLoad.Result> best;
+  private static double cpuMicros(Class<?> main, float[] x) throws IOException {
+    try (ServerProcess server = ServerProcess.start(FLAGS, main)) {
+      return best(List.of(server), json(x, 1), 10 * WARM_UP).get(0).cpuMicros();
+    }
+  }
+
+  private static String json(float[] x, int rows) {
+    String row = Arrays.toString(x).replaceAll("[\\[\\]]", "");
+    return String.format(
+        Locale.ROOT,
+        "{\"inputs\":[{\"name\":\"x\",\"shape\":[%d,%d],\"datatype\":\"FP32\",\"data\":[%s]}]}",
+        rows,
+        INPUTS,
+        String.join(", ", Collections.nCopies(rows, row)));
+  }
+
+  /** The results of the servers, by the rows of a request. Later sizes use the same processes. */
+  private static Map<Integer, List<ClosedLoad.Result>> measure(
+      Path file, float[] x, List<Integer> sizes) throws IOException {
+    Map<Integer, List<ClosedLoad.Result>> results = new TreeMap<>();
     try (ServerProcess ours =
             ServerProcess.start(FLAGS, FolderServer.class, file.getParent().toString(), "0");
-        ServerProcess plain = ServerProcess.start(FLAGS, SpringServer.class, file.toString());
         ServerProcess batching =
-            ServerProcess.start(FLAGS, BatchingSpringServer.class, file.toString())) {
-      best = best(List.of(ours, plain, batching), json, WARM_UP);
+            ServerProcess.start(FLAGS, BatchingSpringServer.class, file.toString());
+        ServerProcess plain = ServerProcess.start(FLAGS, SpringServer.class, file.toString())) {
+      for (int rows : sizes) {
+        results.put(rows, best(List.of(ours, batching, plain), json(x, rows), WARM_UP / rows));
+      }
     }
-    double ourRate = best.get(0).perSecond();
+    return results;
+  }
+
+  private static void print(
+      int parameters, int rows, List<ClosedLoad.Result> best, double alone, double httpMicros) {
+    List<String> names = List.of("Quorate", "Spring MVC with batches", "Spring MVC");
+    String line =
+        String.format(Locale.ROOT, "| %,d | %d", parameters, rows)
+            + " | %s | %,.0f | %.2f | %s |%n";
+    double ours = rows * best.get(0).perSecond();
     for (int i = 0; i < names.size(); i++) {
-      double rate = best.get(i).perSecond();
+      double rate = rows * best.get(i).perSecond();
       long cpu = Math.round(best.get(i).cpuMicros());
-      System.out.printf(Locale.ROOT, row, parameters, names.get(i), rate, ourRate / rate, cpu);
+      System.out.printf(Locale.ROOT, line, names.get(i), rate, ours / rate, cpu);
     }
-    try (BareRuntime runtime = new BareRuntime(file.toString())) {
-      double rate = Math.max(runtime.rowsPerSecond(x, TURN), runtime.rowsPerSecond(x, TURN));
-      System.out.printf(
-          Locale.ROOT, row, parameters, "ONNX Runtime alone", rate, ourRate / rate, "");
-    }
+    double coreMicros = 1e6 * Runtime.getRuntime().availableProcessors();
+    double bound = coreMicros / (coreMicros / alone + httpMicros / rows);
+    System.out.printf(
+        Locale.ROOT, line, "bound: a server that parses nothing", bound, ours / bound, "");
+    System.out.printf(Locale.ROOT, line, "ONNX Runtime alone", alone, ours / alone, "");
   }
 
   /** The highest rate of each server with a p99 of at most 100 ms. The servers take turns. */
