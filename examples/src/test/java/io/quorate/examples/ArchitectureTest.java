@@ -294,6 +294,7 @@ class ArchitectureTest {
           Map.entry("io.quorate.core.transport.tcp.WireConnector", "threads of the user's wire"),
           Map.entry("io.quorate.core.transport.tcp.WireListener", "pauses the thread that accepts"),
           Map.entry("io.quorate.core.transport.tcp.TlsFiles", "reads keys and certificates"),
+          Map.entry("io.quorate.core.transport.tcp.TlsFileReloader", "notices renewed certificates"),
           Map.entry("io.quorate.core.runtime.RightsFile", "reads the file of rights"),
           Map.entry("io.quorate.core.identity.NodeLocation", "reads the host name"),
           Map.entry("io.quorate.core.transport.tcp.SocketConnector", "TCP"),
