@@ -43,7 +43,7 @@ public final class BillingRestarts {
       if (round.isEmpty()) {
         round.addAll(SpringProcesses.NODES);
       }
-      String holder = nextHolder(restart % 3 == 2);
+      String holder = nextHolder(restart % 6 == 3);
       String node = round.contains(holder) ? holder : round.get(0);
       round.remove(node);
       int before = entries().size();

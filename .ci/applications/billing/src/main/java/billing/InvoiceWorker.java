@@ -44,7 +44,7 @@ record InvoiceWorker(DistributedLock lock, ConsistentStore<String, Long> progres
   }
 
   private static long invoicesOf(long month) {
-    return month % 2 == 0 ? 150 : 25;
+    return month % 2 == 0 ? 100 : 20;
   }
 
   private long read(String key) {

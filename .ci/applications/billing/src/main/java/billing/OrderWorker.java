@@ -16,7 +16,7 @@ record OrderWorker(MessageBus bus, QuorumStore<String, String> paid, Ledger ledg
       String order = UUID.randomUUID().toString();
       bus.publish("orders", Message.of(order).withKey(order))
           .thenRun(() -> ledger.add("accepted", order));
-      Calls.pause(300);
+      Calls.pause(600);
     }
   }
 
