@@ -23,6 +23,8 @@ import org.springframework.core.type.AnnotationMetadata;
  * Security's checks.
  */
 final class GuardAdvisor implements PointcutAdvisor, MethodInterceptor, Ordered {
+  static final String BEAN = "quorateGuardAdvisor";
+
   private static final String TRANSACTIONS =
       "org.springframework.transaction.config.internalTransactionAdvisor";
 
@@ -81,7 +83,7 @@ final class GuardAdvisor implements PointcutAdvisor, MethodInterceptor, Ordered 
       }
       RootBeanDefinition advisor = new RootBeanDefinition(GuardAdvisor.class);
       advisor.setRole(BeanDefinition.ROLE_INFRASTRUCTURE);
-      beans.registerBeanDefinition("quorateGuardAdvisor", advisor);
+      beans.registerBeanDefinition(BEAN, advisor);
       if (!beans.containsBeanDefinition(AopConfigUtils.AUTO_PROXY_CREATOR_BEAN_NAME)) {
         AopConfigUtils.registerAutoProxyCreatorIfNecessary(beans);
         if (settings.getProperty("spring.aop.proxy-target-class", Boolean.class, true)) {

@@ -1,5 +1,6 @@
 package io.quorate.spring;
 
+import io.quorate.resilience.Guard;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.lang.reflect.Proxy;
@@ -102,9 +103,15 @@ final class GuardedMethodRegistry
       if (!annotation.fallback().isEmpty()) {
         requireAccessCheckFirst(method, bean);
       }
+      Guard guard = beans.getBean(QuorateGuards.class).get(annotation.value());
+      if (!beans.containsBeanDefinition(GuardAdvisor.BEAN)) {
+        throw new IllegalArgumentException(
+            "quorate.guards was set after Spring had read its configuration classes; set it"
+                + " earlier");
+      }
       return new GuardedMethod(
           method,
-          beans.getBean(QuorateGuards.class).get(annotation.value()),
+          guard,
           Optional.of(annotation.fallback())
               .filter(name -> !name.isEmpty())
               .map(name -> new FallbackMethods(bean, method, name)));

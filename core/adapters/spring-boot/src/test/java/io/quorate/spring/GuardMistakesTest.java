@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import org.junit.jupiter.api.Test;
@@ -17,6 +18,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.springframework.aop.framework.ProxyFactoryBean;
 import org.springframework.beans.BeanUtils;
+import org.springframework.boot.test.util.TestPropertyValues;
+import org.springframework.core.env.SystemEnvironmentPropertySource;
 import reactor.core.publisher.Flux;
 
 /** Each mistake in an annotation or a setting fails the start, with its place and its cause. */
@@ -124,6 +127,39 @@ class GuardMistakesTest {
             context ->
                 assertThatThrownBy(() -> context.getBean("client"))
                     .hasStackTraceContaining("must have rankr"));
+  }
+
+  @Test
+  void a_guard_that_is_set_too_late_for_the_proxies_fails_the_start() {
+    application()
+        .withBean(Misspelt.class)
+        .withInitializer(
+            context ->
+                context.addBeanFactoryPostProcessor(
+                    beans ->
+                        TestPropertyValues.of("quorate.guards.rankr.bulkhead=1").applyTo(context)))
+        .run(context -> assertThat(context).getFailure().hasMessageContaining("set it earlier"));
+  }
+
+  @Test
+  void an_environment_variable_overrides_a_guard_and_adds_none() {
+    application()
+        .withPropertyValues("quorate.guards.fraud-check.breaker.enabled=true")
+        .withInitializer(
+            context ->
+                context
+                    .getEnvironment()
+                    .getPropertySources()
+                    .addFirst(
+                        new SystemEnvironmentPropertySource(
+                            "test-systemEnvironment",
+                            Map.of("QUORATE_GUARDS_FRAUDCHECK_BREAKER_ENABLED", "false"))))
+        .run(
+            context -> {
+              QuorateGuards guards = context.getBean(QuorateGuards.class);
+              assertThat(guards.all()).containsExactly(guards.get("fraud-check"));
+              assertThat(guards.get("fraud-check").breaker()).isEmpty();
+            });
   }
 
   @Test
