@@ -138,6 +138,22 @@ class SpareHolderTest {
     assertThat(nightAfterRestarts(3)).isLessThan(usualNanos + 2_000_000_000L);
   }
 
+  @Test
+  void a_restarted_spare_is_ready_before_it_has_fetched_a_copy() {
+    trainAndRest(1);
+    String spare = spares().get(0);
+    shop.node(spare).stop();
+    job.parameters = 200_000;
+    job.train(TRAINERS, 2);
+    TRAINERS.forEach(node -> shop.simulation.network().bandwidth(NodeId.of(node), 100_000));
+
+    // The copy takes over a minute.
+    shop.node(spare).restart();
+    shop.run(15);
+
+    assertThat(shop.page(spare, "/ready").status()).isEqualTo(200);
+  }
+
   private long nightAfterRestarts(int night) {
     TRAINERS.forEach(node -> shop.node(node).stop());
     TRAINERS.forEach(node -> shop.node(node).restart());
@@ -157,7 +173,9 @@ class SpareHolderTest {
     List<String> added = List.of("n6", "n7");
     job.train(added, 1);
     shop.run(65);
-    String spare = spares().get(0);
+    // The holders are sorted by name.
+    String spare = shop.await(shop.cluster("n6").holders(ComponentId.parse(STORE))).first().value();
+    assertThat(added).doesNotContain(spare);
     added.forEach(node -> shop.node(node).stop());
     shop.run(20);
 

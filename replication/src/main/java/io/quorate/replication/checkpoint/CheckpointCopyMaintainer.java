@@ -102,11 +102,12 @@ final class CheckpointCopyMaintainer {
 
   /** Fetches the checkpoints that lack copies, as far as it is this node's turn. */
   CompletableFuture<Void> restore() {
+    boolean isStarting = !hasData;
     // A node that has kept its disk still has its checkpoints, even if a fetch fails.
     return round(
         () -> placement.keepers().peers(),
         holders ->
-            restore(holders)
+            restore(holders, isStarting)
                 .whenComplete(
                     (done, failure) ->
                         hasData |= failure == null ? isInformed(holders) : holders.includes(self)));
@@ -211,7 +212,7 @@ final class CheckpointCopyMaintainer {
   }
 
   /** The candidates take turns, so that a full disk or an older release blocks nothing. */
-  private CompletableFuture<Void> restore(CheckpointHolderSurvey holders) {
+  private CompletableFuture<Void> restore(CheckpointHolderSurvey holders, boolean isStarting) {
     Map<CheckpointId, Integer> rounds = new TreeMap<>();
     Set<CheckpointId> wanted = new TreeSet<>();
     for (CheckpointId id : holders.byId().keySet()) {
@@ -224,7 +225,7 @@ final class CheckpointCopyMaintainer {
         int earlier = shortRounds.getOrDefault(id, 0);
         rounds.put(id, earlier + 1);
         if (peers.roles().isStandby(self)
-            ? hasData && spareCopies.isCandidate(holders, id, earlier)
+            ? !isStarting && spareCopies.isCandidate(holders, id, earlier)
             // A holder that has just started must not be ready before the copy exists.
             : !hasData || turnOf(holders, id) < missing + earlier) {
           wanted.add(id);
@@ -239,7 +240,8 @@ final class CheckpointCopyMaintainer {
     }
     return wanted.isEmpty()
         ? DONE
-        : fetchCurrent(holders, id -> wanted.contains(id) ? fetchIfRoom(id, holders) : DONE);
+        : fetchCurrent(
+            holders, id -> wanted.contains(id) ? fetchIfRoom(id, holders, isStarting) : DONE);
   }
 
   private int turnOf(CheckpointHolderSurvey holders, CheckpointId id) {
@@ -249,13 +251,15 @@ final class CheckpointCopyMaintainer {
   }
 
   /** A maintained node may be small, and the job's collection may precede the fetch. */
-  private CompletableFuture<Void> fetchIfRoom(CheckpointId id, CheckpointHolderSurvey holders) {
+  private CompletableFuture<Void> fetchIfRoom(
+      CheckpointId id, CheckpointHolderSurvey holders, boolean isStarting) {
     Summary summary = summaries.get(id);
     if (!peers.roles().isStandby(self)
         && (!peers.roles().isMaintained() || summary == null || summary.job.isEmpty())) {
       return fetchWithPin(id, holders);
     }
-    return summary == null
+    // The readiness of a starting node must not wait for a spare copy.
+    return summary == null || (isStarting && holders.of(id).size() > 1)
         ? DONE
         : spareCopies
             .admit(summary.bytes, holders.of(id).size())
