@@ -42,9 +42,9 @@ public class Billing {
     Ledger ledger = new Ledger(Path.of(file), cluster.environment().self().value());
     return arguments -> {
       cluster.ready().thenCompose(ready -> paid.ready()).thenCompose(ready -> bus.ready()).join();
-      OrderWorker orders = new OrderWorker(bus, paid, ledger);
+      OrderWorker orders = new OrderWorker(bus, cluster.coordination(), paid, ledger);
       Calls.repeat(() -> bus.create("orders", TopicOptions.of(TopicKind.DURABLE)));
-      Calls.repeat(() -> bus.subscribe("orders", SubscribeOptions.group("cash"), orders::charge));
+      Calls.repeat(() -> bus.subscribe("orders", SubscribeOptions.group("cash"), orders::handle));
       new Thread(orders).start();
       new Thread(new InvoiceWorker(cluster.coordination().lock("billing"), progress, ledger))
           .start();

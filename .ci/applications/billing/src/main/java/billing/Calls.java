@@ -17,6 +17,7 @@ final class Calls {
       try {
         return call.get().join();
       } catch (CompletionException e) {
+        System.err.println("attempt " + attempt + " failed: " + e.getCause());
         if (attempt == ATTEMPTS) {
           throw e;
         }
