@@ -61,6 +61,7 @@ public final class ShardedStore<K, V> implements Lifecycle {
   private final Environment environment;
   private final StoreCodecs<K, V> codecs;
   private final String name;
+  private final Optional<String> leaderZone;
   private final Scope scope;
   private final CompositeTermination end;
   private final ShardMemberQuery members;
@@ -92,6 +93,7 @@ public final class ShardedStore<K, V> implements Lifecycle {
           "name must have at most " + MAX_NAME_LENGTH + " characters, had " + name.length());
     }
     Objects.requireNonNull(agreed, "agreed");
+    this.leaderZone = options.leaderZone();
     this.codecs = new StoreCodecs<>(environment, keys, values, options.maxCommandBytes());
     this.scope = new Scope(environment.eventLoop(LOOP), environment.clock(), "store " + name);
     this.end = new CompositeTermination(environment);
@@ -459,6 +461,21 @@ public final class ShardedStore<K, V> implements Lifecycle {
             now ->
                 new ShardScanner(access, now.shards(), pages, environment.callbackExecutor())
                     .run()));
+  }
+
+  /**
+   * The node that normally leads the shard of {@code key}. Calls for the key work on every node,
+   * but need no forwarding on this one. The answer is computed locally from the layout, so it may
+   * name a node that is down or does not lead yet. A remote client needs the same {@link
+   * RaftOptions#leaderZone} as the nodes.
+   *
+   * @return empty until this process knows the layout, and if the leaders' zone has no replica of
+   *     the shard
+   * @since 0.3.0
+   */
+  public Optional<NodeId> preferredNode(K key) {
+    byte[] bytes = codecs.existingKey(key);
+    return layout.newest().flatMap(now -> now.leader(now.shardOf(bytes), leaderZone));
   }
 
   /** The nodes over which the store is spread; empty until it is formed. */
