@@ -238,6 +238,18 @@ public final class GroupClient<C, R> {
       return linkBytes > 0 && router.hasOwnReplica();
     }
 
+    /** Weaker reads stay with one member, so that they do not go back in time. */
+    private boolean takesTurns() {
+      return mode instanceof Read.Linearizable && linkBytes > 0;
+    }
+
+    private NodeId chooseReplica(NodeId self) {
+      if (isServedHere()) {
+        return self;
+      }
+      return takesTurns() ? router.chooseInTurn() : router.choose();
+    }
+
     void transmit() {
       long leftNanos = Math.max(1, leftNanos());
       long timeoutNanos = options.operationTimeout().toNanos();
@@ -248,11 +260,10 @@ public final class GroupClient<C, R> {
               ? timeoutNanos
               : Math.max(
                   leastNanos, Math.min(timeoutNanos / 2, leastNanos + reads.expectedNanos()));
-      // Any member would have to ask the leader. Large answers are still spread over all members,
-      // and come from this node if it is one.
+      // Any member would have to ask the leader, so small answers come from the leader itself.
       boolean isSmall = mode instanceof Read.Linearizable && answerBytes() == 0;
       NodeId self = router.environment().self();
-      NodeId host = isSmall ? router.chooseLeader() : isServedHere() ? self : router.choose();
+      NodeId host = isSmall ? router.chooseLeader() : chooseReplica(self);
       BudgetClaim claim = reads.sent(host.equals(self) ? 0 : linkBytes);
       byte[] payload = router.header(ClientService.QUESTION, host).bytes(body).toByteArray();
       Duration patience = Duration.ofNanos(Math.min(leftNanos, patienceNanos));
@@ -273,6 +284,9 @@ public final class GroupClient<C, R> {
             if (leftNanos >= Math.min(patienceNanos, timeoutNanos) / 2
                 || deadlineNanos() - scope.nowNanos() > 0) {
               router.failed(host, error);
+            }
+            if (takesTurns()) {
+              router.pauseTurns();
             }
             scope.later(tickNanos, this::send);
           });

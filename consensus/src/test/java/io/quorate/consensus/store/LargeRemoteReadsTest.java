@@ -1,0 +1,95 @@
+package io.quorate.consensus.store;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.consensus.raft.Raft;
+import io.quorate.consensus.raft.RaftOptions;
+import io.quorate.consensus.raft.Read;
+import io.quorate.core.NodeId;
+import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.Simulation;
+import io.quorate.core.sim.SimulationOptions;
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** A client without a replica spreads its large linearizable reads over the voters. */
+class LargeRemoteReadsTest {
+  private static final Duration LIMIT = Duration.ofMinutes(1);
+  private static final int VALUE_BYTES = 20_000;
+  private static final int READS = 60;
+  private static final List<NodeId> VOTERS =
+      List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
+
+  private final Simulation sim = Simulation.of(SimulationOptions.seeded(1).withBuggify(false));
+  private ConsistentStore<String, byte[]> client;
+
+  @BeforeEach
+  void start() {
+    for (NodeId voter : VOTERS) {
+      sim.network().zone(voter.value(), voter);
+      sim.node(
+          voter,
+          node ->
+              ConsistentStore.open(
+                  Raft.open(node, RaftOptions.defaults()),
+                  "blobs",
+                  VOTERS,
+                  Codec.STRING,
+                  Codec.BYTES));
+    }
+    sim.network().zone("client", NodeId.of("client"));
+    client =
+        ConsistentStore.remote(
+            sim.environment(NodeId.of("client")), "blobs", VOTERS, Codec.STRING, Codec.BYTES);
+    sim.run(Duration.ofSeconds(5));
+    sim.await(client.put("key", new byte[VALUE_BYTES]), LIMIT);
+    valuesFromEachVoter(Read.LINEARIZABLE);
+  }
+
+  @AfterEach
+  void close() {
+    sim.close();
+  }
+
+  @Test
+  void each_voter_sends_a_third_of_the_values() {
+    assertThat(valuesFromEachVoter(Read.LINEARIZABLE)).containsOnly((long) READS / VOTERS.size());
+  }
+
+  @Test
+  void local_reads_stay_with_one_voter() {
+    assertThat(valuesFromEachVoter(Read.LOCAL)).containsExactlyInAnyOrder((long) READS, 0L, 0L);
+  }
+
+  @Test
+  void a_silent_voter_delays_no_read_once_it_was_noticed() {
+    sim.network().isolate(VOTERS.get(2));
+    sim.run(Duration.ofSeconds(5));
+    valuesFromEachVoter(Read.LINEARIZABLE);
+
+    for (int minute = 0; minute < 3; minute++) {
+      sim.run(Duration.ofMinutes(1));
+      long startNanos = sim.nowNanos();
+      valuesFromEachVoter(Read.LINEARIZABLE);
+      assertThat(Duration.ofNanos(sim.nowNanos() - startNanos)).isLessThan(Duration.ofMillis(500));
+    }
+  }
+
+  private List<Long> valuesFromEachVoter(Read mode) {
+    List<Long> before = VOTERS.stream().map(this::sentBytes).toList();
+    for (int i = 0; i < READS; i++) {
+      assertThat(sim.await(client.get("key", mode), LIMIT)).isPresent();
+    }
+    return IntStream.range(0, VOTERS.size())
+        .mapToObj(i -> (sentBytes(VOTERS.get(i)) - before.get(i)) / VALUE_BYTES)
+        .toList();
+  }
+
+  private long sentBytes(NodeId voter) {
+    return sim.network().sentBytes(voter.value(), "client");
+  }
+}
