@@ -9,6 +9,7 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.remote.RequestTimeouts;
 import io.quorate.core.remote.Result;
 import io.quorate.core.status.ClusterSurvey;
@@ -51,6 +52,11 @@ public final class NodeObserver {
   /** As {@link #survey(Collection)}, with only the components of one kind. */
   public CompletableFuture<ClusterSurvey> survey(Collection<NodeId> nodes, String kind) {
     return survey(nodes, Report.of("kind", kind));
+  }
+
+  /** The status of this node with only {@code component}, at a cost that others do not raise. */
+  public CompletableFuture<ClusterSurvey> surveyOwn(ComponentId component) {
+    return survey(List.of(environment.self()), component.toString());
   }
 
   private CompletableFuture<ClusterSurvey> survey(Collection<NodeId> nodes, Report request) {

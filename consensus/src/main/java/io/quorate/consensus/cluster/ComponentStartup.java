@@ -9,7 +9,6 @@ import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Phase;
 import io.quorate.core.status.ComponentKinds;
 import io.quorate.core.status.HealthEvaluator;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -116,7 +115,7 @@ final class ComponentStartup {
     NodeId self = context.environment().self();
     return answers
         .get()
-        .thenCompose(answered -> context.observer().survey(List.of(self), id.kind()))
+        .thenCompose(answered -> context.observer().surveyOwn(id))
         .thenCompose(
             own -> {
               if (!own.isUp(self.value())

@@ -133,7 +133,10 @@ final class ComponentRegistry {
     return report("");
   }
 
-  /** The report with only the components of {@code kind}, or with all if that is empty. */
+  /**
+   * The report with only the components of {@code kind}, or with all if that is empty. {@code
+   * KIND/NAME} selects one component.
+   */
   CompletableFuture<Report> report(String kind) {
     return scope.call(() -> collect(kind));
   }
@@ -165,8 +168,9 @@ final class ComponentRegistry {
 
   private CompletableFuture<Report> collect(String kind) {
     List<CompletableFuture<Report>> parts = new ArrayList<>();
-    for (Entry entry : entries.values()) {
-      if (kind.isEmpty() || entry.kind.equals(kind)) {
+    Entry named = entries.get(kind);
+    for (Entry entry : named == null ? entries.values() : List.of(named)) {
+      if (kind.isEmpty() || entry.kind.equals(kind) || entry == named) {
         parts.add(inTime(call(entry.component::report)).thenApply(entry.title::with));
       }
     }
