@@ -16,6 +16,9 @@ record TransferSample(
    */
   private static final long QUEUE_NANOS = 20_000_000;
 
+  /** Between regions, the queue is at most the distance divided by this number. */
+  private static final int PART_BETWEEN_REGIONS = 4;
+
   /** The queue of a lane that outranks calls: longer than that of a full {@link LinkBudget}. */
   private static final long OUTRANKING_NANOS = 150_000_000;
 
@@ -37,14 +40,20 @@ record TransferSample(
     return Math.max(1, tookNanos - distanceNanos);
   }
 
-  /** The delay that any piece may have on any path. */
+  /** The delay that any piece may have on this path. */
   long queueNanos() {
-    return QUEUE_NANOS + resendNanos / 2;
+    return losslessQueueNanos() + resendNanos / 2;
+  }
+
+  /** Within a region, threads and disks cause most of the delay, and need the whole allowance. */
+  private long losslessQueueNanos() {
+    long partNanos = Math.max(QUEUE_NANOS / 2, distanceNanos / PART_BETWEEN_REGIONS);
+    return distanceNanos < QUEUE_NANOS ? QUEUE_NANOS : Math.min(QUEUE_NANOS, partNanos);
   }
 
   /** Returns whether the delay is too long, and a lost packet does not explain it. */
   boolean isLate(long carriedBytes) {
-    return delayNanos() > Math.max(allowedNanos(carriedBytes), QUEUE_NANOS + resendNanos);
+    return delayNanos() > Math.max(allowedNanos(carriedBytes), losslessQueueNanos() + resendNanos);
   }
 
   /**

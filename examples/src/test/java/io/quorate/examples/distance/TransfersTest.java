@@ -57,6 +57,16 @@ class TransfersTest {
   }
 
   @Test
+  void a_transfer_between_near_regions_adds_less_than_a_third_to_a_round_trip() {
+    Layout layout = Layout.link(40, 40);
+    try (World world = new SimulatedWorld(Subject.CHECKPOINT, layout)) {
+      Measurement measured = Measurement.of(world, Subject.CHECKPOINT, layout);
+      checkLink(measured);
+      assertThat(measured.beside().echoMedian()).isLessThan(1.3 * measured.usual().echoMedian());
+    }
+  }
+
+  @Test
   @Tag("slow")
   void hints_for_a_slow_disk_fill_a_short_link_without_a_queue() {
     Layout layout = Layout.link(100, 1);
