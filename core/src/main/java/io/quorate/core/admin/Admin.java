@@ -205,7 +205,7 @@ public final class Admin {
       NodeId node, String action, Report arguments, Duration timeout) {
     Report request = arguments.with("action", action);
     int answerBytes = BackupTransferTable.answerBytes(action, request);
-    Traffic traffic = answerBytes > 0 ? Traffic.FOREGROUND : Traffic.CONTROL;
+    Traffic traffic = answerBytes > 0 ? Traffic.BULK : Traffic.CONTROL;
     return node.equals(self())
         ? scope.call(() -> answer(node, request, () -> false))
         : channel

@@ -8,6 +8,7 @@ import java.io.ByteArrayOutputStream;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -17,7 +18,8 @@ import java.util.concurrent.CompletableFuture;
  *
  * <p>Several chunks may be in flight, up to the window that the node has stated. Within that bound,
  * the budget of the link decides when each request leaves, so a narrow link carries one chunk at a
- * time. So does a node that states no window, since it would not notice a lost chunk.
+ * time. A node that states no window also gets one chunk at a time, since it would not notice a
+ * lost chunk.
  */
 final class BackupTransfer implements AutoCloseable {
   /** A store may repair itself before its first chunk. The transport notices a dead node. */
@@ -29,6 +31,7 @@ final class BackupTransfer implements AutoCloseable {
   /** The largest chunk that a node sends. */
   private static final int READ_BYTES = 512 << 10;
 
+  /** Shorter writes are joined. */
   private static final int WRITE_BYTES = 256 << 10;
 
   /** Keeps the window within the heap of this command. */
@@ -44,6 +47,9 @@ final class BackupTransfer implements AutoCloseable {
 
   /** The reads or writes whose answers have not been taken, oldest first. */
   private final Deque<CompletableFuture<Report>> flying = new ArrayDeque<>();
+
+  private Optional<CompletableFuture<Report>> lastRead = Optional.empty();
+  private long fullChunks;
 
   /** The number of the next read or write. */
   private long sequence;
@@ -84,12 +90,20 @@ final class BackupTransfer implements AutoCloseable {
 
   /** Completes with the next {@code chunk}, or with the number of {@code items} at the end. */
   CompletableFuture<Report> read() {
-    // Each chunk adds one request to the window, so a small component gets few beyond its end.
-    long chunksRead = sequence - flying.size();
-    while (flying.size() < Math.min(chunksRead + 1, Math.max(1, windowBytes / READ_BYTES))) {
+    // The window grows by one request with each full chunk, so few requests go beyond the end.
+    if (lastRead.filter(BackupTransfer::hasFullChunk).isPresent()) {
+      fullChunks++;
+    }
+    while (flying.size() < Math.min(fullChunks + 1, Math.max(1, windowBytes / READ_BYTES))) {
       request("read", id);
     }
-    return flying.remove();
+    lastRead = Optional.of(flying.remove());
+    return lastRead.get();
+  }
+
+  private static boolean hasFullChunk(CompletableFuture<Report> read) {
+    Report answer = read.exceptionally(seenByItsCaller -> Report.EMPTY).getNow(Report.EMPTY);
+    return answer.has("chunk") && answer.bytes("chunk").length == READ_BYTES;
   }
 
   /** Requests the result of the next {@link #read} now. */
@@ -102,13 +116,9 @@ final class BackupTransfer implements AutoCloseable {
 
   /** Adds to the stream. A failure may show only in a later call, or in {@link #finish}. */
   void write(byte[] bytes, int from, int length) {
-    for (int done = 0; done < length; ) {
-      int count = Math.min(length - done, WRITE_BYTES - unsent.size());
-      unsent.write(bytes, from + done, count);
-      done += count;
-      if (unsent.size() == WRITE_BYTES) {
-        sendUnsent(Math.max(0, windowBytes / WRITE_BYTES - 1));
-      }
+    unsent.write(bytes, from, length);
+    if (unsent.size() >= WRITE_BYTES) {
+      sendUnsent(Math.max(0, windowBytes / unsent.size() - 1));
     }
   }
 
