@@ -30,7 +30,7 @@ class PacedLinkTest {
   private static final int START_TRIPS = 25;
 
   @ParameterizedTest
-  @ValueSource(ints = {80, 150, 220})
+  @ValueSource(ints = {40, 80, 150, 220})
   void a_replica_downloads_a_model_at_the_rate_of_the_link(int tripMillis) {
     try (Simulation sim = Simulation.of(SimulationOptions.seeded(1).withBuggify(false))) {
       SimulatedWorld.arrange(sim, Layout.link(MEGABITS, tripMillis));

@@ -84,12 +84,19 @@ final class MainJob {
 
     Rig.until(() -> members.get(0).call("leader").equals(RegionNode.name(CUT_REGION)));
     start = Rig.seconds();
+    long term = Long.parseLong(members.get(0).call("term"));
     members.forEach(member -> member.begin("night 2"));
     Rig.pause(Duration.ofSeconds(5));
     double cutStart = Rig.seconds();
     Rig.cut(CUT_REGION, OUTAGE);
     double cutEnd = Rig.seconds();
+    Rig.judge(
+        replica.versionOf(MODEL, "").orElseThrow().equals("night-1"),
+        "control: the cut has come before the second release");
     members.forEach(RemoteProcess::answer);
+    Rig.judge(
+        Long.parseLong(members.get(0).call("term")) > term,
+        "control: the cut has caused an election");
     Rig.until(() -> replica.versionOf(MODEL, "").orElseThrow().equals("night-2"));
     Rig.print(
         String.format(Locale.ROOT, "second night, with the cut: %.1f s", Rig.seconds() - start));
@@ -118,6 +125,9 @@ final class MainJob {
       members.add(new RemoteProcess(region, command));
     }
     callAll("ready");
+    Rig.judge(
+        members.stream().allMatch(member -> Long.parseLong(member.call("sync-micros")) >= 2_000),
+        "control: the quickest sync of each member takes at least 2 ms");
   }
 
   private void callAll(String command) {

@@ -93,12 +93,12 @@ final class ModelDownload {
     }
   }
 
-  /** A lost packet holds up all messages of its connection, so lossy links have no goal here. */
+  /** A lost packet holds up all messages of its connection, so it excuses slow reads. */
   private static void judgeReads(List<SteadyCalls.Call> reads, double idleMillis) {
     double millis = SteadyCalls.medianMillis(reads);
     long failures = SteadyCalls.failures(reads);
     Rig.judge(
-        Rig.losesPackets() || (failures == 0 && millis <= MAX_READ_SLOWDOWN * idleMillis),
+        failures == 0 && (Rig.losesPackets() || millis <= MAX_READ_SLOWDOWN * idleMillis),
         String.format(
             Locale.ROOT,
             "median read beside it: %.0f ms, idle %.0f ms, ratio %.2f; %d of %d fail",

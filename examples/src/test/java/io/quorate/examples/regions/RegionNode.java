@@ -23,6 +23,8 @@ import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.TrainingWorker;
 import io.quorate.resilience.serving.Model;
 import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -88,11 +90,17 @@ final class RegionNode {
     return night + index % 7;
   }
 
-  private Object perform(List<String> words) {
+  private Object perform(List<String> words) throws IOException {
     switch (words.get(0)) {
       case "ready" -> cluster.ready().thenCompose(member -> models.ready()).join();
       case "leader" -> {
         return cluster.coordination().node().status().leader().map(Object::toString).orElse("none");
+      }
+      case "term" -> {
+        return cluster.coordination().node().status().term();
+      }
+      case "sync-micros" -> {
+        return quickestSyncMicros();
       }
       case "night" -> trainAndRelease(Integer.parseInt(words.get(1)));
       case "missing" -> {
@@ -101,6 +109,18 @@ final class RegionNode {
       default -> throw new IllegalArgumentException("no command is called " + words);
     }
     return "done";
+  }
+
+  private static long quickestSyncMicros() throws IOException {
+    long leastNanos = Long.MAX_VALUE;
+    try (FileChannel file = FileChannel.open(Rig.file("rights"), StandardOpenOption.WRITE)) {
+      for (int i = 0; i < 10; i++) {
+        long startNanos = System.nanoTime();
+        file.force(false);
+        leastNanos = Math.min(leastNanos, System.nanoTime() - startNanos);
+      }
+    }
+    return leastNanos / 1_000;
   }
 
   /** Counts the orders that the replica of this node lacks, once it has caught up. */
