@@ -30,7 +30,7 @@ final class LaneLimit {
   /** The turn of another transfer: one piece, and a margin for small messages. */
   private static final double TURN_PIECES = 1.1;
 
-  /** In a window of more pieces, the pacing of one piece is within the queue that a path allows. */
+  /** A larger window paces each piece by less than the allowed queue. */
   private static final int PACED_PIECES = 6;
 
   /** Room for one more piece, with a margin for jitter. */
