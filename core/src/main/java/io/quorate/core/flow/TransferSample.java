@@ -45,10 +45,10 @@ record TransferSample(
     return losslessQueueNanos() + resendNanos / 2;
   }
 
-  /** Within a region, threads and disks cause most of the delay, and need the whole allowance. */
+  /** On the shortest paths, threads, disks and jitter need the whole allowance. */
   private long losslessQueueNanos() {
-    long partNanos = Math.max(QUEUE_NANOS / 2, distanceNanos / PART_BETWEEN_REGIONS);
-    return distanceNanos < QUEUE_NANOS ? QUEUE_NANOS : Math.min(QUEUE_NANOS, partNanos);
+    long partNanos = distanceNanos / PART_BETWEEN_REGIONS;
+    return partNanos < QUEUE_NANOS / 2 ? QUEUE_NANOS : Math.min(QUEUE_NANOS, partNanos);
   }
 
   /** Returns whether the delay is too long, and a lost packet does not explain it. */
