@@ -42,6 +42,9 @@
     <!-- One time stamp in every archive: the same sources give the same bytes. -->
     <project.build.outputTimestamp>2026-11-24T00:00:00Z</project.build.outputTimestamp>
 
+    <!-- The shade plugin replaces a module's jar. A second build would otherwise keep the old dependencies in it. -->
+    <maven.jar.forceCreation>true</maven.jar.forceCreation>
+
     <!-- Run time. Netty: the transport. SLF4J: logging without choosing a logger. -->
     <netty.version>4.2.22.Final</netty.version>
     <slf4j.version>2.0.20</slf4j.version>
