@@ -388,10 +388,17 @@ final class CheckpointCopyMaintainer {
 
   private CompletableFuture<Void> shareIfSole(
       CheckpointId id, CheckpointHolderSurvey.Listed own, CheckpointHolderSurvey holders) {
+    if (!spareCopies.awaitsTrainers(holders)) {
+      return share(id, own, holders);
+    }
+    return jobOf(id, List.of(self))
+        .thenCompose(job -> job.orElse("").isEmpty() ? share(id, own, holders) : DONE);
+  }
+
+  private CompletableFuture<Void> share(
+      CheckpointId id, CheckpointHolderSurvey.Listed own, CheckpointHolderSurvey holders) {
     List<NodeId> others = holders.of(id);
-    if (spareCopies.awaitsTrainers(holders)) {
-      return DONE;
-    } else if (others.isEmpty()) {
+    if (others.isEmpty()) {
       return files.isKnownDamaged(id) ? DONE : handOver(id, holders, 1);
     }
     return holders.pins().containsKey(id) || !own.pins().containsKey(id)

@@ -64,7 +64,8 @@ final class SpareCopyPolicy {
 
   /**
    * Returns whether this node is a spare whose other holders are all down, as trainers are between
-   * their runs. They still have the checkpoints, so a stop of this node needs no further holder.
+   * their runs. They still have their job's checkpoints, so a stop of this node needs no further
+   * holder.
    */
   boolean awaitsTrainers(CheckpointHolderSurvey survey) {
     List<NodeId> others = otherHolders();
