@@ -2,10 +2,15 @@ package io.quorate.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.sun.net.httpserver.HttpServer;
+import io.quorate.clients.BalancingInterceptor;
+import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.replication.quorum.QuorumStore;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -15,6 +20,7 @@ import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.availability.ApplicationAvailabilityBean;
 import org.springframework.boot.context.properties.bind.Binder;
@@ -23,20 +29,86 @@ import org.springframework.boot.env.YamlPropertySourceLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.core.env.PropertySource;
 import org.springframework.core.io.ByteArrayResource;
+import org.springframework.web.client.RestClient;
 
-/** The first bean of the README runs, and its settings are bound without starting a node. */
+/** The beans of the README run, and its settings are bound without starting a node. */
 class ReadmeTest {
   @Configuration
   static class Prices {
     @Bean
-    ConsistentStore<String, String> prices(QuorateStores stores) {
-      return stores.strong("prices", Codec.STRING, Codec.STRING);
+    ConsistentStore<String, String> prices(Cluster cluster) {
+      return cluster.store("prices", Codec.STRING, Codec.STRING);
+    }
+
+    @Bean
+    QuorumStore<String, String> carts(Cluster cluster) {
+      return QuorumStore.open(cluster, "carts", Codec.STRING, Codec.STRING);
+    }
+  }
+
+  @Configuration
+  static class Clients {
+    @Bean
+    RestClient rankerClient(QuorateBalancers balancers, QuorateGuards guards) {
+      return RestClient.builder()
+          .baseUrl("http://ranker")
+          .requestInterceptor(
+              BalancingInterceptor.of(balancers.get("ranker"), guards.get("ranker-replicas")))
+          .build();
+    }
+  }
+
+  static class Ranker {
+    @Autowired RestClient client;
+
+    @Guarded(value = "ranker", fallback = "bestsellers")
+    String rank(String user) {
+      return client.get().uri("/rank/{user}", user).retrieve().body(String.class);
+    }
+
+    String bestsellers(String user) {
+      return "tea,coffee";
     }
   }
 
   @Test
-  void the_first_bean_becomes_ready(@TempDir Path directory) {
+  void the_guarded_client_calls_its_replica_and_falls_back() throws IOException {
+    HttpServer replica = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+    replica.createContext(
+        "/rank/ada",
+        exchange -> {
+          exchange.sendResponseHeaders(200, 4);
+          exchange.getResponseBody().write("mate".getBytes(StandardCharsets.UTF_8));
+          exchange.close();
+        });
+    replica.start();
+    List<PropertySource<?>> settings = List.of(source(1), source(2));
+    try {
+      GuardedTest.application("timeout=1m")
+          .withPropertyValues(
+              "quorate.guards.ranker-replicas.timeout=1m",
+              "quorate.balancers.ranker.urls=http://127.0.0.1:" + replica.getAddress().getPort())
+          .withInitializer(
+              context -> settings.forEach(context.getEnvironment().getPropertySources()::addLast))
+          .withUserConfiguration(Clients.class, Ranker.class)
+          .run(
+              context -> {
+                Ranker ranker = context.getBean(Ranker.class);
+                assertThat(ranker.rank("ada")).isEqualTo("mate");
+                assertThat(ranker.rank("unknown")).isEqualTo("tea,coffee");
+                assertThat(context.getBean(QuorateGuards.class).get("ranker").stats().retries())
+                    .as("retries of status 404")
+                    .isZero();
+              });
+    } finally {
+      replica.stop(0);
+    }
+  }
+
+  @Test
+  void the_first_beans_become_ready(@TempDir Path directory) {
     new ApplicationContextRunner()
         .withConfiguration(AutoConfigurations.of(QuorateAutoConfiguration.class))
         .withBean(ApplicationAvailabilityBean.class)
@@ -46,6 +118,8 @@ class ReadmeTest {
             context -> {
               ConsistentStore<?, ?> prices = context.getBean(ConsistentStore.class);
               assertThat(prices.ready()).succeedsWithin(Duration.ofMinutes(1));
+              QuorumStore<?, ?> carts = context.getBean(QuorumStore.class);
+              assertThat(carts.ready()).succeedsWithin(Duration.ofMinutes(1));
             });
   }
 
@@ -63,23 +137,25 @@ class ReadmeTest {
     NodeId single =
         new Binder(List.of()).bindOrCreate("quorate", QuorateProperties.class).self(() -> "shop-0");
 
-    assertThat(yaml(1).bind("quorate", ClusterProperties.class).get().initialMembers())
+    assertThat(yaml(3).bind("quorate", ClusterProperties.class).get().initialMembers())
         .containsExactly(single.value());
-    assertThat(yaml(1).bind("quorate", QuorateProperties.class).get().addresses())
+    assertThat(yaml(3).bind("quorate", QuorateProperties.class).get().addresses())
         .hasSize(3)
         .containsKey(single);
   }
 
   private static Binder yaml(int index) throws IOException {
+    return new Binder(ConfigurationPropertySources.from(source(index)));
+  }
+
+  private static PropertySource<?> source(int index) throws IOException {
     List<MatchResult> blocks =
         Pattern.compile("(?s)```yaml(.*?)```")
             .matcher(Files.readString(Path.of("README.md")))
             .results()
             .toList();
-    assertThat(blocks).as("each block needs a test").hasSize(2);
+    assertThat(blocks).as("each block needs a test").hasSize(4);
     byte[] text = blocks.get(index).group(1).getBytes(StandardCharsets.UTF_8);
-    return new Binder(
-        ConfigurationPropertySources.from(
-            new YamlPropertySourceLoader().load("README", new ByteArrayResource(text))));
+    return new YamlPropertySourceLoader().load("block" + index, new ByteArrayResource(text)).get(0);
   }
 }
