@@ -29,8 +29,8 @@ import org.junit.jupiter.params.provider.MethodSource;
  *       for the same reason (8 of 35)
  *   <li>consistent reads of 1 kB beside training: the coordination group holds an election, but no
  *       read fails and no lock is lost (5 of 150)
- *   <li>quorum writes of 1 kB beside a download: up to 114, or 3.7 % of all, are refused in the
- *       first two seconds (3 of 16)
+ *   <li>quorum writes of 1 kB beside a download: up to 106, or 3.5 % of all, are refused in the
+ *       first two seconds (3 of 16, at {@code 0577d5c4a})
  * </ul>
  */
 @Tag("slow")
@@ -39,6 +39,13 @@ class SteadyLoadTest {
   private static final double FITS = 0.8;
   private static final int SECONDS = 16;
   private static final int START_SECONDS = 2;
+
+  /** A stated limit that applies to one setting beside a transfer. */
+  private enum Excuse {
+    NONE,
+    FIRST_CALLS,
+    ELECTION
+  }
 
   static List<Setting> settings() {
     return Scale.isFull()
@@ -70,7 +77,7 @@ class SteadyLoadTest {
   @MethodSource("settings")
   void load_of_four_fifths_of_a_link_succeeds(Setting setting) {
     try (SteadyLoad load = new SteadyLoad(setting, SEED)) {
-      assertAllSucceed(load, false);
+      assertAllSucceed(load, Excuse.NONE);
     }
   }
 
@@ -94,8 +101,9 @@ class SteadyLoadTest {
   @ParameterizedTest
   @MethodSource("sharedSettings")
   void the_download_of_a_model_gives_way(Setting setting) {
+    boolean mayRefuse = setting.equals(new Setting(Call.QUORUM_PUT, 1_000, 220));
     try (SteadyLoad load = new SteadyLoad(setting, SEED)) {
-      assertGivesWay(load, load.downloadModel(), false);
+      assertGivesWay(load, load.downloadModel(), mayRefuse ? Excuse.FIRST_CALLS : Excuse.NONE);
     }
   }
 
@@ -105,7 +113,7 @@ class SteadyLoadTest {
     // A few seeds in a hundred hold an election here; core/DESIGN.md states that limit.
     boolean mayElect = setting.equals(new Setting(Call.CONSISTENT_GET, 1_000, 220));
     try (SteadyLoad load = new SteadyLoad(setting, SEED)) {
-      assertGivesWay(load, load.train(), mayElect);
+      assertGivesWay(load, load.train(), mayElect ? Excuse.ELECTION : Excuse.NONE);
     }
   }
 
@@ -114,7 +122,7 @@ class SteadyLoadTest {
     try (SteadyLoad load = new SteadyLoad(new Setting(Call.CONSISTENT_GET, 20_000, 220), SEED)) {
       CompletableFuture<Void> training = load.train();
       load.sim.run(Duration.ofSeconds(23));
-      assertGivesWay(load, training, false);
+      assertGivesWay(load, training, Excuse.NONE);
     }
   }
 
@@ -129,20 +137,21 @@ class SteadyLoadTest {
   }
 
   private static void assertGivesWay(
-      SteadyLoad load, CompletableFuture<?> background, boolean mayElect) {
+      SteadyLoad load, CompletableFuture<?> background, Excuse excuse) {
     load.sim.run(Duration.ofSeconds(2));
     assertThat(background).as("work beside the load").isNotDone();
-    assertAllSucceed(load, mayElect);
+    assertAllSucceed(load, excuse);
     load.sim.await(background, Duration.ofMinutes(5));
   }
 
-  private static void assertAllSucceed(SteadyLoad load, boolean mayElect) {
+  private static void assertAllSucceed(SteadyLoad load, Excuse excuse) {
     Tally calls = load.offer(FITS, SECONDS);
     load.settle();
 
     // The limit on bytes in flight needs a few round trips to grow; see core/DESIGN.md.
     boolean mayRefuseAtFirst =
-        load.setting.call() == Call.QUORUM_GET && load.setting.tripMillis() == 220;
+        excuse == Excuse.FIRST_CALLS
+            || (load.setting.call() == Call.QUORUM_GET && load.setting.tripMillis() == 220);
     int count = calls.calls().size();
     int first = mayRefuseAtFirst ? count * START_SECONDS / SECONDS : 0;
     Tally steady = new Tally(calls.calls().subList(first, count));
@@ -150,7 +159,7 @@ class SteadyLoadTest {
     assertThat(calls.unknown()).isZero();
     assertThat(steady.succeeded()).isEqualTo(steady.calls().size());
     assertThat(load.hasKeptLocks()).isTrue();
-    assertThat(load.hasKeptLeader() || mayElect).as("the leader stays").isTrue();
+    assertThat(load.hasKeptLeader() || excuse == Excuse.ELECTION).as("the leader stays").isTrue();
   }
 
   private static List<Setting> grid(List<Integer> sizes, List<Integer> trips) {
