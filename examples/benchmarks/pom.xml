@@ -19,26 +19,16 @@
     <maven.deploy.skip>true</maven.deploy.skip>
     <concurrency-limits.version>0.5.4</concurrency-limits.version>
     <failsafe.version>3.3.2</failsafe.version>
-    <grpc.version>1.78.0</grpc.version>
-    <ratis.version>3.2.2</ratis.version>
     <resilience4j.version>2.4.0</resilience4j.version>
   </properties>
 
   <dependencyManagement>
     <dependencies>
-      <!-- jgroups-raft and Infinispan each name another release. -->
+      <!-- jgroups-raft names another release. -->
       <dependency>
         <groupId>org.jgroups</groupId>
         <artifactId>jgroups</artifactId>
         <version>5.5.7.Final</version>
-      </dependency>
-      <!-- jetcd names another release of gRPC. -->
-      <dependency>
-        <groupId>io.grpc</groupId>
-        <artifactId>grpc-bom</artifactId>
-        <version>${grpc.version}</version>
-        <type>pom</type>
-        <scope>import</scope>
       </dependency>
     </dependencies>
   </dependencyManagement>
@@ -164,17 +154,7 @@
       <version>${concurrency-limits.version}</version>
     </dependency>
 
-    <!-- Peers of transport, topics and membership. -->
-    <dependency>
-      <groupId>io.grpc</groupId>
-      <artifactId>grpc-netty-shaded</artifactId>
-      <version>${grpc.version}</version>
-    </dependency>
-    <dependency>
-      <groupId>io.grpc</groupId>
-      <artifactId>grpc-stub</artifactId>
-      <version>${grpc.version}</version>
-    </dependency>
+    <!-- Peers of topics and membership. -->
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-clients</artifactId>
@@ -221,76 +201,12 @@
       <artifactId>kryo</artifactId>
       <version>5.6.2</version>
     </dependency>
-    <!-- With gRPC, its default transport, shaded in one jar as its Netty and protobuf are. -->
-    <dependency>
-      <groupId>org.apache.ratis</groupId>
-      <artifactId>ratis-server</artifactId>
-      <version>${ratis.version}</version>
-    </dependency>
-    <dependency>
-      <groupId>org.apache.ratis</groupId>
-      <artifactId>ratis-grpc</artifactId>
-      <version>${ratis.version}</version>
-    </dependency>
-    <!-- Nothing of Ratis asks for it, and no server starts without it. -->
-    <dependency>
-      <groupId>org.apache.ratis</groupId>
-      <artifactId>ratis-metrics-default</artifactId>
-      <version>${ratis.version}</version>
-    </dependency>
 
-    <!-- Peers of limits, locks and jobs. Their servers are installed programs. -->
-    <dependency>
-      <groupId>com.bucket4j</groupId>
-      <artifactId>bucket4j_jdk17-lettuce</artifactId>
-      <version>8.15.0</version>
-    </dependency>
-    <dependency>
-      <groupId>io.lettuce</groupId>
-      <artifactId>lettuce-core</artifactId>
-      <version>7.9.0.RELEASE</version>
-    </dependency>
-    <dependency>
-      <groupId>org.redisson</groupId>
-      <artifactId>redisson</artifactId>
-      <version>3.52.0</version>
-    </dependency>
-    <dependency>
-      <groupId>com.github.kagkarlsson</groupId>
-      <artifactId>db-scheduler</artifactId>
-      <version>16.7.0</version>
-    </dependency>
-    <dependency>
-      <groupId>org.postgresql</groupId>
-      <artifactId>postgresql</artifactId>
-      <version>42.7.8</version>
-    </dependency>
-    <dependency>
-      <groupId>com.zaxxer</groupId>
-      <artifactId>HikariCP</artifactId>
-      <version>5.1.0</version>
-    </dependency>
-
-    <!-- Peers of the stores. The server of etcd is an installed program. -->
-    <dependency>
-      <groupId>io.etcd</groupId>
-      <artifactId>jetcd-core</artifactId>
-      <version>0.8.6</version>
-    </dependency>
+    <!-- The peer of the stores. -->
     <dependency>
       <groupId>com.hazelcast</groupId>
       <artifactId>hazelcast</artifactId>
       <version>5.7.0</version>
-    </dependency>
-    <dependency>
-      <groupId>org.infinispan</groupId>
-      <artifactId>infinispan-core</artifactId>
-      <version>16.1.4</version>
-    </dependency>
-    <dependency>
-      <groupId>org.apache.pekko</groupId>
-      <artifactId>pekko-distributed-data_2.13</artifactId>
-      <version>1.7.0</version>
     </dependency>
   </dependencies>
 

@@ -116,13 +116,6 @@ final class ProcessCluster implements AutoCloseable {
                             == size));
   }
 
-  /** The CPU time of all members since their start. */
-  long cpuNanos() {
-    return nodes.stream()
-        .mapToLong(node -> node.process.info().totalCpuDuration().orElseThrow().toNanos())
-        .sum();
-  }
-
   /** All that any member has heard so far. */
   synchronized List<Heard> heard() {
     return List.copyOf(heard);

@@ -32,7 +32,6 @@ final class ProductProcess implements AutoCloseable {
     log = Path.of(directory + ".log");
     List<String> command =
         java(classPath, ProductMain.class, subject.name(), product, "" + directory);
-    command.addAll(1, subject.flags(product));
     command.addAll(1, flags);
     process = new ProcessBuilder(command).redirectError(log.toFile()).start();
     Runtime.getRuntime().addShutdownHook(new Thread(this::close));

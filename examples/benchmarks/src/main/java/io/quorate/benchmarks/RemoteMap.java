@@ -4,13 +4,6 @@ import com.hazelcast.client.HazelcastClient;
 import com.hazelcast.client.config.ClientConfig;
 import com.hazelcast.core.HazelcastInstance;
 import com.hazelcast.map.IMap;
-import io.etcd.jetcd.ByteSequence;
-import io.etcd.jetcd.Client;
-import io.etcd.jetcd.KV;
-import io.etcd.jetcd.maintenance.StatusResponse;
-import io.quorate.consensus.raft.Raft;
-import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
@@ -24,7 +17,6 @@ import io.quorate.replication.quorum.QuorumOptions;
 import io.quorate.replication.quorum.QuorumStore;
 import io.quorate.replication.quorum.ReadOptions;
 import io.quorate.replication.quorum.WriteOptions;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -34,8 +26,6 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import java.util.function.Function;
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 
 /** A client of a map whose three members are child processes on loopback. */
 record RemoteMap(
@@ -43,10 +33,7 @@ record RemoteMap(
   private static final String HOST = "127.0.0.1";
   private static final List<NodeId> IDS =
       List.of(NodeId.of("n0"), NodeId.of("n1"), NodeId.of("n2"));
-  private static final int CONSISTENT_PORT = 25_710;
   private static final int QUORUM_PORT = 25_720;
-  private static final int ETCD_PORT = 25_730;
-  private static final int ETCD_PEER_PORT = 25_740;
   private static final Duration TIMEOUT = Duration.ofSeconds(20);
   private static final Duration START = Duration.ofMinutes(2);
 
@@ -55,13 +42,6 @@ record RemoteMap(
     Path directory = Path.of(arguments[1]);
     int number = Integer.parseInt(arguments[2]);
     switch (arguments[0]) {
-      case "consistent" ->
-          ConsistentStore.open(
-              Raft.open(environment(directory, CONSISTENT_PORT, number)),
-              "map",
-              IDS,
-              Codec.STRING,
-              Codec.BYTES);
       case "quorum" -> openQuorum(directory, number);
       default -> HazelcastMap.member();
     }
@@ -70,11 +50,7 @@ record RemoteMap(
 
   static RemoteMap start(String product, Path directory) throws Exception {
     for (int i = 0; i < IDS.size(); i++) {
-      List<String> command =
-          product.equals("etcd")
-              ? etcdMember(directory, i)
-              : ProductProcess.java(RemoteMap.class, product, "" + directory, "" + i);
-      new ProcessBuilder(command)
+      new ProcessBuilder(ProductProcess.java(RemoteMap.class, product, "" + directory, "" + i))
           .redirectErrorStream(true)
           .redirectOutput(directory.resolve(i + ".log").toFile())
           .start();
@@ -83,13 +59,7 @@ record RemoteMap(
         hazelcastClient().shutdown();
       }
     }
-    RemoteMap map =
-        switch (product) {
-          case "consistent" -> consistent(directory);
-          case "quorum" -> quorum(directory);
-          case "etcd" -> patiently(RemoteMap::etcd);
-          default -> hazelcast();
-        };
+    RemoteMap map = product.equals("quorum") ? quorum(directory) : hazelcast();
     patiently(() -> map.put.apply("first", new byte[1]).toCompletableFuture().get());
     return map;
   }
@@ -110,30 +80,19 @@ record RemoteMap(
   }
 
   /** The number after those of the members is the client's. */
-  private static Environment environment(Path directory, int port, int number) {
+  private static Environment environment(Path directory, int number) {
     NodeId self = NodeId.of("n" + number);
     Environment environment =
         Environment.real(
             EnvironmentOptions.of(self, "ycsb")
                 .withDataDirectory(directory.resolve(self.value()))
-                .withListen(new Address(HOST, port + number)));
+                .withListen(new Address(HOST, QUORUM_PORT + number)));
     for (int i = 0; i <= IDS.size(); i++) {
       if (i != number) {
-        environment.transport().setPeer(NodeId.of("n" + i), new Address(HOST, port + i));
+        environment.transport().setPeer(NodeId.of("n" + i), new Address(HOST, QUORUM_PORT + i));
       }
     }
     return environment;
-  }
-
-  private static RemoteMap consistent(Path directory) {
-    ConsistentStore<String, byte[]> store =
-        ConsistentStore.remote(
-            environment(directory, CONSISTENT_PORT, IDS.size()),
-            "map",
-            IDS,
-            Codec.STRING,
-            Codec.BYTES);
-    return new RemoteMap(key -> store.get(key, Read.LINEARIZABLE), store::put);
   }
 
   private static QuorumStore<String, byte[]> openQuorum(Path directory, int number)
@@ -141,7 +100,7 @@ record RemoteMap(
     LocalOptions synced =
         LocalOptions.in("quorum/cells").withDurability(LocalOptions.Durability.FORCED);
     return QuorumStore.open(
-            environment(directory, QUORUM_PORT, number),
+            environment(directory, number),
             Placement.everywhere(1, IDS),
             Codec.STRING,
             Codec.BYTES,
@@ -180,44 +139,5 @@ record RemoteMap(
           }
           return new RemoteMap(map::getAsync, map::setAsync);
         });
-  }
-
-  private static String url(int port) {
-    return "http://" + HOST + ":" + port;
-  }
-
-  private static List<String> etcdMember(Path directory, int number) {
-    String members =
-        IntStream.range(0, IDS.size())
-            .mapToObj(i -> "n" + i + "=" + url(ETCD_PEER_PORT + i))
-            .collect(Collectors.joining(","));
-    return List.of(
-        "etcd",
-        "--name=n" + number,
-        "--data-dir=" + directory.resolve("n" + number),
-        "--listen-client-urls=" + url(ETCD_PORT + number),
-        "--advertise-client-urls=" + url(ETCD_PORT + number),
-        "--listen-peer-urls=" + url(ETCD_PEER_PORT + number),
-        "--initial-advertise-peer-urls=" + url(ETCD_PEER_PORT + number),
-        "--initial-cluster=" + members);
-  }
-
-  /** Connects to the leader, as Quorate's client does. Reads are linearizable by default. */
-  private static RemoteMap etcd() throws Exception {
-    for (int i = 0; i < IDS.size(); i++) {
-      String url = url(ETCD_PORT + i);
-      try (Client probe = Client.builder().endpoints(url).build()) {
-        StatusResponse status = probe.getMaintenanceClient().statusMember(url).get();
-        if (status.getLeader() == status.getHeader().getMemberId()) {
-          KV map = Client.builder().endpoints(url).build().getKVClient();
-          return new RemoteMap(
-              key -> map.get(ByteSequence.from(key, StandardCharsets.UTF_8)),
-              (key, value) ->
-                  map.put(
-                      ByteSequence.from(key, StandardCharsets.UTF_8), ByteSequence.from(value)));
-        }
-      }
-    }
-    throw new IllegalStateException("etcd has no leader");
   }
 }

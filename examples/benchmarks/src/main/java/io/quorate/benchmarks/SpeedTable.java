@@ -72,7 +72,7 @@ public final class SpeedTable {
     try {
       for (String product : subject.products) {
         files.put(product, directory.resolve(product.replaceAll("\\W", "")));
-        discard(files.get(product));
+        Disk.delete(files.get(product));
         processes.put(product, new ProductProcess(subject, product, files.get(product)));
         ProductProcess.warmUp(subject, product, List.of(processes.get(product)));
       }
@@ -89,14 +89,7 @@ public final class SpeedTable {
     } finally {
       processes.values().forEach(ProductProcess::close);
     }
-    files.values().forEach(this::discard);
-  }
-
-  /** Deletes a product's files, unless they are only read and later runs reuse them. */
-  private void discard(Path files) {
-    if (subject != BenchmarkSubject.DISK) {
-      Disk.delete(files);
-    }
+    files.values().forEach(Disk::delete);
   }
 
   private String markdown() {

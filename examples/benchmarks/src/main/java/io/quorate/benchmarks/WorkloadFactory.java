@@ -5,7 +5,6 @@ import io.quorate.consensus.bench.Peer;
 import io.quorate.consensus.bench.Products;
 import io.quorate.consensus.bench.TopicPeer;
 import io.quorate.replication.peers.Candidate;
-import io.quorate.replication.peers.Comparison;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -24,32 +23,21 @@ final class WorkloadFactory {
   }
 
   static final int FEW_KEYS = 20_000;
-  private static final int BIG_KEYS = 200;
-  private static final long MANY_KEYS = 5_000_000;
 
   private WorkloadFactory() {}
 
   static Workload start(BenchmarkSubject subject, String product, Path directory) throws Exception {
     Files.createDirectories(directory);
     byte[] value = subject.rows().get(0).value();
-    long keys = product.equals(subject.products.get(0)) ? MANY_KEYS : FEW_KEYS;
     return switch (subject) {
-      case SINGLE, RAFT, SHARDS, LEADER, FOLLOWER, CLUSTER_SHARDS ->
-          raft(Products.all().get(product).start(directory), FEW_KEYS);
-      case BIG -> raft(Products.all().get(product).start(directory), BIG_KEYS);
+      case SINGLE, RAFT, LEADER, FOLLOWER, CLUSTER_SHARDS ->
+          raft(Products.all().get(product).start(directory));
       case YOUNG -> MemberProcesses.young(product, directory);
       case PROCESSES -> new MemberProcesses(subject, product, directory);
-      case READS -> filled(product, directory, FEW_KEYS, value);
-      case LARGE_HEAP -> filled("quorate", directory, keys, value);
-      case LARGE_DISK -> filled("quorate-disk", directory, keys, value);
-      case DISK ->
-          product.equals("rocksdb")
-              ? DiskReadWorkload.rocksDb(directory, value)
-              : DiskReadWorkload.quorate(directory, value);
-      case YCSB_CONSISTENT, YCSB_QUORUM ->
-          YcsbWorkload.on(RemoteMap.start(product, directory), value);
-      case STORE -> store(Comparison.start(product, directory));
-      case TOPICS, TOPICS_TUNED, RETENTION, CREDITS -> topic(TopicPeer.start(product, directory));
+      case READS -> filled(product, directory, value);
+      case YCSB_QUORUM -> YcsbWorkload.on(RemoteMap.start(product, directory), value);
+      case STORE -> store(Candidate.start(product, directory));
+      case TOPICS_TUNED, RETENTION -> topic(TopicPeer.start(product, directory));
     };
   }
 
@@ -72,14 +60,13 @@ final class WorkloadFactory {
     }
   }
 
-  private static Workload filled(String product, Path directory, long keys, byte[] first)
-      throws Exception {
+  private static Workload filled(String product, Path directory, byte[] first) throws Exception {
     Peer peer = Products.all().get(product).start(directory);
-    fill(keys, 1024, number -> peer.put(key(number), first));
-    return raft(peer, keys);
+    fill(FEW_KEYS, 1024, number -> peer.put(key(number), first));
+    return raft(peer);
   }
 
-  private static Workload raft(Peer peer, long keys) {
+  private static Workload raft(Peer peer) {
     SplittableRandom random = new SplittableRandom(1);
     return (row, seconds) -> {
       byte[] value = row.value();
@@ -88,7 +75,7 @@ final class WorkloadFactory {
           row.depth(),
           seconds,
           () -> {
-            byte[] key = key(random.nextLong(keys));
+            byte[] key = key(random.nextLong(FEW_KEYS));
             return row.what() == SpeedRow.What.PUT ? peer.put(key, value) : peer.read(key);
           });
     };

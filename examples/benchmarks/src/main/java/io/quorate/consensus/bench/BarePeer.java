@@ -138,11 +138,6 @@ final class BarePeer implements Peer {
   }
 
   @Override
-  public CompletableFuture<?> leaseRead(byte[] key) {
-    return read(key);
-  }
-
-  @Override
   public void close() throws IOException {
     answers.close();
     for (SocketChannel follower : followers) {

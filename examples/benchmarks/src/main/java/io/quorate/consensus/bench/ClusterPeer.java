@@ -72,11 +72,6 @@ final class ClusterPeer implements Peer {
   }
 
   @Override
-  public CompletableFuture<?> leaseRead(byte[] key) {
-    return next().get.apply(key, Read.LEASE);
-  }
-
-  @Override
   public void close() {
     nodes.forEach(Cluster::close);
   }

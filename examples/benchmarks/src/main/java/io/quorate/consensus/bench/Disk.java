@@ -35,13 +35,6 @@ public final class Disk {
     return nanos[nanos.length / 2] / 1e3;
   }
 
-  /** The length of all files below {@code directory}. */
-  public static long bytes(Path directory) throws IOException {
-    try (Stream<Path> paths = Files.walk(directory)) {
-      return paths.filter(Files::isRegularFile).mapToLong(path -> path.toFile().length()).sum();
-    }
-  }
-
   /** Deletes {@code directory}, if it is there, with all that is in it. */
   public static void delete(Path directory) {
     if (!Files.exists(directory)) {

@@ -147,7 +147,7 @@ public final class IdleMember {
     private final RaftHandle handle;
 
     JGroupsWriter(Path directory, int port, int number, boolean equalTimeout) throws Exception {
-      handle = JGroupsRaftPeer.member(directory, true, port, number);
+      handle = JGroupsRaftPeer.member(directory, port, number);
       if (equalTimeout) {
         // It has no election timeout: an election follows when JGroups excludes the leader.
         FD_ALL3 heartbeats = handle.channel().getProtocolStack().findProtocol(FD_ALL3.class);

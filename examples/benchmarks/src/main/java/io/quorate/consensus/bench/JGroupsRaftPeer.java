@@ -25,7 +25,6 @@ import org.jgroups.protocols.pbcast.NAKACK2;
 import org.jgroups.protocols.pbcast.STABLE;
 import org.jgroups.protocols.raft.ELECTION;
 import org.jgroups.protocols.raft.FileBasedLog;
-import org.jgroups.protocols.raft.InMemoryLog;
 import org.jgroups.protocols.raft.NO_DUPES;
 import org.jgroups.protocols.raft.RAFT;
 import org.jgroups.protocols.raft.REDIRECT;
@@ -33,7 +32,7 @@ import org.jgroups.raft.Options;
 import org.jgroups.raft.RaftHandle;
 import org.jgroups.raft.StateMachine;
 
-/** jgroups-raft over its TCP stack, with its file log and fsync, or its log in memory. */
+/** jgroups-raft over its TCP stack, with its file log and fsync. */
 final class JGroupsRaftPeer implements Peer {
   private static final int KEY_BYTES = 16;
   private static final List<String> IDS = List.of("a", "b", "c");
@@ -41,11 +40,11 @@ final class JGroupsRaftPeer implements Peer {
   private final List<JChannel> channels = new ArrayList<>();
   private final RaftHandle leader;
 
-  JGroupsRaftPeer(Path directory, boolean durable) throws Exception {
+  JGroupsRaftPeer(Path directory) throws Exception {
     int basePort = 7_900 + (int) (ProcessHandle.current().pid() % 50) * 4;
     List<RaftHandle> handles = new ArrayList<>();
     for (int i = 0; i < IDS.size(); i++) {
-      handles.add(member(directory, durable, basePort, i));
+      handles.add(member(directory, basePort, i));
       channels.add(handles.get(i).channel());
     }
     for (JChannel channel : channels) {
@@ -62,7 +61,7 @@ final class JGroupsRaftPeer implements Peer {
   }
 
   /** Returns a member whose channel is not yet connected. */
-  static RaftHandle member(Path directory, boolean durable, int basePort, int number) throws Exception {
+  static RaftHandle member(Path directory, int basePort, int number) throws Exception {
     InetAddress loopback = InetAddress.getLoopbackAddress();
     List<InetSocketAddress> hosts = new ArrayList<>();
     for (int i = 0; i < IDS.size(); i++) {
@@ -73,9 +72,9 @@ final class JGroupsRaftPeer implements Peer {
           new RAFT()
               .members(IDS)
               .raftId(IDS.get(number))
-              .logClass(durable ? FileBasedLog.class.getName() : InMemoryLog.class.getName())
+              .logClass(FileBasedLog.class.getName())
               .logDir(directory.toString())
-              .logUseFsync(durable)
+              .logUseFsync(true)
               .maxLogSize(1L << 30);
       JChannel channel =
           new JChannel(
@@ -115,11 +114,6 @@ return new RaftHandle(channel, new Puts()).raftId(IDS.get(number));
   @Override
   public CompletableFuture<?> read(byte[] key) {
     throw new UnsupportedOperationException("its reads are not confirmed round by round");
-  }
-
-  @Override
-  public CompletableFuture<?> leaseRead(byte[] key) {
-    throw new UnsupportedOperationException("no lease");
   }
 
   @Override

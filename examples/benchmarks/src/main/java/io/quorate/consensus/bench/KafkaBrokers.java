@@ -31,7 +31,7 @@ final class KafkaBrokers implements AutoCloseable {
     this.directory = directory.toAbsolutePath();
     Set<Integer> free = new TreeSet<>();
     while (free.size() < 2 * COUNT) {
-      free.add(InstalledServerLauncher.freePort());
+      free.add(LoopbackPorts.free());
     }
     ports = List.copyOf(free);
     List<Process> formatters = new ArrayList<>();

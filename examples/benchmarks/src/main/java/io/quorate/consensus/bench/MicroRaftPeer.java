@@ -4,7 +4,6 @@ import io.microraft.QueryPolicy;
 import io.microraft.RaftConfig;
 import io.microraft.RaftEndpoint;
 import io.microraft.RaftNode;
-import io.microraft.model.message.RaftMessage;
 import io.microraft.statemachine.StateMachine;
 import io.microraft.transport.Transport;
 import java.nio.ByteBuffer;
@@ -83,53 +82,13 @@ final class MicroRaftPeer implements Peer {
 
   @Override
   public CompletableFuture<?> read(byte[] key) {
-    return query(key, QueryPolicy.LINEARIZABLE);
-  }
-
-  @Override
-  public CompletableFuture<?> leaseRead(byte[] key) {
-    return query(key, QueryPolicy.LEADER_LEASE);
-  }
-
-  private CompletableFuture<?> query(byte[] key, QueryPolicy policy) {
-    return leader.query(new Get(key), policy, Optional.empty(), Optional.empty());
+    return leader.query(new Get(key), QueryPolicy.LINEARIZABLE, Optional.empty(), Optional.empty());
   }
 
   @Override
   public void close() throws Exception {
     nodes.values().forEach(node -> node.terminate().join());
     wire.close();
-  }
-
-  /** Hands messages over as objects, with neither codec nor socket. */
-  static final class HandOver implements Wire, Transport {
-    private final Map<RaftEndpoint, RaftNode> nodes = new ConcurrentHashMap<>();
-
-    @Override
-    public Transport from(RaftEndpoint self) {
-      return this;
-    }
-
-    @Override
-    public void join(RaftEndpoint self, RaftNode node) {
-      nodes.put(self, node);
-    }
-
-    @Override
-    public void send(RaftEndpoint target, RaftMessage message) {
-      RaftNode node = nodes.get(target);
-      if (node != null) {
-        node.handle(message);
-      }
-    }
-
-    @Override
-    public boolean isReachable(RaftEndpoint endpoint) {
-      return nodes.containsKey(endpoint);
-    }
-
-    @Override
-    public void close() {}
   }
 
   private static final class Puts implements StateMachine {

@@ -9,7 +9,4 @@ public interface Peer extends AutoCloseable {
 
   /** Reads linearizably, by a majority's confirmation. */
   CompletableFuture<?> read(byte[] key);
-
-  /** Reads linearizably, by a lease. */
-  CompletableFuture<?> leaseRead(byte[] key);
 }

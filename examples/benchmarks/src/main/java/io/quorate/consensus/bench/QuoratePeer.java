@@ -4,10 +4,8 @@ import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.store.ConsistentStore;
-import io.quorate.consensus.store.StoreOptions;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
-import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import java.nio.file.Path;
@@ -22,16 +20,12 @@ final class QuoratePeer implements Peer {
   private final List<Raft> rafts = new ArrayList<>();
   private final ConsistentStore<byte[], byte[]> leader;
 
-  QuoratePeer(Path directory, boolean durable, int loops) throws Exception {
-    this(directory, durable, loops, false);
-  }
-
-  QuoratePeer(Path directory, boolean durable, int loops, boolean onDisk) throws Exception {
+  QuoratePeer(Path directory) throws Exception {
     List<NodeId> ids = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
     for (NodeId id : ids) {
       EnvironmentOptions options =
           EnvironmentOptions.of(id, "bench")
-              .withLoops(loops)
+              .withLoops(1)
               .withDataDirectory(directory.resolve(id.value()));
       environments.add(Environment.real(options));
     }
@@ -40,13 +34,9 @@ final class QuoratePeer implements Peer {
     RaftOptions options = RaftOptions.defaults();
     List<ConsistentStore<byte[], byte[]>> stores = new ArrayList<>();
     for (Environment environment : environments) {
-      Raft raft = Raft.open(environment, durable ? options : options.unsafeInMemory());
+      Raft raft = Raft.open(environment, options);
       rafts.add(raft);
-      stores.add(
-          onDisk
-              ? ConsistentStore.open(
-                  raft, "map", ids, Codec.BYTES, Codec.BYTES, new StoreOptions(true))
-              : ConsistentStore.open(raft, "map", ids, Codec.BYTES, Codec.BYTES));
+      stores.add(ConsistentStore.open(raft, "map", ids, Codec.BYTES, Codec.BYTES));
     }
     stores.get(0).ready().get(1, TimeUnit.MINUTES);
     stores.get(0).put(new byte[16], new byte[1]).get(30, TimeUnit.SECONDS);
@@ -62,16 +52,6 @@ final class QuoratePeer implements Peer {
   @Override
   public CompletableFuture<?> read(byte[] key) {
     return leader.get(key, Read.LINEARIZABLE);
-  }
-
-  @Override
-  public CompletableFuture<?> leaseRead(byte[] key) {
-    return leader.get(key, Read.LEASE);
-  }
-
-  /** The metrics of the three nodes. */
-  List<MetricsRegistry> metrics() {
-    return environments.stream().map(each -> (MetricsRegistry) each.metrics()).toList();
   }
 
   @Override

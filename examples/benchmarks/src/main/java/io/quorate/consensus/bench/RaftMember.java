@@ -14,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
@@ -63,12 +64,13 @@ public record RaftMember(
 
   private static RaftMember sofa(Path directory, int firstPort, int number) throws Exception {
     Path at = Files.createDirectories(directory.resolve("jraft-" + number));
-    Node node = SofaJRaftPeer.member(at, PeerState.inHeap(at), firstPort, number).getRaftNode();
+    Node node =
+        SofaJRaftPeer.member(at, new ConcurrentHashMap<>(), firstPort, number).getRaftNode();
     return new RaftMember(node::isLeader, (key, value) -> SofaJRaftPeer.put(node, key, value));
   }
 
   private static RaftMember jgroups(Path directory, int firstPort, int number) throws Exception {
-    RaftHandle handle = JGroupsRaftPeer.member(directory, true, firstPort, number);
+    RaftHandle handle = JGroupsRaftPeer.member(directory, firstPort, number);
     handle.channel().connect("bench-" + firstPort);
     return new RaftMember(
         handle::isLeader, (key, value) -> JGroupsRaftPeer.put(handle, key, value));

@@ -19,8 +19,9 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Function;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * sofa-jraft over Bolt, with its RocksDB log; synced, votes too. Its checksum of log
@@ -32,14 +33,14 @@ final class SofaJRaftPeer implements Peer {
 
   private final List<RaftGroupService> services = new ArrayList<>();
   private final Node leader;
-  private final List<PeerState> states = new ArrayList<>();
-  private final PeerState state;
+  private final Map<ByteBuffer, byte[]> state;
 
-  SofaJRaftPeer(Path directory, Function<Path, PeerState> newState) throws Exception {
+  SofaJRaftPeer(Path directory) throws Exception {
+    List<Map<ByteBuffer, byte[]>> states = new ArrayList<>();
     int basePort = 8_200 + (int) (ProcessHandle.current().pid() % 50) * 4;
     for (int number = 0; number < 3; number++) {
       Path at = Files.createDirectories(directory.resolve("jraft-" + number));
-      PeerState own = newState.apply(at.resolve("state"));
+      Map<ByteBuffer, byte[]> own = new ConcurrentHashMap<>();
       services.add(member(at, own, basePort, number));
       states.add(own);
     }
@@ -55,7 +56,7 @@ final class SofaJRaftPeer implements Peer {
   }
 
   /** Starts one of three members, with its files in the existing directory {@code at}. */
-  static RaftGroupService member(Path at, PeerState state, int basePort, int number) {
+  static RaftGroupService member(Path at, Map<ByteBuffer, byte[]> state, int basePort, int number) {
     Configuration members = new Configuration();
     for (int i = 0; i < 3; i++) {
       members.addPeer(new PeerId("127.0.0.1", basePort + i));
@@ -92,23 +93,14 @@ final class SofaJRaftPeer implements Peer {
 
   @Override
   public CompletableFuture<?> read(byte[] key) {
-    return read(ReadOnlyOption.ReadOnlySafe, key);
-  }
-
-  @Override
-  public CompletableFuture<?> leaseRead(byte[] key) {
-    return read(ReadOnlyOption.ReadOnlyLeaseBased, key);
-  }
-
-  private CompletableFuture<byte[]> read(ReadOnlyOption option, byte[] key) {
     CompletableFuture<byte[]> future = new CompletableFuture<>();
     leader.readIndex(
-        option,
+        ReadOnlyOption.ReadOnlySafe,
         key,
         new ReadIndexClosure() {
           @Override
           public void run(Status status, long index, byte[] context) {
-            complete(future, status, state.get().apply(key));
+            complete(future, status, state.get(ByteBuffer.wrap(key)));
           }
         });
     return future;
@@ -128,13 +120,12 @@ final class SofaJRaftPeer implements Peer {
     for (RaftGroupService service : services) {
       service.join();
     }
-    states.forEach(each -> each.close().run());
   }
 
   private static final class Puts extends StateMachineAdapter {
-    private final PeerState state;
+    private final Map<ByteBuffer, byte[]> state;
 
-    Puts(PeerState state) {
+    Puts(Map<ByteBuffer, byte[]> state) {
       this.state = state;
     }
 
@@ -146,7 +137,7 @@ final class SofaJRaftPeer implements Peer {
         data.get(key);
         byte[] value = new byte[data.remaining()];
         data.get(value);
-        state.put().accept(key, value);
+        state.put(ByteBuffer.wrap(key), value);
         Closure done = entries.done();
         if (done != null) {
           done.run(Status.OK());

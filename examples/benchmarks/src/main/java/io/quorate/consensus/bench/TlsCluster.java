@@ -54,7 +54,7 @@ public final class TlsCluster {
     prepare(directory, count);
     Set<Integer> ports = new TreeSet<>();
     while (ports.size() < count) {
-      ports.add(InstalledServerLauncher.freePort());
+      ports.add(LoopbackPorts.free());
     }
     return IntStream.range(0, count).mapToObj(i -> open(directory, List.copyOf(ports), i)).toList();
   }

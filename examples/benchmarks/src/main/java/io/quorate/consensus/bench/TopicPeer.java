@@ -3,7 +3,6 @@ package io.quorate.consensus.bench;
 import io.quorate.core.pubsub.Retention;
 import io.quorate.core.pubsub.SubscribeOptions;
 import java.nio.file.Path;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
 /** A topic with three subscribers. */
@@ -19,21 +18,16 @@ public interface TopicPeer extends AutoCloseable {
     // The limit on messages is so high that the limit on bytes applies first.
     Retention large = Retention.defaults().withMaxBytes(RETENTION_BYTES).withMaxMessages(1 << 22);
     return switch (product) {
-      case "quorate" -> new QuorateTopicPeer(directory, SubscribeOptions.defaults(), large);
       case "quorate-tuned" -> new QuorateTopicPeer(directory, tuned, large);
       case "quorate-16-mib" -> new QuorateTopicPeer(directory, tuned, Retention.defaults());
-      case "hazelcast" -> new HazelcastTopicPeer();
-      case "kafka" -> new KafkaPeer(directory, Map.of(), false);
       case "kafka-tuned" -> new KafkaPeer(directory, KafkaPeer.TUNED, false);
       case "kafka-tuned-synced" -> new KafkaPeer(directory, KafkaPeer.TUNED, true);
       default -> throw new IllegalArgumentException("unknown product " + product);
     };
   }
 
-  /** The bytes beyond which old messages are dropped, or 0 if only their number is limited. */
-  default long retentionBytes() {
-    return 0;
-  }
+  /** The bytes beyond which old messages are dropped. */
+  long retentionBytes();
 
   /** Waits for the work that a product does in the background once its topic is overfull. */
   default void awaitSteadyState() throws Exception {}

@@ -30,21 +30,11 @@ final class ProcessFigures {
     this.size = size;
   }
 
-  /** Compares with Lifeguard and without; see {@link #run}. */
-  public static void main(String[] arguments) throws Exception {
-    run(
-        arguments,
-        List.of(
-            new Contender("with Lifeguard", MemberProcess.class, "ON"),
-            new Contender("without", MemberProcess.class, "OFF")));
-  }
-
   /**
    * Takes what to measure, how many members, and how often or for how many seconds: {@code hung 10
    * 4} (one member after the other is stopped and stays so), {@code killed 10 4}, {@code one 10 60}
    * (one member gets slices of the processor from its first second) or {@code all 10 60} (busy
-   * loops of a higher priority take the machine). {@code idle 10 45} waits for 45 s, and then
-   * measures CPU time for 45 s.
+   * loops of a higher priority take the machine).
    */
   static void run(String[] arguments, List<Contender> contenders) throws Exception {
     ProcessFigures figures = new ProcessFigures(contenders, Integer.parseInt(arguments[1]));
@@ -53,7 +43,6 @@ final class ProcessFigures {
       switch (arguments[0]) {
         case "hung" -> figures.oneByOne("hung", amount, ProcessCluster::stop);
         case "killed" -> figures.oneByOne("killed", amount, ProcessCluster::kill);
-        case "idle" -> figures.idle(Duration.ofSeconds(amount));
         case "one" -> figures.oneStarved(Duration.ofSeconds(amount));
         case "all" -> figures.allStarved(Duration.ofSeconds(amount));
         default -> throw new IllegalArgumentException("not to be measured: " + arguments[0]);
@@ -66,18 +55,6 @@ final class ProcessFigures {
   private void start(String... prefix) throws Exception {
     for (Contender contender : contenders) {
       clusters.add(new ProcessCluster(size, contender.main(), contender.mode(), prefix));
-    }
-  }
-
-  private void idle(Duration duration) throws Exception {
-    start();
-    Thread.sleep(duration.toMillis());
-    long[] beforeNanos = clusters.stream().mapToLong(ProcessCluster::cpuNanos).toArray();
-    Thread.sleep(duration.toMillis());
-    for (int i = 0; i < clusters.size(); i++) {
-      double cores = (double) (clusters.get(i).cpuNanos() - beforeNanos[i]) / duration.toNanos();
-      System.out.printf(
-          Locale.ROOT, "%s: %.2f %% of a core each%n", contenders.get(i).name(), 100 * cores / size);
     }
   }
 

@@ -21,7 +21,7 @@ public final class HazelcastMap implements Candidate {
     for (int i = 0; i < 3; i++) {
       instances.add(member());
     }
-    instances.forEach(instance -> maps.add(mapOf(instance)));
+    instances.forEach(instance -> maps.add(instance.getMap("map")));
   }
 
   /** Starts one of three members, on the first of their ports that is free. */
@@ -29,15 +29,6 @@ public final class HazelcastMap implements Candidate {
     Config config = LocalHazelcast.config("peers", FIRST_PORT, 3);
     config.addMapConfig(new MapConfig("map").setBackupCount(2));
     return Hazelcast.newHazelcastInstance(config);
-  }
-
-  static IMap<String, byte[]> mapOf(HazelcastInstance instance) {
-    return instance.getMap("map");
-  }
-
-  @Override
-  public String name() {
-    return "Hazelcast IMap, 2 sync backups, memory";
   }
 
   @Override

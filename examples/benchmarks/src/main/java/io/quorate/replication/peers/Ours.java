@@ -18,19 +18,16 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
-/** The quorum store at one consistency. */
+/** The quorum store with linearizable calls. Each write is synced on a majority. */
 final class Ours implements Candidate {
-  private final String name;
   private final ReadOptions reads;
   private final WriteOptions writes;
   private final List<Environment> environments = new ArrayList<>();
   private final List<QuorumStore<String, byte[]>> stores = new ArrayList<>();
 
-  Ours(String name, Consistency level, LocalOptions.Durability durability, Path directory)
-      throws Exception {
-    this.name = name;
-    this.reads = ReadOptions.at(level).withTimeout(Duration.ofSeconds(20));
-    this.writes = WriteOptions.at(level).withTimeout(Duration.ofSeconds(20));
+  Ours(Path directory) throws Exception {
+    this.reads = ReadOptions.at(Consistency.LINEARIZABLE).withTimeout(Duration.ofSeconds(20));
+    this.writes = WriteOptions.at(Consistency.LINEARIZABLE).withTimeout(Duration.ofSeconds(20));
     List<NodeId> ids = List.of(NodeId.of("n1"), NodeId.of("n2"), NodeId.of("n3"));
     for (NodeId id : ids) {
       environments.add(
@@ -46,7 +43,8 @@ final class Ours implements Candidate {
     }
     QuorumOptions options =
         QuorumOptions.in("quorum")
-            .withLocal(LocalOptions.in("quorum/cells").withDurability(durability));
+            .withLocal(
+                LocalOptions.in("quorum/cells").withDurability(LocalOptions.Durability.FORCED));
     for (Environment environment : environments) {
       stores.add(
           QuorumStore.open(
@@ -58,11 +56,6 @@ final class Ours implements Candidate {
         Thread.sleep(20);
       }
     }
-  }
-
-  @Override
-  public String name() {
-    return name;
   }
 
   @Override
