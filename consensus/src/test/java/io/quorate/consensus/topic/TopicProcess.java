@@ -5,6 +5,7 @@ import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.Role;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.core.pubsub.Delivery;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.Receipt;
 import io.quorate.core.pubsub.StartPosition;
@@ -71,11 +72,15 @@ final class TopicProcess {
         .subscribe(
             TOPIC,
             SubscribeOptions.defaults().withStart(StartPosition.EARLIEST),
-            delivery ->
-                seen.add(
-                    delivery.message().key().orElseThrow() + ":" + delivery.message().text()))
+            delivery -> seen.add(describe(delivery)))
         .get();
     return "subscribed";
+  }
+
+  /** Returns {@code KEY:SEQUENCE:TEXT}, with the sequence under which the message is stored. */
+  private static String describe(Delivery delivery) {
+    Message message = delivery.message();
+    return message.key().orElseThrow() + ":" + delivery.sequence() + ":" + message.text();
   }
 
   /** Publishes numbers under their own sequences; answers with those that were acknowledged. */

@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -16,6 +17,9 @@ import org.junit.jupiter.api.io.TempDir;
 /** Three processes with real sockets and disks; whichever leads is killed again and again. */
 @Tag("campaign")
 class TopicProcessTest {
+  /** A redelivery repeats both values. A message that is stored twice has two sequences. */
+  private record Stored(long sequence, int number) {}
+
   @TempDir Path directory;
 
   @Test
@@ -34,23 +38,31 @@ class TopicProcessTest {
         ProcessGroup.Node leader = group.leader();
         leader.tell("publish doomed " + kill + " 1");
         leader.kill();
+        if (published > 0) {
+          // The new leader must recognize a message that an earlier leader has stored.
+          publish(group.after(leader), "key", published - 1, 1);
+        }
         publish(group.after(leader), "key", published, 200);
         published += 200;
         leader.start();
         subscribe(leader);
       }
 
+      // A subscriber receives this last message after all copies of the earlier ones.
+      int last = published;
+      publish(group.leader(), "key", last, 1);
+
+      List<Stored> stored = storedUpTo(group.nodes().get(0), last);
+      assertThat(stored.stream().map(Stored::number).toList())
+          .isEqualTo(IntStream.rangeClosed(0, last).boxed().toList());
+      assertThat(stored.stream().map(Stored::sequence).toList()).isSorted().doesNotHaveDuplicates();
       for (ProcessGroup.Node node : group.nodes()) {
-        assertThat(seen(node, published).stream().distinct().toList())
-            .hasSize(published)
-            .isSorted();
+        assertThat(storedUpTo(node, last)).isEqualTo(stored);
       }
       group.nodes().forEach(ProcessGroup.Node::kill);
       group.start();
       subscribe(group.nodes().get(0));
-      assertThat(seen(group.nodes().get(0), published).stream().distinct().toList())
-          .hasSize(published)
-          .isSorted();
+      assertThat(storedUpTo(group.nodes().get(0), last)).isEqualTo(stored);
     }
   }
 
@@ -86,18 +98,23 @@ class TopicProcessTest {
     return numbers;
   }
 
-  /** The messages that the node's subscriber received, once {@code distinct} of them differ. */
-  private static List<Integer> seen(ProcessGroup.Node node, int distinct) {
-    List<Integer> seen = List.of();
-    while (seen.stream().distinct().count() < distinct) {
+  /**
+   * Waits until the node's subscriber has received the number {@code last}, and returns the stored
+   * messages in the order of their first deliveries.
+   */
+  private static List<Stored> storedUpTo(ProcessGroup.Node node, int last) {
+    List<Stored> stored = List.of();
+    while (stored.stream().noneMatch(message -> message.number() == last)) {
       String[] answer = node.ask("seen").split(" ");
       String[] given = answer.length < 2 ? new String[0] : answer[1].split(",");
-      seen =
+      stored =
           Stream.of(given)
-              .filter(each -> each.startsWith("key:"))
-              .map(each -> Integer.valueOf(each.substring("key:".length())))
+              .map(each -> each.split(":"))
+              .filter(fields -> fields[0].equals("key"))
+              .map(fields -> new Stored(Long.parseLong(fields[1]), Integer.parseInt(fields[2])))
+              .distinct()
               .toList();
     }
-    return seen;
+    return stored;
   }
 }
