@@ -4,6 +4,7 @@ import static io.quorate.spring.GuardedTest.application;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.resilience.RejectedException;
 import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.List;
@@ -20,6 +21,9 @@ import org.slf4j.helpers.BasicMDCAdapter;
 import org.slf4j.spi.MDCAdapter;
 import org.springframework.aop.Advisor;
 import org.springframework.beans.factory.config.BeanDefinition;
+import org.springframework.cache.annotation.Cacheable;
+import org.springframework.cache.annotation.EnableCaching;
+import org.springframework.cache.concurrent.ConcurrentMapCacheManager;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Role;
@@ -192,6 +196,37 @@ class GuardContextTest {
                   Mono.fromCallable(
                       () -> SecurityContextHolder.getContext().getAuthentication() == null);
               assertThat(isClean.subscribeOn(Schedulers.single()).block(MINUTE)).isTrue();
+            });
+  }
+
+  @Configuration
+  @EnableCaching(order = 0)
+  static class CachedRanker {
+    @Cacheable("ranks")
+    @Guarded("ranker")
+    public String rank(String user) {
+      return "tea";
+    }
+  }
+
+  @Test
+  void a_cache_that_is_ordered_first_serves_hits_while_the_breaker_is_open() {
+    application("breaker.enabled=true")
+        .withBean(ConcurrentMapCacheManager.class, () -> new ConcurrentMapCacheManager())
+        .withUserConfiguration(CachedRanker.class)
+        .run(
+            context -> {
+              CachedRanker ranker = context.getBean(CachedRanker.class);
+              ranker.rank("ada");
+              context
+                  .getBean(QuorateGuards.class)
+                  .get("ranker")
+                  .breaker()
+                  .orElseThrow()
+                  .forceOpen();
+
+              assertThat(ranker.rank("ada")).isEqualTo("tea");
+              assertThatThrownBy(() -> ranker.rank("bob")).isInstanceOf(RejectedException.class);
             });
   }
 
