@@ -71,6 +71,7 @@ import org.springframework.context.SmartLifecycle;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 
+@SuppressWarnings("deprecation") // The stores of QuorateStores must keep working.
 class QuorateAutoConfigurationTest {
   @TempDir private Path directory;
   private ApplicationContextRunner application;
