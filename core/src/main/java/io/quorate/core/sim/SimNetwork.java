@@ -110,7 +110,8 @@ public final class SimNetwork {
   /**
    * Makes each present and later node pace its connections, as TCP BBR does while it accelerates.
    * A sender then spreads its messages over a third of a round trip or more, until it has shown
-   * that the link carries a higher rate. Each pair of nodes keeps its rate across connections. By default, messages leave at the rate of the link.
+   * that the link carries a higher rate. Each pair of nodes keeps its rate across connections. By
+   * default, messages leave at the rate of the link.
    *
    * @since 0.3.0
    */

@@ -177,8 +177,8 @@ public interface QuorumStore<K, V> extends KeyValue<K, V>, Lifecycle {
    * Gives up what only lost disks held: this node's replica answers quorums from now on with what
    * it has, though it may lack writes that were acknowledged. For when so many disks were lost at
    * once that the replicas wait for each other for ever, and there is no other copy: call it on
-   * every node that has not caught up. A surviving replica keeps its keys, and passes them on. A change that waits for
-   * dead replicas ends once this was called on the nodes that receive keys.
+   * every node that has not caught up. A surviving replica keeps its keys, and passes them on. A
+   * change that waits for dead replicas ends once this was called on the nodes that receive keys.
    */
   CompletableFuture<Void> acceptLoss();
 

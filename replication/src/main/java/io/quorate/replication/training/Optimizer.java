@@ -18,10 +18,10 @@ import java.util.function.DoubleFunction;
  * <p>Called by one thread of the master at a time, which is not its event loop. What it throws,
  * like parameters that are NaN or infinite afterwards, ends the job; what checkpoints hold is kept.
  *
- * <p>Every 32 steps, the built-in optimizers set subnormal moments to zero, because processors are slow
- * with them. Without gradients, a first moment becomes zero below 2<sup>-100</sup>, and so does a
- * parameter that AdamW decays. With Adam's weight decay, such a parameter becomes zero once it is below
- * 2<sup>-30</sup>, and its product with the decay is below 2<sup>-50</sup>.
+ * <p>Every 32 steps, the built-in optimizers set subnormal moments to zero, because processors are
+ * slow with them. Without gradients, a first moment becomes zero below 2<sup>-100</sup>, and so
+ * does a parameter that AdamW decays. With Adam's weight decay, such a parameter becomes zero once
+ * it is below 2<sup>-30</sup>, and its product with the decay is below 2<sup>-50</sup>.
  */
 public interface Optimizer {
   /** Name and settings; a checkpoint of another optimizer is refused. */
