@@ -15,6 +15,7 @@ import org.springframework.context.annotation.Bean;
 
 /** {@link Shop} as a Spring service, again without code for operations. */
 @EnableAutoConfiguration
+@SuppressWarnings("deprecation") // The commands must keep working for the stores of QuorateStores.
 public class SpringShop {
   /** Runs until the process is ended. */
   public static void main(String[] arguments) {
