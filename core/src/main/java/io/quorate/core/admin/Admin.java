@@ -14,6 +14,7 @@ import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.identity.ActiveTransport;
 import io.quorate.core.identity.Identity;
+import io.quorate.core.remote.BulkTraffic;
 import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.remote.Traffic;
 import io.quorate.core.rights.ClientFacingHandler;
@@ -206,6 +207,9 @@ public final class Admin {
     Report request = arguments.with("action", action);
     int answerBytes = BackupTransferTable.answerBytes(action, request);
     Traffic traffic = answerBytes > 0 ? Traffic.BULK : Traffic.CONTROL;
+    if (traffic == Traffic.BULK) {
+      BulkTraffic.recallDistance(environment, node);
+    }
     return node.equals(self())
         ? scope.call(() -> answer(node, request, () -> false))
         : channel

@@ -4,6 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.function.LongSupplier;
 
 /**
@@ -44,6 +45,12 @@ public final class RoundTripHistory {
     }
     long nanos = shortest.merge(peer, roundTripNanos, Math::min);
     return Math.min(nanos, formerShortest.getOrDefault(peer, nanos));
+  }
+
+  /** The shortest recent round trip, without recording one. */
+  synchronized OptionalLong shortest(NodeId peer) {
+    long nanos = add(peer, Long.MAX_VALUE);
+    return nanos == Long.MAX_VALUE ? OptionalLong.empty() : OptionalLong.of(nanos);
   }
 
   /** Drops the round trips of a peer that may have moved. */

@@ -92,6 +92,13 @@ public final class TransferBudget {
     measuredWithoutHistory(peer, nanos);
   }
 
+  /** As {@link #measured}, for a transfer without a small message of its own. */
+  public synchronized void recallDistance(NodeId peer) {
+    if (!distances.containsKey(peer)) {
+      history.shortest(peer).ifPresent(nanos -> measuredWithoutHistory(peer, nanos));
+    }
+  }
+
   /** As {@link #measured}, for a transfer that must not give way to a standing queue. */
   public synchronized void measuredWithoutHistory(NodeId peer, long roundTripNanos) {
     distance(peer).atMost(roundTripNanos, clock.getAsLong());

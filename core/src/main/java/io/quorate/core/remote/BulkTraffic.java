@@ -28,6 +28,11 @@ public final class BulkTraffic {
     TransferBudget.of(environment).measured(peer, roundTripNanos);
   }
 
+  /** As {@link #measured}, with the round trip of the node's recent control requests. */
+  public static void recallDistance(Environment environment, NodeId peer) {
+    TransferBudget.of(environment).recallDistance(peer);
+  }
+
   /** As {@link #measured}, for a transfer that must not give way to a standing queue. */
   public static void measuredWithoutHistory(
       Environment environment, NodeId peer, long roundTripNanos) {

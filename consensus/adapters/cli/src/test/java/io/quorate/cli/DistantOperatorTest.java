@@ -2,12 +2,16 @@ package io.quorate.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -53,6 +57,48 @@ class DistantOperatorTest {
       for (long key = 0; key < VALUES; key++) {
         assertThat(cluster.await(blobs.get(key)).orElseThrow().value()).isEqualTo(value(key));
       }
+    }
+  }
+
+  /** Even one chunk at a time delays the reads so much that about 4 % of them are refused. */
+  @Test
+  void a_backup_gives_way_to_reads_that_take_most_of_a_narrow_link() {
+    List<CompletableFuture<?>> reads = new ArrayList<>();
+    for (int seed = 1; seed <= 6; seed++) {
+      reads.addAll(readsBesideBackup(seed));
+    }
+
+    assertThat(reads.stream().filter(CompletableFuture::isCompletedExceptionally).count())
+        .isLessThan(reads.size() * 6L / 100);
+  }
+
+  private List<CompletableFuture<?>> readsBesideBackup(int seed) {
+    try (Simulated cluster = new Simulated(seed, 3)) {
+      List<NodeId> members = List.of(NodeId.of("n1"), NodeId.of("n2"), NodeId.of("n3"));
+      cluster.simulation.network().zone("near", members.toArray(NodeId[]::new));
+      cluster.simulation.network().zone("far", NodeId.of("operator0"), NodeId.of("client"));
+      cluster.simulation.network().roundTrip("near", "far", ROUND_TRIP);
+      cluster.simulation.network().bandwidth("near", "far", 20_000_000);
+      ConsistentStore<Long, byte[]> blobs =
+          cluster.on(1).cluster().store("blobs", Codec.LONG, Codec.BYTES);
+      for (long key = 0; key < VALUES / 2; key++) {
+        cluster.await(blobs.put(key, value(key)));
+      }
+      cluster.await(blobs.put(-1L, new byte[20_000]));
+      ConsistentStore<Long, byte[]> remote =
+          Coordination.remote(cluster.simulation.environment(NodeId.of("client")), members)
+              .store("blobs", Codec.LONG, Codec.BYTES);
+      List<CompletableFuture<?>> reads = new ArrayList<>();
+      // 75 reads a second take 60 % of the link.
+      cluster.simulation.every(
+          Duration.ofSeconds(1).dividedBy(75), () -> reads.add(remote.get(-1L)));
+      cluster.run(10);
+      reads.clear();
+
+      cluster.quorate("backup " + directory.resolve("archive" + seed)).text();
+      List<CompletableFuture<?>> beside = List.copyOf(reads);
+      cluster.run(10);
+      return beside;
     }
   }
 
