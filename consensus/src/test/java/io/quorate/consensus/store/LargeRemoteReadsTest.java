@@ -66,6 +66,21 @@ class LargeRemoteReadsTest {
   }
 
   @Test
+  void a_client_that_names_only_its_near_voter_stays_with_it() {
+    sim.network().zone("client", NodeId.of("near"));
+    client =
+        ConsistentStore.remote(
+            sim.environment(NodeId.of("near")),
+            "blobs",
+            VOTERS.subList(0, 1),
+            Codec.STRING,
+            Codec.BYTES);
+    valuesFromEachVoter(Read.LINEARIZABLE);
+
+    assertThat(valuesFromEachVoter(Read.LINEARIZABLE)).containsExactly((long) READS, 0L, 0L);
+  }
+
+  @Test
   void a_silent_voter_delays_no_read_once_it_was_noticed() {
     sim.network().isolate(VOTERS.get(2));
     sim.run(Duration.ofSeconds(5));
