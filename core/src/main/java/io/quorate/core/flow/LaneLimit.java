@@ -87,12 +87,13 @@ final class LaneLimit {
    * and spreads a window over up to a round trip of an empty link. A transfer that took this delay
    * for a queue would never show TCP a higher rate. A window of few pieces may therefore wait a
    * whole round trip at the start. Later it gains a piece while its pieces are late only by their
-   * own transmission. A larger window needs no allowance, since its first pieces are punctual.
+   * own transmission. A larger window needs no allowance, since its first pieces are punctual. Nor
+   * do pieces so small that the least window holds several.
    *
    * @param windowBytes the bytes that were in flight with the piece, including its own
    */
   long pacingNanos(int bytes, long windowBytes, long distanceNanos) {
-    if (windowBytes > PACED_PIECES * Math.min(bytes, MIN_BYTES)) {
+    if (bytes <= MIN_BYTES / 2 || windowBytes > PACED_PIECES * Math.min(bytes, MIN_BYTES)) {
       return 0;
     }
     double growth = 1 + FURTHER_PIECE * bytes / Math.max(1, windowBytes);
