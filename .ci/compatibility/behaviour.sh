@@ -43,7 +43,9 @@ changed_tests() {
 }
 
 behaviour_of() { # behaviour_of MODULE
-  local folder=$previous/$1 log=$work/behaviour-$1.log sources classes
+  local folder=$previous/$1 log=$work/behaviour-$1.log sources classes ran='^RAN [1-9]'
+  # The changed classes of a small run may have only slow tests, which it leaves out.
+  [ "$SCALE" = full ] || ran='^RAN [0-9]'
   sources=("$folder/src/test/java")
   [[ $1 = consensus || $1 = partitioning ]] || sources+=("$folder/testkit/src/main/java")
   [[ $1 != consensus && $1 != replication ]] || sources+=("$previous/core/testkit/src/main/java")
@@ -63,7 +65,7 @@ behaviour_of() { # behaviour_of MODULE
     say "behaviour: $1: no test of exported API has changed" | tee "$log"
     return
   fi
-  released_tests "$1" "$work" "$tags" "${classes[@]}" >"$log" 2>&1 && grep -q '^RAN [1-9]' "$log" ||
+  released_tests "$1" "$work" "$tags" "${classes[@]}" >"$log" 2>&1 && grep -q "$ran" "$log" ||
     { tail -40 "$log"; fail "the tests of $1 did not run to their end"; }
   say "behaviour: $1: $(tail -1 "$folder/target/selection.log"); $(sed -n 's/^RAN //p' "$log") tests ran"
 }
