@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
@@ -63,16 +64,16 @@ class DistantOperatorTest {
   /** Even one chunk at a time delays the reads so much that about 4 % of them are refused. */
   @Test
   void a_backup_gives_way_to_reads_that_take_most_of_a_narrow_link() {
-    List<CompletableFuture<?>> reads = new ArrayList<>();
+    List<Boolean> failed = new ArrayList<>();
     for (int seed = 1; seed <= 6; seed++) {
-      reads.addAll(readsBesideBackup(seed));
+      failed.addAll(failuresBesideBackup(seed));
     }
 
-    assertThat(reads.stream().filter(CompletableFuture::isCompletedExceptionally).count())
-        .isLessThan(reads.size() * 6L / 100);
+    assertThat(Collections.frequency(failed, true)).isLessThan(failed.size() * 6 / 100);
   }
 
-  private List<CompletableFuture<?>> readsBesideBackup(int seed) {
+  /** Returns one flag for each read, since its future would keep the simulation in the heap. */
+  private List<Boolean> failuresBesideBackup(int seed) {
     try (Simulated cluster = new Simulated(seed, 3)) {
       List<NodeId> members = List.of(NodeId.of("n1"), NodeId.of("n2"), NodeId.of("n3"));
       cluster.simulation.network().zone("near", members.toArray(NodeId[]::new));
@@ -98,7 +99,7 @@ class DistantOperatorTest {
       cluster.quorate("backup " + directory.resolve("archive" + seed)).text();
       List<CompletableFuture<?>> beside = List.copyOf(reads);
       cluster.run(10);
-      return beside;
+      return beside.stream().map(CompletableFuture::isCompletedExceptionally).toList();
     }
   }
 
