@@ -13,6 +13,10 @@ import java.util.stream.IntStream;
 /**
  * Copies the files of one version from one node, and checks them against the catalog's digest.
  * Owned by the scope.
+ *
+ * <p>The transfer is a {@link RangeCopy} with chunks of 16 KiB, so it shares the replica's budget
+ * for bulk traffic. If the connection returns within ten seconds, it resumes at the first missing
+ * chunk.
  */
 final class ModelFileTransfer implements RangeCopy.Mover {
   /** A broken connection gets this time to return. Another source would begin at the first byte. */

@@ -7,6 +7,18 @@ import java.util.List;
 /**
  * The plan of one release. It is stored with the release, so any node can continue it.
  *
+ * <p>A version is rolled back if half of a wave fails to load it, once at least three replicas or
+ * all of them have tried. It is also rolled back if it crashes beyond the fleet's usual rate, or
+ * causes two outages of most replicas.
+ *
+ * <p>Failures count if the version fails more often than the stable one on the same inputs, at odds
+ * of 10,000 to one. With few calls, it suffices that most calls of a wave or step have failed once
+ * {@code patience} has passed.
+ *
+ * <p>A version is too slow if it takes over {@code maxSlowdown} times as long as the stable one and
+ * 5 ms more, for at least 1 % of all or of the recent inputs. It is saturated if 5 % of the callers
+ * wait {@code maxSlowdown} times as long as they would with the stable version.
+ *
  * @param steps the shares of users that the version gets before it gets all, in percent; ascending,
  *     0.01 to 100. Without steps, all users get the version as soon as it is loaded
  * @param stepTime the shortest duration of a step

@@ -14,6 +14,9 @@ import org.slf4j.LoggerFactory;
 /**
  * Renews a replica's lease: reports the replica's state to the driver, and forwards the driver's
  * answers. Owned by the scope.
+ *
+ * <p>The driver also answers as soon as a source of files is free. The next heartbeat follows at
+ * once, with the replica's state if that has changed.
  */
 final class ReplicaHeartbeatSender {
   private static final Logger log = LoggerFactory.getLogger(ModelRegistry.class);

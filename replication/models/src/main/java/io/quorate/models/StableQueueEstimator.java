@@ -7,6 +7,10 @@ package io.quorate.models;
  * <p>Each call adds the version's own cost, divided by its slowdown in recent pairs, and time
  * drains the queue (Lindley's recursion). For an equally fast version, this queue grows with the
  * traffic just as the real one does.
+ *
+ * <p>A call is <i>late</i> if it takes {@code maxSlowdown} times as long as it would in this queue.
+ * Late calls are not independent, so they count only once the sign test has shown that the version
+ * needs 20 % more computing time.
  */
 final class StableQueueEstimator {
   /** Limits the effect of one pair, in which a pause may have hit one version. */

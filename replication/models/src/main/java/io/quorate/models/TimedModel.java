@@ -12,6 +12,8 @@ import java.util.function.LongSupplier;
 /**
  * A user's model that records the time of each batch. The input of a pair is taken out of its batch
  * and computed alone, so that both versions are timed on equal work, whatever their load.
+ *
+ * <p>The first five batches of a loaded copy are not compared.
  */
 final class TimedModel<I, O> implements Model<I, O> {
   private final Model<I, O> model;

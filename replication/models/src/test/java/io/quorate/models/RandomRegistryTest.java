@@ -13,7 +13,12 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Mixes releases of good and bad versions with crashes, partitions, pauses and autoscaling. */
+/**
+ * Mixes releases of good and bad versions with crashes, partitions, pauses and autoscaling.
+ *
+ * <p>Afterwards all replicas must serve one good version, and hold no other. The control releases
+ * without steps and probation, and must fail.
+ */
 class RandomRegistryTest {
   private static final List<String> WORDS =
       List.of("good", "good", "good", "vast", "NaN", "picky", "broken", "fatal", "deadly", "slow");

@@ -24,7 +24,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Simulates whole releases with default options and counts the rollbacks. */
+/**
+ * Simulates whole releases with default options and counts the rollbacks.
+ *
+ * <p>A version that should stay may be rolled back in at most 1 % of the runs, and a harmful one
+ * must be in at least 95 %.
+ */
 @Tag("campaign")
 class ReleaseTableTest {
   /** A rarely called model does not finish its probation within this time. */

@@ -12,6 +12,16 @@ import java.util.stream.Collectors;
  * Decides whether a version has more crash events than its fleet would have anyway, by a Poisson
  * test. Two outages of most replicas suffice if a stable version can take over. Pure, and not
  * thread-safe.
+ *
+ * <p>The test covers the events of the last ten minutes. It expects four events an hour in any
+ * fleet, plus the rate of the replicas that did not run the version. So two events suffice in a
+ * version's first 40 s, and five are needed after ten minutes. From then on, the limit of one in
+ * 1,000 shrinks with the square of the trial's age, which bounds the errors of a split that stays
+ * for weeks.
+ *
+ * <p>An outage is an event that ends most of at least three replicas, and counts for an hour. A
+ * longer window would count an autoscaler that stops processes abruptly. A new driver begins this
+ * count again.
  */
 public final class CrashJudge {
   /** The events per nanosecond of a healthy fleet, as on spot instances: four in an hour. */
