@@ -28,6 +28,9 @@ import org.slf4j.LoggerFactory;
  * ones, their repetition, and downloads. If the archive is slower than training, checkpoints in
  * between are skipped. Belongs to the event loop; {@link ArchiveUploader} and {@link
  * ArchiveDownloader} do the work on executors.
+ *
+ * <p>A failed upload is retried with pauses of up to 16 s, and resumes at the first missing part. A
+ * newer save replaces it after five more retries.
  */
 final class ArchiveScheduler {
   private static final Logger log = LoggerFactory.getLogger(ArchiveScheduler.class);

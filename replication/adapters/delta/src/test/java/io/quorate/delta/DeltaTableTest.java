@@ -25,7 +25,12 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Delta tables, compared with the rows that delta-rs reads. */
+/**
+ * Delta tables, compared with the rows that delta-rs reads.
+ *
+ * <p>delta-rs writes seven versions of a table. The test writes the logs for deletion vectors and
+ * column mapping itself, and delta-rs reads them too.
+ */
 class DeltaTableTest {
   @TempDir static Path tables;
   @TempDir Path state;

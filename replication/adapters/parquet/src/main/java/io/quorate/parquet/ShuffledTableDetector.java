@@ -7,7 +7,20 @@ import org.apache.parquet.hadoop.metadata.ColumnChunkMetaData;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Decides from samples whether a table can be read at few places without harm to training. */
+/**
+ * Decides from samples whether a table can be read at few places without harm to training.
+ *
+ * <p>The columns to mix must form no groups, and the ranges of their row groups must overlap. They
+ * must also be neither sorted nor drifting in a {@link RowSample} of 16 evenly spread blocks of
+ * 1,024 rows. If the table is partitioned, or its footers show an order by any column, the sample
+ * has a block for each file or row group, up to 128 blocks or 1,024 pages. The log warns if there
+ * are more partitions than blocks. Row groups of fewer than 256 rows prove nothing.
+ *
+ * <p>A second sample compares the features between the blocks, except those with cells above 1 KiB.
+ * A feature that differs makes the table count as sorted, unless {@link FeatureDriftCheck} takes it
+ * for an id or a date. The log warns of such a column if it could be a category, like a partition
+ * column of integers.
+ */
 record ShuffledTableDetector(DataFolder folder, List<String> files) {
   private static final Logger log = LoggerFactory.getLogger(ParquetFormat.class);
 

@@ -31,6 +31,9 @@ import software.amazon.awssdk.services.s3.model.S3Object;
  * Training data in an S3 bucket. Files are read in ranges of at most 8 MiB, so no connection stays
  * open while a worker computes. The ranges are cached in a temporary file, which is freed when the
  * folder is garbage-collected or the process ends. Thread-safe.
+ *
+ * <p>A range whose body is cut short is requested up to three times. A Parquet footer usually takes
+ * one request. The heap holds at most one range for each reading thread.
  */
 public final class S3Folder implements DataFolder {
   private static final Logger log = LoggerFactory.getLogger(S3Folder.class);
