@@ -20,6 +20,10 @@ import java.util.stream.LongStream;
  * <p>Arguments: {@code simulator} or {@code processes}; Mbit/s; round trips in milliseconds,
  * separated by commas; then subjects such as {@code hints}, or none for all. A repeated round trip
  * is simulated with the next seed.
+ *
+ * <p>Between processes, a proxy on the loopback address delays the connections; it models neither
+ * packet loss nor TCP's windows. Those JVMs have a fixed heap, the parallel collector, huge pages
+ * and (except for gradients) only the quick compiler; default settings are slower at 1 Gbit/s.
  */
 public final class DistanceTable {
   private static final int SAMPLES = 11;

@@ -28,6 +28,9 @@ import org.slf4j.LoggerFactory;
  * </pre>
  *
  * <p>Release 0.2.0 reads only the first line, and takes the newest checkpoint for a sparse one.
+ *
+ * <p>While a store has standbys, all other saves are recorded too, once they are acknowledged. Such
+ * a record only raises later ids, and refuses no read.
  */
 final class NewestCheckpointRecord {
   private static final Logger log = LoggerFactory.getLogger(NewestCheckpointRecord.class);

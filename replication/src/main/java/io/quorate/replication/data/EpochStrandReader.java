@@ -8,6 +8,10 @@ import java.util.Optional;
 /**
  * Consecutive examples of an epoch, which one reader reads in order. Reading starts at an offset
  * and wraps around at the end. Not thread-safe.
+ *
+ * <p>Random blocks would mix the table too, but each block would cost a seek and a Parquet page for
+ * each column. The offset is random, since equal files that are each sorted would otherwise all
+ * give the same label at once.
  */
 final class EpochStrandReader<E> {
   /**

@@ -8,6 +8,13 @@ import java.util.function.Consumer;
  * Decides from how many positions each shard reads its interleaved examples. The result determines
  * the order of the examples, so it must not depend on a worker's memory, and a change of these
  * rules needs a new pinned setting.
+ *
+ * <p>There are 128 places by default. A table of up to 4 GiB gets four places for each group, up to
+ * 512. A shard has at most one place for every 16 examples of its window, and a table at most one
+ * for every 32 rows. The log warns if fewer than four places remain for each group.
+ *
+ * <p>A table that proves to be shuffled gets 64 places divided by the number of columns that are
+ * read, and at least one for each shard. An explicit interleave turns this reduction off.
  */
 final class InterleavePlanner {
   /** The least number of examples that justifies a seek. */

@@ -10,6 +10,8 @@ import java.util.Set;
  * most samples repeat the value before them. Only values that fill a run count, so the rare values
  * of a sparse column do not. These rules affect the order of the examples, as {@link
  * InterleavePlanner} does.
+ *
+ * <p>It examines the first 64 cells of a line and the last one. A run has about 32 rows or more.
  */
 final class SortedCellDetector {
   /** The distance between two samples, in examples. */

@@ -224,7 +224,10 @@ final class ReplicaRequestScheduler {
       }
     }
 
-    /** While the queue grows, its last request waits much longer than its first one has. */
+    /**
+     * While the queue grows, its last request waits much longer than its first one has. While the
+     * budget still doubles, only the wait of the oldest request counts.
+     */
     long delayNanos() {
       if (queue.isEmpty()) {
         return 0;

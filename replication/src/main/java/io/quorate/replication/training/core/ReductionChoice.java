@@ -8,6 +8,10 @@ import java.util.OptionalLong;
  * while those transfers are a large part of a step, so a fault costs little more than holding
  * saves, or while the master has no room for the results of all lanes. Each step renews the
  * measurements.
+ *
+ * <p>The master adds the gradients if computing takes over four times as long as the transfers that
+ * holding saves. It also does so for some steps after a worker has left, lacked memory, paused, or
+ * had a slow or blocked link to the others.
  */
 final class ReductionChoice {
   /** Holding pays while computing takes at most this many times as long as the saved transfers. */

@@ -15,6 +15,10 @@ import java.util.stream.Stream;
 /**
  * Keeps one node's request while the node has its job open, and begins the requested attempt once
  * all running nodes of the job agree. Owned by the job's loop.
+ *
+ * <p>A request is in the agreed record for 30 s, where a majority grants it. It also stays in the
+ * node's memory and report, and never outlives its process. A requesting node reads the reports of
+ * the others every 5 s. A node that was outvoted never begins an attempt in this way.
  */
 final class StandingRequest {
   private static final long POLL_NANOS = 5_000_000_000L;
