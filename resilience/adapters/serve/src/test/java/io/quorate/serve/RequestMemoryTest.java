@@ -23,7 +23,13 @@ import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Measures the resident memory of a server process with the memory settings of the manual. */
+/**
+ * Measures the resident memory of a server process with the memory settings of the manual.
+ *
+ * <p>Sends requests of 1 to 30,000 rows to a server with {@code --memory 64m}; 1,000 requests at
+ * full scale. Resident memory must then return to within 64 MiB of the idle server's. The same
+ * bound holds for the peak during a request of 60,000 rows, which is computed in steps.
+ */
 @EnabledOnOs(OS.LINUX)
 @Tag("campaign")
 class RequestMemoryTest {
