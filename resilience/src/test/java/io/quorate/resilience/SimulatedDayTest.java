@@ -23,6 +23,9 @@ import org.junit.jupiter.params.provider.EnumSource;
 /**
  * A day of operation on default options: 24 hours of calls through a guard and a balancer, with bad
  * requests, an outage, a dead replica, a scale-out and a deploy.
+ *
+ * <p>Throughput must recover within 10 s of a deployment, and within 10 s plus two call latencies
+ * of an outage.
  */
 @Tag("campaign")
 class SimulatedDayTest {

@@ -5,6 +5,9 @@ import io.quorate.resilience.Verdict;
 /**
  * Detects from one router's calls that a region lacks room: its answers have become slow, or many
  * calls fail. Lock-free. Concurrent updates may lose a sample, which only delays a decision.
+ *
+ * <p>A region is congested after 16 slow answers in a row, or after 24 failures in 64 calls. Among
+ * 64 calls, 12 timeouts and refusals also suffice, or 4 if the last is a refusal.
  */
 final class RegionLoadMonitor {
   /** A refusal shows congestion once this many of the last 64 calls timed out or were refused. */

@@ -7,6 +7,8 @@ package io.quorate.resilience.limits;
  * time.
  *
  * <p>Not thread-safe: owned by a {@link AdaptiveLimitCore}.
+ *
+ * <p>After a failed trial, the former limit returns for 10 s, or for up to 5 min if this recurs.
  */
 final class BaselineRaisePolicy {
   /** A callee that has a queue fills a raised limit within this number of latencies. */

@@ -29,7 +29,12 @@ import org.assertj.core.api.SoftAssertions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Simulates canaries and rolling deployments of good and bad versions. */
+/**
+ * Simulates canaries and rolling deployments of good and bad versions.
+ *
+ * <p>A bad version must stop at its first replica, at 5 to 500 calls/s. At most 1 of 1,000 good
+ * releases may be stopped, with outages of up to 2 s and 5 % invalid requests.
+ */
 class ReleasesTest {
   private static final int[] RATES = {5, 50, 500};
   private static final List<String> REPLICAS = List.of("a", "b", "c", "d");
