@@ -17,7 +17,8 @@ import org.junit.jupiter.api.Test;
 
 /**
  * What goes wrong in other rings, shown on a textbook one first, then that it holds here. The
- * defects are from the trackers of widely used libraries; the README has the table.
+ * defects are from the trackers of widely used libraries, such as uhashring 6 (colliding points)
+ * and pekko 3279 (order of insertion). {@code RealPeersTest} tests the real libraries.
  */
 class PeerDefectsTest {
   /** The ring of the textbooks: a map from a narrow hash to the node, changed in place. */
