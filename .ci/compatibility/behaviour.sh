@@ -1,4 +1,5 @@
 # Runs the tests of the previous release that use only exported API, with the new jars. Read by run.
+# It covers the five library modules, except for tests that inject bugs and one that can hang.
 
 check_behaviour() {
   local test broken tags='!campaign & !slow' failed listed libraries=(replication consensus core resilience partitioning)
