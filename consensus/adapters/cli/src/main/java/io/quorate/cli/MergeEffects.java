@@ -6,7 +6,15 @@ import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
 
-/** The effects that a merging restore would have on data that is newer than its archive. Pure. */
+/**
+ * The effects that a merging restore would have on data that is newer than its archive. Pure.
+ *
+ * <p>A key that only the archive has counts as deleted if the target may have had it: in the
+ * archive's own cluster, in a fork, in a cluster that was restored before, and in any cluster that
+ * has an item in common with the archive. A cluster without a {@code Coordination} does not record
+ * forks and restores. Other targets keep their own keys beside those of the archive. A message that
+ * has taken the sequence of an archived message is a mix on its own.
+ */
 final class MergeEffects {
   /** True if the cluster and the archive share data, so that a missing item counts as deleted. */
   private boolean related;
