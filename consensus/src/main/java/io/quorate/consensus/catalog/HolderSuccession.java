@@ -17,6 +17,8 @@ import java.util.TreeSet;
  * three remain, and a single holder gets a second one. Pure.
  *
  * <p>A third holder needs at least half the free space of the fullest holder.
+ *
+ * <p>Nodes with ample free space, and nodes in new zones, are preferred.
  */
 record HolderSuccession(ComponentId id, NodeListState list, ClusterSurvey survey) {
   private static final int MIN_HOLDERS = 2;

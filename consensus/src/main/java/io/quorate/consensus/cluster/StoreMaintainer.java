@@ -36,6 +36,9 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A store stays closed while a reachable member could not open it, because that member runs an
  * earlier release or lacks the store's module. The store's moves would otherwise wait for it.
+ *
+ * <p>A maintained store has its keys on disk. About a minute after its last write, the heap keeps
+ * only its filters, block indexes, Merkle trees and the ends of its logs.
  */
 final class StoreMaintainer {
   private static final Logger log = LoggerFactory.getLogger(Cluster.class);

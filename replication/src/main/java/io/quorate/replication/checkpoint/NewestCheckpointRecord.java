@@ -22,6 +22,11 @@ import org.slf4j.LoggerFactory;
  * copies than a quorum of the whole cluster needs. Jobs on a few nodes save such checkpoints, and a
  * survey of the other nodes cannot find them. Owned by the event loop.
  *
+ * <p>While two or more holders are unreachable, {@code latest()} and backups are refused if they
+ * find only older checkpoints, or if the record cannot be read and a standby has answered. Deleting
+ * the recorded checkpoint does not lower the record. The next save outside a job replaces the
+ * record with a higher id, and continues even if the record cannot be read.
+ *
  * <pre>
  * int8 version 1 | newest id, as in {@link CheckpointMessage}
  * unless the newest checkpoint is sparse: int8 number of sparse ids, 0 or 1 | that id
