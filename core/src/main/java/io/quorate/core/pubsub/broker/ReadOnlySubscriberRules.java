@@ -15,6 +15,12 @@ import java.util.TreeSet;
  * while the group has no other member, and their progress is provisional: any other member begins
  * where the readers began.
  *
+ * <p>Readers count as the workers of a group, even after {@code createGroup} or a restore, until a
+ * subscriber with more rights works there. From then on, readers free no room in a full partition,
+ * create no dead letters and answer no requests, and neither the group's lag nor its position in
+ * backups counts them. A group that only readers have ever joined holds back a full partition only
+ * if the topic has no other kind of group.
+ *
  * <pre>
  * in a snapshot, in the order of the state:
  * for each subscription   bool readOnly | int8 signsOfWork

@@ -15,6 +15,9 @@ import org.slf4j.LoggerFactory;
 /**
  * Lets a member leave its group for a while when its subscriber only fails, so that other members
  * handle the messages before their attempts run out. The last member stays. Thread-safe.
+ *
+ * <p>The member returns after two retry delays, or after up to a minute if its failures continue.
+ * It returns within 2 s if no other member is left.
  */
 final class FailingSubscriberMonitor {
   private static final Logger log = LoggerFactory.getLogger(FailingSubscriberMonitor.class);
