@@ -29,6 +29,9 @@ import org.slf4j.LoggerFactory;
  * without an id adopts the id of the other members of its components. The member with the first
  * name generates a random id once all other members have answered that they have none. Requests and
  * answers hold the sender's {@link ClusterId}, or nothing. Owned by the scope.
+ *
+ * <p>Such ids exclude each other only if nodes of the same name generated them, since one system
+ * may have components without a common member. The simulator does not run this negotiation.
  */
 final class ClusterIdNegotiator {
   private static final Logger log = LoggerFactory.getLogger(Identity.class);

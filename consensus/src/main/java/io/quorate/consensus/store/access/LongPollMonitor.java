@@ -20,6 +20,8 @@ import java.util.concurrent.CompletableFuture;
  * Tracks this process's long-polling requests for turns and changes, which members answer only when
  * an event occurs. A missing answer does not show whether a member hangs, so each member with such
  * requests is probed. Thread-safe.
+ *
+ * <p>Beyond {@link #MAX_PER_MEMBER} waiting requests to one member, watchers poll once a second.
  */
 public final class LongPollMonitor {
   /** Half of the requests that a transport allows in flight to one node by default. */
