@@ -13,7 +13,14 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** Trains and serves the same network with the Deep Java Library alone and with this library. */
+/**
+ * Trains and serves the same network with the Deep Java Library alone and with this library.
+ *
+ * <p>DJL trains on batches of 256 digits. This library trains on 8 shards of 32 digits, with a
+ * master and a worker in one process. For serving, 32 callers in the same process send requests
+ * without pause. DJL uses a predictor for each thread, and this library a {@code ModelServer}. Over
+ * HTTP, both run behind the JDK's web server.
+ */
 @Command(
     name = "compare",
     description = "Trains and serves the network with DJL alone and with this library, in turns.",
