@@ -54,6 +54,7 @@ class TopicProcessTest {
 
       List<Stored> stored = storedUpTo(group.nodes().get(0), last);
       assertThat(stored.stream().map(Stored::number).toList())
+          .doesNotHaveDuplicates()
           .isEqualTo(IntStream.rangeClosed(0, last).boxed().toList());
       assertThat(stored.stream().map(Stored::sequence).toList()).isSorted().doesNotHaveDuplicates();
       for (ProcessGroup.Node node : group.nodes()) {
