@@ -9,13 +9,10 @@ import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.status.HealthFinding;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
 import io.quorate.replication.training.TrainingException;
-import io.quorate.replication.training.core.DataDescription;
 import io.quorate.replication.training.core.JobState;
 import io.quorate.replication.training.core.RunInputs;
-import io.quorate.replication.training.core.RunRecord;
-import java.io.IOException;
+import io.quorate.replication.training.node.RunDataOpener.Opened;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -58,23 +55,14 @@ final class RunArgumentReconciler {
     void refuse(JobState state, Throwable error);
   }
 
-  /**
-   * This node's view of a run's data.
-   *
-   * @param difference the reason why the node cannot take part; empty if it can
-   */
-  private record Opened(RunData<?> data, Optional<RunInputs> inputs, String difference) {}
-
   private final NodeId self;
   private final Scope scope;
   private final JobLedger ledger;
-  private final DataReader reader;
   private final RunArguments arguments;
-  private final RunData<?> data;
+  private final RunDataOpener opener;
   private final Outcomes outcomes;
   private final StandingRequest standing;
   private final RunWaitMonitor waitMonitor;
-  private RunInputs own;
 
   /** The state in which the application has found its run. */
   private Optional<JobState> first = Optional.empty();
@@ -113,9 +101,8 @@ final class RunArgumentReconciler {
     this.self = cluster.environment().self();
     this.scope = reader.scope();
     this.ledger = ledger;
-    this.reader = reader;
     this.arguments = factory.arguments();
-    this.data = factory.data();
+    this.opener = new RunDataOpener(reader, ledger, factory);
     this.outcomes = outcomes;
     this.standing = new StandingRequest(cluster.environment(), scope, ledger, this::outrun);
     this.waitMonitor =
@@ -155,9 +142,8 @@ final class RunArgumentReconciler {
 
   /** Describes the node's own data. Must complete before the first {@link #compare}. */
   CompletableFuture<?> open() {
-    return scope
-        .<RunInputs>blocking(reader.executor(), data::describe)
-        .thenAccept(described -> own = described)
+    return opener
+        .describe()
         .thenCompose(described -> ledger.decide((run, state) -> run.open(self)));
   }
 
@@ -223,7 +209,7 @@ final class RunArgumentReconciler {
     compared = Optional.of(key);
     long number = ++round;
     if (!isEarlier) {
-      then(number, state, openData(state), opened -> decide(state, opened));
+      then(number, state, opener.open(state), opened -> decide(state, opened));
     } else if (state.phase() == Phase.ACTIVE && state.nodes().participants().contains(self)) {
       assist(number, state);
     }
@@ -257,13 +243,18 @@ final class RunArgumentReconciler {
           RunRequest.ofRun(ledger.state().attempt(), arguments.plan().run()),
           Optional.of(
               (run, now, starters) ->
-                  run.grant(now, starters, arguments.newRun(now, own), Optional.of(own))));
+                  run.grant(
+                      now,
+                      starters,
+                      arguments.newRun(now, opener.own()),
+                      Optional.of(opener.own()))));
     }
     scope.then(
         ledger.decide(
             (run, now) ->
                 now.attempt() == 0 || now.plan().run() < arguments.plan().run()
-                    ? run.request(now, self, arguments.newRun(now, own), Optional.of(own))
+                    ? run.request(
+                        now, self, arguments.newRun(now, opener.own()), Optional.of(opener.own()))
                     : run),
         (state, failure) -> {
           if (failure != null) {
@@ -288,73 +279,30 @@ final class RunArgumentReconciler {
   /** Without this, a job of two nodes would lose its only worker. */
   private void assist(long number, JobState state) {
     scope.then(
-        openData(state),
+        opener.open(state),
         (opened, failure) -> {
-          String reason = failure == null ? opened.difference : FailureInspector.reason(failure);
+          String reason = failure == null ? opened.difference() : FailureInspector.reason(failure);
           if (number == round && reason.isEmpty()) {
-            outcomes.assist(state, opened.data);
+            outcomes.assist(state, opened.data());
           } else if (number == round) {
             log.info("node does not assist the earlier run reason={}", reason);
           }
         });
   }
 
-  private CompletableFuture<Opened> openData(JobState state) {
-    Optional<RunInputs> recorded = ledger.run().inputsOf(state);
-    if (state.phase() == Phase.SUCCEEDED) {
-      return CompletableFuture.completedFuture(new Opened(data, Optional.of(own), ""));
-    }
-    String settings =
-        state.plan().settings().equals(arguments.plan().settings())
-            ? ""
-            : "the settings "
-                + arguments.plan().settings()
-                + ", but the run has "
-                + state.plan().settings();
-    if (recorded.isEmpty() || state.step() >= state.plan().steps()) {
-      return CompletableFuture.completedFuture(new Opened(data, recorded, settings));
-    }
-    return reader
-        .read(() -> pin(recorded.get(), settings))
-        .exceptionally(
-            failure -> {
-              throw new TrainingException(
-                  "the data of the job, with "
-                      + DataDescription.pinned(recorded.get().data())
-                      + ", cannot be opened: "
-                      + FailureInspector.text(FailureInspector.cause(failure)),
-                  FailureInspector.cause(failure));
-            });
-  }
-
-  private Opened pin(RunInputs recorded, String settings) throws IOException {
-    RunData<?> pinned = data.pinnedTo(recorded);
-    RunInputs found = pinned.describe();
-    String difference =
-        recorded.data().isEmpty() || found.data().isEmpty()
-            ? ""
-            : DataDescription.differences(recorded.data(), found.data());
-    return difference.isEmpty()
-        ? new Opened(pinned, Optional.of(recorded), settings)
-        : new Opened(
-            pinned,
-            Optional.of(found),
-            "other data than the run: " + difference.replace(" there", " in the run"));
-  }
-
   private void decide(JobState state, Opened opened) {
     Optional<RunInputs> recorded = ledger.run().inputsOf(state);
-    boolean differs = !opened.difference.isEmpty() || arguments.changesSteps(state, recorded);
-    if (recorded.isEmpty() && arguments.hasOtherEpochs(state, own)) {
+    boolean differs = !opened.difference().isEmpty() || arguments.changesSteps(state, recorded);
+    if (recorded.isEmpty() && arguments.hasOtherEpochs(state, opener.own())) {
       log.warn(
           "epochs cannot change a run that was restored, or begun by an earlier release: set steps"
               + " or a run number instead job={} steps={} stepsOfEpochs={}",
           arguments.options().job(),
           state.plan().steps(),
-          arguments.steps(own));
+          arguments.steps(opener.own()));
     }
     String missed = obstacle;
-    obstacle = state.phase() == Phase.ACTIVE ? opened.difference : "";
+    obstacle = state.phase() == Phase.ACTIVE ? opened.difference() : "";
     waitMonitor.waits(!obstacle.isEmpty());
     if (differs || isRetry(state)) {
       uphold(state, opened, differs);
@@ -373,7 +321,7 @@ final class RunArgumentReconciler {
         waitMonitor.whenStalled(() -> number == round, () -> outcomes.refuse(state, stalled()));
       }
     } else if (state.phase() == Phase.ACTIVE) {
-      outcomes.enter(state, opened.data);
+      outcomes.enter(state, opened.data());
     } else if (isBackground && standing.current().isEmpty()) {
       outcomes.satisfied();
     } else if (!isBackground && !awaitsMajority) {
@@ -405,7 +353,7 @@ final class RunArgumentReconciler {
     if (differs && ended.phase() == Phase.FAILED) {
       outcomes.refuse(ended, ledger.failureOf(ended));
     } else if (missed.isEmpty() || !requestExpired) {
-      outcomes.enter(ended, opened.data);
+      outcomes.enter(ended, opened.data());
     } else {
       outcomes.refuse(
           ended,
@@ -428,36 +376,22 @@ final class RunArgumentReconciler {
 
   private void uphold(JobState state, Opened opened, boolean differs) {
     String length = state.plan().run() > 0 ? "" : arguments.length();
-    String change = opened.difference.isEmpty() ? length : opened.difference;
+    String change = opened.difference().isEmpty() ? length : opened.difference();
     RunRequest request =
         new RunRequest(
             state.attempt(),
             0,
-            String.join(" ", length, arguments.plan().settings(), opened.difference).strip(),
+            String.join(" ", length, arguments.plan().settings(), opened.difference()).strip(),
             differs ? change : "a retry");
     StandingRequest.Grant grant =
         (run, now, starters) ->
-            run.grant(now, starters, planOf(state, opened), inputsOf(run, now, opened));
+            run.grant(
+                now,
+                starters,
+                opener.planOf(state, opened),
+                RunDataOpener.inputsOf(run, now, opened));
     // Nodes that a change has outvoted must not undo it while its supporters are down.
     standing.make(request, Optional.of(grant).filter(any -> isAsFound(state)));
-  }
-
-  private JobState.Plan planOf(JobState state, Opened opened) {
-    boolean keepsSteps =
-        state.plan().run() > 0
-            || (opened.inputs.isEmpty() && opened.difference.isEmpty() && arguments.epochs() > 0);
-    return arguments.with(
-        state.plan().run(),
-        keepsSteps ? state.plan().steps() : arguments.steps(opened.inputs.orElse(own)));
-  }
-
-  private static Optional<RunInputs> inputsOf(RunRecord run, JobState now, Opened opened) {
-    // The parameters continue, so their inputs must keep their scale.
-    Optional<Map<String, String>> fitted =
-        run.inputsOf(now)
-            .flatMap(RunInputs::preprocessing)
-            .filter(any -> now.checkpoint().isPresent());
-    return opened.inputs.map(next -> next.withPreprocessing(fitted));
   }
 
   private void requestChange(JobState state, Opened opened) {
@@ -468,7 +402,11 @@ final class RunArgumentReconciler {
         ledger.decide(
             (run, now) ->
                 now.attempt() == state.attempt()
-                    ? run.request(now, self, planOf(state, opened), inputsOf(run, now, opened))
+                    ? run.request(
+                        now,
+                        self,
+                        opener.planOf(state, opened),
+                        RunDataOpener.inputsOf(run, now, opened))
                     : run));
     scope.later(REQUEST_NANOS, this::expire);
   }
