@@ -12,6 +12,7 @@ enum BenchmarkSubject {
   CLUSTER_SHARDS("Cluster with TLS, shards", "cluster-sharded", "cluster-store"),
   SINGLE("Raft", "quorate", "jgroups-raft", "sofa-jraft", "bare"),
   RAFT("Raft", "quorate", "jgroups-raft", "sofa-jraft"),
+  LIMIT("Raft", "quorate", "jgroups-raft", "sofa-jraft"),
   YOUNG("Raft, new processes", "quorate", "jgroups-raft"),
   READS("Raft", "quorate", "microraft-netty", "sofa-jraft"),
   YCSB_QUORUM("QuorumStore", "quorum", "hazelcast"),
@@ -39,6 +40,7 @@ enum BenchmarkSubject {
     List<SpeedRow> rows = new ArrayList<>();
     switch (this) {
       case SINGLE -> add(rows, SpeedRow.What.PUT, 100, 1);
+      case LIMIT -> add(rows, SpeedRow.What.PUT, 100, 1, 64, 256);
       case RAFT -> {
         add(rows, SpeedRow.What.PUT, 100, 64, 256, 1024);
         add(rows, SpeedRow.What.PUT, 1024, 64, 1024);

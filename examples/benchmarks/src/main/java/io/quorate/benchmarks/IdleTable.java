@@ -20,12 +20,14 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * Prints the cost of an idle node beside other products: {@code IdleTable DIRECTORY REST_SECONDS
- * SECONDS}. Each product has three JVMs with default settings. The products start one after
- * another, rest, and are then observed at the same time.
+ * Prints the cost of an idle node beside other products: {@code IdleTable DIRECTORY EARLY_SECONDS
+ * SECONDS [LATE_SECONDS]}. Each product has three JVMs with default settings. The products start
+ * one after another, and are then observed together for SECONDS, twice: after the early rest, while
+ * the JIT compiler still works, and after the late one, which is five minutes by default.
  */
 public final class IdleTable {
   private static final int MEMBERS = 3;
+  private static final int LATE_SECONDS = 300;
   private static final int FIRST_PORT = 25_900;
   private static final int PORTS_PER_PRODUCT = 10;
   private static final String NETTY =
@@ -61,6 +63,15 @@ public final class IdleTable {
   private record Reading(
       double atSeconds, double cpuSeconds, long writtenBytes, long threads, long residentBytes) {}
 
+  private record Window(Map<IdleProcess, Reading> before, Map<IdleProcess, Reading> after) {
+    double rate(IdleProcess member, ToDoubleFunction<Reading> counter) {
+      Reading first = before.get(member);
+      Reading last = after.get(member);
+      return (counter.applyAsDouble(last) - counter.applyAsDouble(first))
+          / (last.atSeconds() - first.atSeconds());
+    }
+  }
+
   private final Map<Product, List<IdleProcess>> members = new EnumMap<>(Product.class);
   private final Map<Product, Double> readySeconds = new EnumMap<>(Product.class);
 
@@ -68,14 +79,24 @@ public final class IdleTable {
 
   public static void main(String[] arguments) throws IOException, InterruptedException {
     Path directory = Path.of(arguments[0]).toAbsolutePath().resolve("idle-nodes");
-    long restSeconds = Long.parseLong(arguments[1]);
+    long earlySeconds = Long.parseLong(arguments[1]);
     long seconds = Long.parseLong(arguments[2]);
+    long lateSeconds =
+        arguments.length > 3
+            ? Long.parseLong(arguments[3])
+            : Math.max(LATE_SECONDS, earlySeconds + seconds);
+    if (lateSeconds < earlySeconds + seconds) {
+      throw new IllegalArgumentException(
+          "LATE_SECONDS must be at least " + (earlySeconds + seconds) + ", was " + lateSeconds);
+    }
     Disk.delete(directory);
     System.out.printf(
         Locale.ROOT,
-        "`idle`: %d s after a rest of %d s, the highest of three nodes; load %.1f before.%n%n",
+        "`idle`: %d s after rests of %d and %d s, the highest of three nodes; load %.1f"
+            + " before.%n%n",
         seconds,
-        restSeconds,
+        earlySeconds,
+        lateSeconds,
         Load.loadAverage());
     IdleTable table = new IdleTable();
     try {
@@ -83,10 +104,10 @@ public final class IdleTable {
         System.err.println("idle: starting " + product.title);
         table.start(product, Files.createDirectories(directory.resolve(product.name())));
       }
-      Thread.sleep(1000 * restSeconds);
-      Map<IdleProcess, Reading> before = table.read();
-      Thread.sleep(1000 * seconds);
-      table.print(before, table.read());
+      Thread.sleep(1000 * earlySeconds);
+      Window early = table.observe(seconds);
+      Thread.sleep(1000 * (lateSeconds - earlySeconds - seconds));
+      table.print(early, table.observe(seconds));
     } finally {
       table.members.values().forEach(three -> three.forEach(IdleProcess::close));
     }
@@ -139,6 +160,12 @@ public final class IdleTable {
     }
   }
 
+  private Window observe(long seconds) throws IOException, InterruptedException {
+    Map<IdleProcess, Reading> before = read();
+    Thread.sleep(1000 * seconds);
+    return new Window(before, read());
+  }
+
   private Map<IdleProcess, Reading> read() throws IOException {
     Map<IdleProcess, Reading> readings = new HashMap<>();
     for (List<IdleProcess> three : members.values()) {
@@ -156,16 +183,15 @@ public final class IdleTable {
     return readings;
   }
 
-  private void print(Map<IdleProcess, Reading> before, Map<IdleProcess, Reading> after)
-      throws IOException {
+  private void print(Window early, Window late) throws IOException {
     // A cluster that has fallen apart would be cheap, and must not be reported.
     for (List<IdleProcess> three : members.values()) {
       writeOnEach(three);
     }
     System.out.println(
         "| | threads | live heap, MB | resident, MB | CPU, ms a second | the same, mean of three"
-            + " | written to disk, kB a second | ready after, s |");
-    System.out.println("| --- ".repeat(8) + "|");
+            + " | CPU while warming up | written to disk, kB a second | ready after, s |");
+    System.out.println("| --- ".repeat(9) + "|");
     for (Product product : Product.values()) {
       List<IdleProcess> three = members.get(product);
       long heapBytes = 0;
@@ -173,27 +199,20 @@ public final class IdleTable {
         member.ask(IdleMember.HEAP);
         heapBytes = Math.max(heapBytes, member.answer());
       }
-      ToDoubleFunction<IdleProcess> cpu =
-          member -> rate(before.get(member), after.get(member), Reading::cpuSeconds);
-      ToDoubleFunction<IdleProcess> written =
-          member -> rate(before.get(member), after.get(member), Reading::writtenBytes);
+      ToDoubleFunction<IdleProcess> cpu = member -> late.rate(member, Reading::cpuSeconds);
       System.out.printf(
           Locale.ROOT,
-          "| %s | %.0f | %.1f | %.0f | %.1f | %.1f | %.1f | %.1f |%n",
+          "| %s | %.0f | %.1f | %.0f | %.1f | %.1f | %.1f | %.1f | %.1f |%n",
           product.title,
-          highest(three, member -> after.get(member).threads()),
+          highest(three, member -> late.after().get(member).threads()),
           heapBytes / 1e6,
-          highest(three, member -> after.get(member).residentBytes()) / 1e6,
+          highest(three, member -> late.after().get(member).residentBytes()) / 1e6,
           highest(three, cpu) * 1e3,
           three.stream().mapToDouble(cpu).average().orElseThrow() * 1e3,
-          highest(three, written) / 1e3,
+          highest(three, member -> early.rate(member, Reading::cpuSeconds)) * 1e3,
+          highest(three, member -> late.rate(member, Reading::writtenBytes)) / 1e3,
           readySeconds.get(product));
     }
-  }
-
-  private static double rate(Reading before, Reading after, ToDoubleFunction<Reading> counter) {
-    return (counter.applyAsDouble(after) - counter.applyAsDouble(before))
-        / (after.atSeconds() - before.atSeconds());
   }
 
   private static double highest(List<IdleProcess> three, ToDoubleFunction<IdleProcess> figure) {

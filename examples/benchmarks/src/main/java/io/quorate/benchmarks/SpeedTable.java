@@ -97,7 +97,29 @@ public final class SpeedTable {
     text.append("| | in flight | Quorate | best peer | ratio | ratio to the other peers |\n");
     text.append("|---".repeat(6)).append("|\n");
     subject.rows().forEach(row -> text.append(line(row)));
+    if (subject == BenchmarkSubject.LIMIT) {
+      text.append("\n| product | in flight | share of its limit |\n| --- | --- | --- |\n");
+      for (String product : subject.products) {
+        subject.rows().stream().skip(1).forEach(row -> text.append(shareOfLimit(product, row)));
+      }
+    }
     return text.toString();
+  }
+
+  /** The limit is the rate of the first row, which has one call in flight, times the depth. */
+  private String shareOfLimit(String product, SpeedRow row) {
+    List<Double> limits =
+        outcomes.get(new Cell(subject.rows().get(0), product)).stream()
+            .map(lone -> lone.perSecond() * row.depth())
+            .toList();
+    List<Double> rates =
+        outcomes.get(new Cell(row, product)).stream().map(SpeedMeasurement::perSecond).toList();
+    return String.format(
+        Locale.ROOT,
+        "| %s | %d | %s |\n",
+        product,
+        row.depth(),
+        ThroughputRatio.ofRates(rates, limits));
   }
 
   /** The best peer has the lowest ratio. The bare program is a bound, and comes last. */

@@ -30,7 +30,7 @@ final class WorkloadFactory {
     Files.createDirectories(directory);
     byte[] value = subject.rows().get(0).value();
     return switch (subject) {
-      case SINGLE, RAFT, LEADER, FOLLOWER, CLUSTER_SHARDS ->
+      case SINGLE, LIMIT, RAFT, LEADER, FOLLOWER, CLUSTER_SHARDS ->
           raft(Products.all().get(product).start(directory));
       case YOUNG -> MemberProcesses.young(product, directory);
       case PROCESSES -> new MemberProcesses(subject, product, directory);
