@@ -47,6 +47,7 @@ public final class GroupClient<C, R> {
   private static final int SMALL_BYTES = 512;
 
   private final MemberRouter router;
+  private final LargeReadRotation rotation;
   private final RaftOptions options;
   private final Scope scope;
   private final Codec<R> results;
@@ -75,6 +76,7 @@ public final class GroupClient<C, R> {
     Environment environment = router.environment();
     EventLoop loop = environment.eventLoop(ClientService.LOOP);
     this.router = router;
+    this.rotation = new LargeReadRotation(router);
     this.options = router.options();
     this.scope = router.scope();
     this.results = Objects.requireNonNull(results, "results");
@@ -247,7 +249,7 @@ public final class GroupClient<C, R> {
       if (isServedHere()) {
         return self;
       }
-      return takesTurns() ? router.chooseInTurn() : router.choose();
+      return takesTurns() ? rotation.next() : router.choose();
     }
 
     void transmit() {
@@ -286,7 +288,7 @@ public final class GroupClient<C, R> {
               router.failed(host, error);
             }
             if (takesTurns()) {
-              router.pauseTurns();
+              rotation.pause();
             }
             scope.later(tickNanos, this::send);
           });

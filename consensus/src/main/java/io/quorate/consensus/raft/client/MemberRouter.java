@@ -35,9 +35,6 @@ public final class MemberRouter {
   /** The interval at which an unused client queries the members, since all may be replaced. */
   private static final long IDLE_LEARN_NANOS = 30_000_000_000L;
 
-  /** Each return to a member that is still silent or slow delays some reads by a second or more. */
-  private static final long TURNS_PAUSE_NANOS = 1_800_000_000_000L;
-
   /** The time after a time-out in which late answers are accepted. */
   private static final long SLOW_NANOS = 60_000_000_000L;
 
@@ -101,12 +98,6 @@ public final class MemberRouter {
 
   private int at;
 
-  /** The position in {@link #first} of the voter that got the last large read. */
-  private int turn;
-
-  /** Large reads stay with one member until this time. */
-  private long turnsResumeNanos;
-
   private String failure = "";
 
   /**
@@ -134,7 +125,6 @@ public final class MemberRouter {
     // Distributes clients over the members.
     this.at = environment.random("raft-client/" + group).nextInt(first.size());
     this.slowUntilNanos = nowNanos();
-    this.turnsResumeNanos = nowNanos();
     this.learnedNanos = nowNanos() - LEARN_NANOS;
     this.following =
         service.follow(
@@ -287,20 +277,14 @@ public final class MemberRouter {
     return host();
   }
 
-  /**
-   * As {@link #choose}, but takes the voters that the caller has named in turn, so that large
-   * answers use all their links. Other voters may be distant or unreachable.
-   */
-  NodeId chooseInTurn() {
-    turn = (turn + 1) % first.size();
-    NodeId next = first.get(turn);
-    boolean isPaused = nowNanos() - turnsResumeNanos < 0;
-    return isPaused || !confirmed.contains(next) || service.isSilent(next) ? choose() : next;
+  /** The members given by the user, or the nodes to which the group has last been assigned. */
+  List<NodeId> namedMembers() {
+    return first;
   }
 
-  /** Keeps large reads with one member for a long time, since one of them has failed. */
-  void pauseTurns() {
-    turnsResumeNanos = nowNanos() + TURNS_PAUSE_NANOS;
+  /** Returns whether {@code member} is a confirmed voter without a recent time-out. */
+  boolean isResponsiveVoter(NodeId member) {
+    return confirmed.contains(member) && !service.isSilent(member);
   }
 
   public ByteWriter header(int kind, NodeId host) {
