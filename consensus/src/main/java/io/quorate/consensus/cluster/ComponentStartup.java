@@ -26,6 +26,7 @@ final class ComponentStartup {
   private static final long SURVEY_NANOS = 2_000_000_000L;
 
   private final ClusterContext context;
+  private final SharedSurvey surveys;
   private final ComponentId id;
 
   /** Completes when the component answers; is called again after a failure. */
@@ -45,8 +46,13 @@ final class ComponentStartup {
   private volatile boolean isNew;
   private volatile String reason = "it is starting";
 
-  ComponentStartup(ClusterContext context, ComponentId id, Supplier<CompletableFuture<?>> answers) {
+  ComponentStartup(
+      ClusterContext context,
+      SharedSurvey surveys,
+      ComponentId id,
+      Supplier<CompletableFuture<?>> answers) {
     this.context = context;
+    this.surveys = surveys;
     this.id = id;
     this.answers = answers;
   }
@@ -141,7 +147,7 @@ final class ComponentStartup {
                 .store()
                 .entry(id)
                 .thenCombine(
-                    context.observer().survey(context.founding().members()),
+                    surveys.recent(),
                     (entry, survey) -> {
                       isNew = entry.filter(its -> its.phase() == Phase.CREATING).isPresent();
                       return HealthEvaluator.awaitedOpeners(survey, id, isNew);

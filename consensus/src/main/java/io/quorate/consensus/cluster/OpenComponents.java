@@ -37,6 +37,7 @@ final class OpenComponents {
   private static final Logger log = LoggerFactory.getLogger(Cluster.class);
 
   private final ClusterContext context;
+  private final SharedSurvey surveys;
   private final SortedMap<ComponentId, Open> open = new ConcurrentSkipListMap<>();
   private final List<ComponentStartup> startups = new CopyOnWriteArrayList<>();
 
@@ -111,6 +112,7 @@ final class OpenComponents {
 
   OpenComponents(ClusterContext context) {
     this.context = context;
+    this.surveys = new SharedSurvey(context);
   }
 
   /** Begins to declare and await components. Call this once the node is a member. */
@@ -273,7 +275,7 @@ final class OpenComponents {
 
   /** Makes the node's readiness wait for {@code answers}. */
   Registration await(ComponentId id, Supplier<CompletableFuture<?>> answers) {
-    ComponentStartup startup = new ComponentStartup(context, id, answers);
+    ComponentStartup startup = new ComponentStartup(context, surveys, id, answers);
     startups.add(startup);
     context.scope().then(joined, (member, never) -> startup.begin());
     return () -> {

@@ -27,13 +27,7 @@ class ManyGroupsTest {
       Cluster cluster =
           sim.node(NODE, node -> Cluster.open(node, ClusterOptions.of("a", "a=a:7400"))).service();
       sim.await(cluster.ready(), LIMIT);
-      AtomicInteger reports = new AtomicInteger();
-      Admin.of(cluster.environment())
-          .register(
-              "group",
-              "bystander",
-              () ->
-                  CompletableFuture.completedFuture(Report.of("asked", reports.incrementAndGet())));
+      AtomicInteger reports = countReports(cluster);
 
       for (int i = 0; i < GROUPS; i++) {
         cluster.follow(
@@ -44,5 +38,42 @@ class ManyGroupsTest {
 
       assertThat(reports).hasValueLessThan(GROUPS / 3);
     }
+  }
+
+  @Test
+  void groups_that_wait_for_another_node_share_their_surveys() {
+    NodeId other = NodeId.of("b");
+    try (Simulation sim = Simulation.of(SimulationOptions.seeded(1).withBuggify(false))) {
+      String founders = "a=a:7400,b=b:7400";
+      Cluster cluster =
+          sim.node(NODE, node -> Cluster.open(node, ClusterOptions.of("a", founders))).service();
+      sim.node(other, node -> Cluster.open(node, ClusterOptions.of("b", founders)));
+      sim.await(cluster.ready(), LIMIT);
+      AtomicInteger reports = countReports(cluster);
+
+      for (int i = 0; i < GROUPS; i++) {
+        cluster.follow(
+            ConsistentStore.open(
+                    cluster.raft(), "g" + i, List.of(NODE, other), Codec.LONG, Codec.LONG)
+                .node());
+        sim.run(Duration.ofMillis(10));
+      }
+      // The node is ready once a survey has excused each group.
+      sim.await(cluster.ready(), LIMIT);
+      sim.run(Duration.ofSeconds(4));
+
+      assertThat(reports).hasValueBetween(1, GROUPS / 3);
+    }
+  }
+
+  /** Counts the surveys of all components of the node. */
+  private static AtomicInteger countReports(Cluster cluster) {
+    AtomicInteger reports = new AtomicInteger();
+    Admin.of(cluster.environment())
+        .register(
+            "group",
+            "bystander",
+            () -> CompletableFuture.completedFuture(Report.of("asked", reports.incrementAndGet())));
+    return reports;
   }
 }

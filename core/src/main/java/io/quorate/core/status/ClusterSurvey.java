@@ -11,8 +11,10 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
@@ -25,10 +27,14 @@ public final class ClusterSurvey {
 
   private final SortedMap<String, ReportedRaftGroup> groups = new TreeMap<>();
 
+  /** The components that the cluster of each node lists as opened. */
+  private final SortedMap<String, Set<ComponentId>> opened = new TreeMap<>();
+
   /** Combines the reports that {@code contact} has gathered. */
   public ClusterSurvey(Collection<NodeStatus> reports, String contact) {
     for (NodeStatus node : reports) {
       nodes.put(node.name(), node);
+      node.membership().ifPresent(its -> opened.put(node.name(), new TreeSet<>(its.opened())));
       for (ReportedComponent part : node.parts()) {
         components.computeIfAbsent(part.title(), title -> new ArrayList<>()).add(part);
       }
@@ -139,6 +145,13 @@ public final class ClusterSurvey {
             each -> mayHaveData(each.getKey(), each.getValue()) && openers(each.getKey()).isEmpty())
         .map(Map.Entry::getKey)
         .toList();
+  }
+
+  /** As {@link NodeStatus#hasOpened}, without a search through all components of the node. */
+  boolean hasOpened(NodeStatus node, ComponentId id) {
+    return node.state() == NodeStatus.State.OLDER
+        || parts(id).stream().anyMatch(part -> part.node().equals(node.name()))
+        || opened.getOrDefault(node.name(), Set.of()).contains(id);
   }
 
   /** The reachable nodes that have {@code id} open. */

@@ -180,7 +180,7 @@ public final class HealthEvaluator {
       return List.of();
     }
     return survey.nodes().stream()
-        .filter(node -> !node.hasOpened(id) && (isNew || node.isUp()))
+        .filter(node -> !survey.hasOpened(node, id) && (isNew || node.isUp()))
         .map(NodeStatus::name)
         .toList();
   }
