@@ -11,6 +11,7 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 
 /**
  * Reads and writes single keys, and scans groups of keys, beside transactions. Thread-safe.
@@ -23,30 +24,54 @@ final class ShardAccess {
   private static final int MAX_ATTEMPTS = 100;
 
   private final ShardContext shards;
+  private final KeyReader keys;
   private final TransactionLockResolver locks;
 
+  /** Reads the lock and the value of a user's key at one moment, as far as they exist. */
+  interface KeyReader {
+    CompletableFuture<Scan<byte[], byte[]>> read(int shard, byte[] key, Read mode);
+  }
+
   ShardAccess(ShardContext shards) {
+    this(shards, viaClients(shards));
+  }
+
+  ShardAccess(ShardContext shards, KeyReader keys) {
     this.shards = shards;
+    this.keys = keys;
     this.locks = new TransactionLockResolver(shards);
+  }
+
+  /** Returns a reader that asks the clients of the shards. */
+  static KeyReader viaClients(ShardContext shards) {
+    return (shard, key, mode) ->
+        shards.get(shard).scan(ShardKeyFormat.lock(key), ShardKeyFormat.after(key), 2, mode);
   }
 
   /** Reads {@code key}, together with the index of the last change of its shard. */
   CompletableFuture<Scan<byte[], byte[]>> look(int shard, byte[] key, Read mode) {
-    return scan(
-        shard,
-        (store, limit) ->
-            store.scan(ShardKeyFormat.lock(key), ShardKeyFormat.after(key), limit, mode),
-        1,
-        mode);
+    return keys.read(shard, key, mode)
+        .thenCompose(
+            page -> {
+              List<Scan.Item<byte[], byte[]>> items = page.items();
+              if (items.isEmpty() || !ShardKeyFormat.isLock(items.get(0).key())) {
+                return CompletableFuture.completedFuture(page);
+              }
+              Scan<byte[], byte[]> value = new Scan<>(page.index(), items.subList(1, items.size()));
+              return ifCurrent(shard, page, mode, value, () -> look(shard, key, mode));
+            });
   }
 
   CompletableFuture<Optional<Versioned<byte[]>>> get(int shard, byte[] key, Read mode) {
-    return look(shard, key, mode)
-        .thenApply(
-            found ->
-                found.items().stream()
-                    .findFirst()
-                    .map(item -> new Versioned<>(item.value(), item.version())));
+    return look(shard, key, mode).thenApply(ShardAccess::firstValue);
+  }
+
+  private static Optional<Versioned<byte[]>> firstValue(Scan<byte[], byte[]> found) {
+    if (found.items().isEmpty()) {
+      return Optional.empty();
+    }
+    Scan.Item<byte[], byte[]> item = found.items().get(0);
+    return Optional.of(new Versioned<>(item.value(), item.version()));
   }
 
   /** Reads a range of stored keys, see {@link ShardKeyFormat}. */
@@ -78,16 +103,25 @@ final class ShardAccess {
               }
               Scan<byte[], byte[]> result =
                   new Scan<>(page.index(), values.subList(0, Math.min(limit, values.size())));
-              if (values.size() == page.items().size() || !(mode instanceof Read.Linearizable)) {
-                return CompletableFuture.completedFuture(result);
-              }
-              return areOpen(shard, page)
-                  .thenCompose(
-                      open ->
-                          open
-                              ? CompletableFuture.completedFuture(result)
-                              : scan(shard, query, limit, mode, more));
+              return values.size() == page.items().size()
+                  ? CompletableFuture.completedFuture(result)
+                  : ifCurrent(
+                      shard, page, mode, result, () -> scan(shard, query, limit, mode, more));
             });
+  }
+
+  /** Returns {@code values}, or reads again if a transaction in {@code page} has outdated them. */
+  private <T> CompletableFuture<T> ifCurrent(
+      int shard,
+      Scan<byte[], byte[]> page,
+      Read mode,
+      T values,
+      Supplier<CompletableFuture<T>> again) {
+    if (!(mode instanceof Read.Linearizable)) {
+      return CompletableFuture.completedFuture(values);
+    }
+    return areOpen(shard, page)
+        .thenCompose(open -> open ? CompletableFuture.completedFuture(values) : again.get());
   }
 
   /** Returns the next page of stored keys, without locks of transactions that had ended. */

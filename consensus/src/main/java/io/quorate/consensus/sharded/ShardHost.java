@@ -86,7 +86,7 @@ final class ShardHost implements AgreedLayout.Follower {
     CompletableFuture<Void> filesFree();
 
     /** Reports a replica that this node has opened. */
-    void opened(Lifecycle replica);
+    void opened(int shard, Lifecycle replica);
 
     /** Ends the rest of a shard, so that its leader finds a member that has lost its data. */
     void wake(int shard);
@@ -330,7 +330,7 @@ final class ShardHost implements AgreedLayout.Follower {
         ConsistentStore.open(raft, group(name, shard), founders, sweeper, Codec.BYTES, options);
     sweeper.begin(() -> layout != null && store.node().status().role() == Role.LEADER);
     replicas.put(shard, new Replica(store, sweeper, receiving, rounds));
-    clients.opened(store);
+    clients.opened(shard, store);
   }
 
   private void round() {

@@ -10,6 +10,7 @@ import io.quorate.consensus.store.StoreOptions;
 import io.quorate.consensus.store.StoreWatch;
 import io.quorate.consensus.store.Versioned;
 import io.quorate.consensus.store.WatchOptions;
+import io.quorate.consensus.store.access.LocalStores;
 import io.quorate.consensus.time.DurationClamp;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
@@ -66,6 +67,7 @@ public final class ShardedStore<K, V> implements Lifecycle {
   private final CompositeTermination end;
   private final ShardMemberQuery members;
   private final ShardClientCache clients;
+  private final LocalLeaderReader leaders;
   private final ShardAccess access;
   private final TransactionCommitter transactions;
   private final AgreedLayout layout;
@@ -101,7 +103,9 @@ public final class ShardedStore<K, V> implements Lifecycle {
     this.clients = new ShardClientCache(environment, name, options);
     ShardContext shards =
         new ShardContext(this::shard, key -> now().shardOf(key), scope, options.maxCommandBytes());
-    this.access = new ShardAccess(shards);
+    this.leaders =
+        new LocalLeaderReader(environment, scope, options, ShardAccess.viaClients(shards));
+    this.access = new ShardAccess(shards, leaders);
     this.transactions =
         new TransactionCommitter(shards, environment.random("transactions"), environment.clock());
     Optional<StoreClaims.Claim> claim =
@@ -568,8 +572,11 @@ public final class ShardedStore<K, V> implements Lifecycle {
     }
 
     @Override
-    public void opened(Lifecycle replica) {
+    public void opened(int shard, Lifecycle replica) {
       end.await(replica.ended());
+      LocalStores.of(environment)
+          .find(ShardHost.group(name, shard))
+          .ifPresent(local -> leaders.add(shard, local));
     }
 
     @Override

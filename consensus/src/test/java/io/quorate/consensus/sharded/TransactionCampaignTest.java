@@ -46,8 +46,8 @@ class TransactionCampaignTest {
             new Mutant(
                 "a reader takes the old value of a committed transaction",
                 PACKAGE + "ShardAccess",
-                "values.size() == page.items().size()",
-                "true",
+                "if (!(mode instanceof Read.Linearizable)) {",
+                "if (mode != null) {",
                 "no serial order"),
             new Mutant(
                 "reads are not checked a second time",

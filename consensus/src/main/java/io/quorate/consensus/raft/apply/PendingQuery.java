@@ -5,6 +5,7 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.core.OperationException;
 import io.quorate.core.callback.InFlightTable;
 import io.quorate.core.callback.ReplyFuture;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
@@ -24,6 +25,9 @@ public final class PendingQuery<M, T> extends InFlightTable.Operation
 
   /** The reason why the reader still waits, for the error message. */
   public String delay = "not confirmed";
+
+  /** A limit for the wait besides the group's time-out; null if there is none. */
+  private Duration patience;
 
   /** The gate of the group; null until the group has the reader. */
   private AnswerGate answers;
@@ -57,6 +61,17 @@ public final class PendingQuery<M, T> extends InFlightTable.Operation
     this.machine = machine;
     this.query = query;
     this.mode = mode;
+  }
+
+  /** Makes the read fail after {@code limit} at the latest. Call this before it is queued. */
+  public PendingQuery<M, T> within(Duration limit) {
+    patience = limit;
+    return this;
+  }
+
+  /** The time after which the read fails, in a group with the time-out {@code usual}. */
+  public Duration timeout(Duration usual) {
+    return patience != null && patience.compareTo(usual) < 0 ? patience : usual;
   }
 
   public boolean usesLease() {

@@ -12,6 +12,7 @@ import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
+import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -108,6 +109,23 @@ public final class GroupReplica<C, R> implements InternalReplica<C, R> {
     requestRouter.read(
         PendingQuery.async(reply, query, Supplier::get, Objects.requireNonNull(mode, "mode")));
     return reply;
+  }
+
+  @Override
+  public <T> CompletableFuture<T> readInternally(Supplier<T> query, Read mode, Duration patience) {
+    CompletableFuture<T> result = new CompletableFuture<>();
+    requestRouter.readLater(
+        new PendingQuery<>(result, query, Supplier::get, mode).within(patience));
+    return result;
+  }
+
+  @Override
+  public <T> CompletableFuture<T> readInternallyAsync(
+      Supplier<CompletionStage<T>> query, Read mode, Duration patience) {
+    CompletableFuture<T> result = new CompletableFuture<>();
+    requestRouter.readLater(
+        PendingQuery.async(result, query, Supplier::get, mode).within(patience));
+    return result;
   }
 
   @Override

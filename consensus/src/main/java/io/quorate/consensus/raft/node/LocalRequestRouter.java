@@ -76,6 +76,20 @@ public final class LocalRequestRouter<C, R> implements CommandSubmitter.Routes<R
 
   /** Serves {@code reader} at once if that is possible, and otherwise later. Any thread. */
   public void read(PendingQuery<?, ?> reader) {
+    if (admit(reader) && !(mayServeHere(reader) && state.applier().tryServe(reader))) {
+      reads.add(reader);
+    }
+  }
+
+  /** As {@link #read}, but never serves {@code reader} on the calling thread. */
+  void readLater(PendingQuery<?, ?> reader) {
+    if (admit(reader)) {
+      reads.add(reader);
+    }
+  }
+
+  /** Fails {@code reader} and returns false if this replica has stopped or diverged. */
+  private boolean admit(PendingQuery<?, ?> reader) {
     OperationException why = state.failure();
     Optional<String> divergence = state.applier().answers().divergence();
     reader.answerThrough(state.applier().answers());
@@ -83,9 +97,8 @@ public final class LocalRequestRouter<C, R> implements CommandSubmitter.Routes<R
       reader.abort(why.getMessage(), why);
     } else if (divergence.isPresent()) {
       reader.abort(divergence.get(), null);
-    } else if (!(mayServeHere(reader) && state.applier().tryServe(reader))) {
-      reads.add(reader);
     }
+    return why == null && divergence.isEmpty();
   }
 
   private boolean mayServeHere(PendingQuery<?, ?> reader) {

@@ -128,11 +128,13 @@ public final class ReadQueue {
       return;
     }
     String noLeader = whyNoLeader.get();
-    String reason = " within " + timeout + (noLeader.isEmpty() ? "" : ": " + noLeader);
+    String reason = noLeader.isEmpty() ? "" : ": " + noLeader;
     // A new member that is still catching up has only configurations from before its addition.
     Throwable cause =
         !noLeader.isEmpty() && stranger.getAsBoolean() ? new NotMemberException(noLeader) : null;
-    late.forEach(reader -> reader.abort(reader.delay + reason, cause));
+    late.forEach(
+        reader ->
+            reader.abort(reader.delay + " within " + reader.timeout(timeout) + reason, cause));
     asking.values().removeIf(Batch::isDone);
     again.removeIf(Batch::isDone);
   }
@@ -145,11 +147,11 @@ public final class ReadQueue {
 
   private void begin(List<PendingQuery<?, ?>> arrived) {
     asker.awake();
-    long deadlineNanos = asker.nowNanos() + timeout.toNanos();
+    long nowNanos = asker.nowNanos();
     Batch confirmed = new Batch(new ArrayList<>(), false);
     Batch leased = new Batch(new ArrayList<>(), true);
     for (PendingQuery<?, ?> reader : arrived) {
-      reader.expireAt(deadlineNanos);
+      reader.expireAt(nowNanos + reader.timeout(timeout).toNanos());
       if (reader.mode instanceof Read.Linearizable
           || reader.mode instanceof Read.Stale && asker.leadsInDoubt()) {
         (reader.usesLease() ? leased : confirmed).readers.add(reader);

@@ -2,6 +2,7 @@ package io.quorate.consensus.store.access;
 
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.replica.InternalReplica;
 import io.quorate.consensus.store.state.KeyFilter;
 import io.quorate.consensus.store.state.KeyedRecord;
 import io.quorate.consensus.store.state.RecordTable;
@@ -15,8 +16,10 @@ import io.quorate.consensus.store.state.TurnRequest;
 import io.quorate.core.Environment;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.CallbackRoutes;
+import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.lsm.ByteTree;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -87,6 +90,39 @@ public final class LocalAccess implements StoreAccess {
     return quick
         ? node.read(replica -> answer.apply(replica.records().get(key)), mode)
         : decoded(node.read(replica -> replica.records().get(key), mode), answer);
+  }
+
+  /**
+   * Reads those of {@code keys} that exist, all at one moment. The future completes and fails as in
+   * {@link InternalReplica#readInternally}.
+   */
+  public CompletableFuture<Stretch> getInternally(List<byte[]> keys, Read mode, Duration patience) {
+    return machine.readsBlock()
+        ? machine.replica().readInternallyAsync(() -> findAsync(keys), mode, patience)
+        : machine.replica().readInternally(() -> find(keys), mode, patience);
+  }
+
+  private Stretch find(List<byte[]> keys) {
+    List<StoreRecord> records = new ArrayList<>(keys.size());
+    keys.forEach(key -> records.add(machine.records().get(key)));
+    return existing(machine.index(), keys, records);
+  }
+
+  private CompletableFuture<Stretch> findAsync(List<byte[]> keys) {
+    long index = machine.index();
+    return FutureCombinators.values(keys.stream().map(machine.records()::getAsync).toList())
+        .thenApply(records -> existing(index, keys, records));
+  }
+
+  /** Pairs each key with its record, unless the record is null. */
+  private static Stretch existing(long index, List<byte[]> keys, List<StoreRecord> records) {
+    List<KeyedRecord> found = new ArrayList<>(keys.size());
+    for (int i = 0; i < keys.size(); i++) {
+      if (records.get(i) != null) {
+        found.add(new KeyedRecord(keys.get(i), records.get(i)));
+      }
+    }
+    return new Stretch(index, found);
   }
 
   private <S, T> CompletableFuture<T> decoded(CompletableFuture<S> read, Function<S, T> answer) {

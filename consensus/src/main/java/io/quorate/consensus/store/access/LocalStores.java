@@ -6,9 +6,10 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.codec.Codec;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentSkipListMap;
 
-/** The stores with a replica on a node, for the actions of operators. Thread-safe. */
+/** The stores with a replica on a node, for operators and for direct reads. Thread-safe. */
 public final class LocalStores {
   private final Map<String, LocalAccess> stores = new ConcurrentSkipListMap<>();
 
@@ -31,10 +32,12 @@ public final class LocalStores {
 
   /** The store called {@code name}; refused if it is not open on this node. */
   public LocalAccess get(String name) {
-    LocalAccess access = stores.get(name);
-    if (access == null) {
-      throw new RefusedException("this node has no replica of " + name);
-    }
-    return access;
+    return find(name)
+        .orElseThrow(() -> new RefusedException("this node has no replica of " + name));
+  }
+
+  /** The store called {@code name}; empty if it is not open on this node. */
+  public Optional<LocalAccess> find(String name) {
+    return Optional.ofNullable(stores.get(name));
   }
 }
