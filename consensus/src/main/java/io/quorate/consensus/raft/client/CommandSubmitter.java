@@ -141,6 +141,11 @@ public final class CommandSubmitter<C, R> {
      */
     boolean freesMemory();
 
+    /** The usual time of a sync of this node's log; 0 if it is unknown, or there is no log. */
+    default long syncNanos() {
+      return 0;
+    }
+
     /** A local problem, after a semicolon, to append to the error of a timeout; or nothing. */
     default String trouble() {
       return "";
@@ -292,6 +297,7 @@ public final class CommandSubmitter<C, R> {
     opening = false;
     pauseNanos = 0;
     ready.restart();
+    batchDelay.abandon();
     for (PendingCommand<R> operation : operations.all()) {
       if (operation.underWay) {
         operation.underWay = false;
@@ -354,7 +360,7 @@ public final class CommandSubmitter<C, R> {
     }
     memory.release(operation.command.length + MEMORY_BYTES);
     endBatch(operation, successful);
-    batchDelay.answered();
+    batchDelay.answered(operation);
   }
 
   private void endBatch(PendingCommand<R> operation, boolean successful) {
@@ -389,6 +395,7 @@ public final class CommandSubmitter<C, R> {
     }
     operation.underWay = false;
     endBatch(operation, false);
+    batchDelay.abandon();
     operation.uncertain |= cause.mayHaveTakenEffect();
     operation.refusal = cause;
     if (!cause.mayHaveTakenEffect()) {
@@ -426,7 +433,7 @@ public final class CommandSubmitter<C, R> {
   private void begin(List<PendingCommand<R>> arrived) {
     arrived.forEach(operation -> operation.sequence = nextSequence++);
     arrived.forEach(this::enqueue);
-    batchDelay.arrived(arrived.size(), ready.expectedNanos() / 2);
+    batchDelay.arrived(arrived.size(), ready.expectedNanos() / 2, routes.syncNanos());
     proceed();
   }
 
@@ -541,6 +548,7 @@ public final class CommandSubmitter<C, R> {
   private void send(List<Proposal> batch, List<PendingCommand<R>> sent, int bytes) {
     PendingCommand<R> last = sent.get(sent.size() - 1);
     last.batch = ready.sent(bytes);
+    batchDelay.sent(last);
     if (last.isDone()) {
       // The answer to an earlier attempt has arrived on another thread.
       endBatch(last, false);

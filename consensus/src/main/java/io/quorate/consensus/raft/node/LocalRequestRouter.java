@@ -210,6 +210,11 @@ public final class LocalRequestRouter<C, R> implements CommandSubmitter.Routes<R
   }
 
   @Override
+  public long syncNanos() {
+    return state.node().syncNanos();
+  }
+
+  @Override
   public long firstSequence() {
     return FirstSequenceGenerator.first(state.node().environment());
   }

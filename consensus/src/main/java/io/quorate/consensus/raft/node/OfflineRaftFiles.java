@@ -131,7 +131,8 @@ public final class OfflineRaftFiles {
   /** The journal is only read, so no unit ever becomes durable. */
   private WalJournal journalOf(String group) {
     EventLoop loop = environment.eventLoop(ClientService.LOOP);
-    return new WalJournal(log.log(ClientService.idOf(group), loop), new WalJournal.Syncs(), null);
+    WalJournal.Syncs syncs = new WalJournal.Syncs(environment.clock());
+    return new WalJournal(log.log(ClientService.idOf(group), loop), syncs, null);
   }
 
   private Report describe(String group, LogView entries) {

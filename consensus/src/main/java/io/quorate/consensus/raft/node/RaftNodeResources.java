@@ -59,7 +59,7 @@ final class RaftNodeResources {
   private final NodeHeartbeatMonitor heartbeats;
   private final BusyLeaderDetector busyLeaders;
   private final MessageEncoder encoder = new MessageEncoder();
-  private final WalJournal.Syncs syncs = new WalJournal.Syncs();
+  private final WalJournal.Syncs syncs;
 
   /** Null until this node's previous host has ended. */
   private volatile Endpoint endpoint;
@@ -84,6 +84,7 @@ final class RaftNodeResources {
     this.memory = memory;
     this.compaction = compaction;
     this.loop = environment.eventLoop(ClientService.LOOP);
+    this.syncs = new WalJournal.Syncs(environment.clock());
     this.storage = options.durable() ? environment.storage() : Storage.inMemory();
     this.ticker =
         new GroupTicker(
@@ -181,6 +182,11 @@ final class RaftNodeResources {
   /** Reports to the journals that the log is durable up to {@code position}. */
   void durable(long position) {
     syncs.durable(position);
+  }
+
+  /** The usual time of a sync of the log; 0 before the first, or without a disk. */
+  long syncNanos() {
+    return syncs.usualNanos();
   }
 
   /** This node with its directory id for {@code group}. Blocks; call this once the log is open. */

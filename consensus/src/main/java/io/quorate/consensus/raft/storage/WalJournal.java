@@ -1,7 +1,9 @@
 package io.quorate.consensus.raft.storage;
 
 import io.quorate.consensus.raft.core.Effect;
+import io.quorate.consensus.raft.core.MedianEstimator;
 import io.quorate.consensus.raft.core.Units;
+import io.quorate.core.Clock;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.wal.LogicalLog;
 import java.util.ArrayDeque;
@@ -23,14 +25,39 @@ public final class WalJournal implements Journal {
     private record Waiting(long position, WalJournal journal, long unit) {}
 
     private final Deque<Waiting> waiting = new ArrayDeque<>();
+    private final MedianEstimator syncTime = new MedianEstimator();
+    private final Clock clock;
+
+    /** The start of the running sync: the first append to an idle log, or the end of the last. */
+    private long beganNanos;
+
+    public Syncs(Clock clock) {
+      this.clock = clock;
+    }
+
+    /** The usual time of one sync; 0 before the first. */
+    public long usualNanos() {
+      return syncTime.nanos();
+    }
+
+    private void add(Waiting append) {
+      if (waiting.isEmpty()) {
+        beganNanos = clock.monotonicNanos();
+      }
+      waiting.addLast(append);
+    }
 
     /** Everything up to {@code position} is durable. */
     public void durable(long position) {
+      if (!waiting.isEmpty() && waiting.peekFirst().position <= position) {
+        long nowNanos = clock.monotonicNanos();
+        syncTime.add(nowNanos - beganNanos);
+        beganNanos = nowNanos;
+      }
       while (!waiting.isEmpty() && waiting.peekFirst().position <= position) {
         Waiting next = waiting.pollFirst();
         Waiting after = waiting.peekFirst();
-        boolean more =
-            after != null && after.journal == next.journal && after.position <= position;
+        boolean more = after != null && after.journal == next.journal && after.position <= position;
         if (!more) {
           next.journal.listener.durable(next.unit);
         }
@@ -68,7 +95,7 @@ public final class WalJournal implements Journal {
     long number = log.nextIndex();
     // Data that the core wants stored was admitted before, or is needed to elect a leader.
     long position = log.appendReserved(Units.pieces(unit));
-    syncs.waiting.addLast(new Syncs.Waiting(position, this, number));
+    syncs.add(new Syncs.Waiting(position, this, number));
     return number;
   }
 
