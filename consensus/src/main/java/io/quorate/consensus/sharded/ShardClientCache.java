@@ -39,6 +39,9 @@ final class ShardClientCache {
 
   /** The client of one shard. */
   private static final class Client {
+    /** The layout of the last use; {@link #owners} are its owners of the shard. */
+    ShardLayout layout;
+
     /** The owners of the shard that the client knows. */
     List<NodeId> owners;
 
@@ -82,9 +85,10 @@ final class ShardClientCache {
     if (closed) {
       throw new RefusedException("store " + name + " is closed");
     }
-    List<NodeId> owners = layout.owners(shard);
     long nowNanos = environment.clock().monotonicNanos();
     Client client = open.get(shard);
+    List<NodeId> owners =
+        client != null && client.layout == layout ? client.owners : layout.owners(shard);
     if (client == null) {
       if (open.isEmpty()) {
         scope.schedule(IDLE.toNanos(), this::closeUnused);
@@ -101,6 +105,7 @@ final class ShardClientCache {
       client.located = false;
       members.moved(shard, owners);
     }
+    client.layout = layout;
     client.used = true;
     if (!client.located && layout.hasChanged() && nowNanos - client.nextSearchNanos >= 0) {
       client.nextSearchNanos = nowNanos + SEARCH_NANOS;

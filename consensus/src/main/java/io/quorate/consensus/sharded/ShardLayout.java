@@ -181,15 +181,15 @@ record ShardLayout(
 
   /** The node that should lead {@code shard}; empty if no owner is in the preferred zone. */
   Optional<NodeId> leader(int shard, Optional<String> zone) {
-    return owners(shard).stream()
-        .filter(
-            owner ->
-                zone.isEmpty()
-                    || table.members().stream()
-                        .anyMatch(
-                            member ->
-                                member.node().equals(owner) && member.zone().equals(zone.get())))
-        .findFirst();
+    if (zone.isEmpty()) {
+      return Optional.of(table.ownerOfHash(firstHash(shard)));
+    }
+    return owners(shard).stream().filter(owner -> isInZone(owner, zone.get())).findFirst();
+  }
+
+  private boolean isInZone(NodeId node, String zone) {
+    return table.members().stream()
+        .anyMatch(member -> member.node().equals(node) && member.zone().equals(zone));
   }
 
   private ShardLayout next(Partitioner<NodeId> changed) {
@@ -228,7 +228,11 @@ record ShardLayout(
 
   /** The nodes that should store {@code shard}. */
   List<NodeId> owners(int shard) {
-    return table.ownersOfHash((long) shard << Long.SIZE - Integer.numberOfTrailingZeros(shards()));
+    return table.ownersOfHash(firstHash(shard));
+  }
+
+  private long firstHash(int shard) {
+    return (long) shard << Long.SIZE - Integer.numberOfTrailingZeros(shards());
   }
 
   int shardOf(byte[] key) {

@@ -636,6 +636,6 @@ public final class ShardedStore<K, V> implements Lifecycle {
     if (scope.isClosed()) {
       return CompletableFuture.failedFuture(new RefusedException("store " + name + " is closed"));
     }
-    return layout.known().thenApply(layout::requireCurrent).thenCompose(operation);
+    return layout.known().thenCompose(known -> operation.apply(layout.requireCurrent(known)));
   }
 }
