@@ -157,7 +157,7 @@ public final class ClusterSurvey {
   /** The reachable nodes that have {@code id} open. */
   public List<String> openers(ComponentId id) {
     return nodes.values().stream()
-        .filter(node -> node.hasOpened(id))
+        .filter(node -> hasOpened(node, id))
         .map(NodeStatus::name)
         .toList();
   }
