@@ -7,7 +7,6 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.Registration;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
-import java.time.Duration;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
@@ -69,14 +68,12 @@ public interface InternalReplica<C, R> {
   /**
    * Serves a read of the library itself, never on the calling thread. Dependent actions run on the
    * thread that has served the read: they must be quick and must not wait.
-   *
-   * @param patience the time after which the read fails, if that is less than the group's time-out
    */
-  <T> CompletableFuture<T> readInternally(Supplier<T> query, Read mode, Duration patience);
+  <T> CompletableFuture<T> readInternally(Supplier<T> query, Read mode, ReadDelayListener delays);
 
   /** As {@link #readInternally}, for a query as in {@link #readAsync}. */
   <T> CompletableFuture<T> readInternallyAsync(
-      Supplier<CompletionStage<T>> query, Read mode, Duration patience);
+      Supplier<CompletionStage<T>> query, Read mode, ReadDelayListener delays);
 
   /**
    * The part of {@code bytes} for which the heap has room, for data that can be dropped at any

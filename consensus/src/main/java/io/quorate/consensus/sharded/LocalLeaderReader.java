@@ -4,43 +4,42 @@ import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.raft.client.ClientService;
+import io.quorate.consensus.replica.ReadDelayListener;
 import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.access.LocalAccess;
 import io.quorate.consensus.store.access.StoreAccess;
 import io.quorate.consensus.store.state.KeyedRecord;
 import io.quorate.core.Environment;
-import io.quorate.core.EventLoop;
-import io.quorate.core.RefusedException;
-import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.Scope;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
 
 /**
  * Reads keys directly from the replicas that lead on this node, without a request of the shard's
  * client. Thread-safe.
  *
  * <p>The role of a replica only selects this path. A majority confirms each read as usual, so a
- * deposed or removed replica returns no stale value. A direct read is a single attempt: after a
- * failure, the shard's client continues until the deadline.
+ * deposed or removed replica returns no stale value. If the read is delayed or fails, the shard's
+ * client is asked too, and the first answer counts.
  */
 final class LocalLeaderReader implements ShardAccess.KeyReader {
-  /** The patience of an attempt, as in the client of a group. */
+  /** The time until a read counts as delayed, as for an attempt of the client. */
   private static final int ELECTION_TIMEOUTS_PER_ATTEMPT = 4;
 
-  /** The time without direct reads of a replica after a failure. */
+  /** The time without direct reads of a replica after a delay or a failure. */
   private static final long PAUSE_NANOS = 30_000_000_000L;
 
   private final Environment environment;
   private final Scope scope;
-  private final RaftOptions options;
   private final ShardAccess.KeyReader clients;
-  private final Duration patience;
+  private final long patienceNanos;
+  private final long timeoutNanos;
   private final Map<Integer, Replica> replicas = new ConcurrentSkipListMap<>();
 
   private static final class Replica {
@@ -64,9 +63,9 @@ final class LocalLeaderReader implements ShardAccess.KeyReader {
       Environment environment, Scope scope, RaftOptions options, ShardAccess.KeyReader clients) {
     this.environment = environment;
     this.scope = scope;
-    this.options = options;
     this.clients = clients;
-    this.patience = options.electionTimeout().multipliedBy(ELECTION_TIMEOUTS_PER_ATTEMPT);
+    this.patienceNanos = ELECTION_TIMEOUTS_PER_ATTEMPT * options.electionTimeout().toNanos();
+    this.timeoutNanos = options.operationTimeout().toNanos();
   }
 
   /** Uses this node's replica of {@code shard} until the replica closes. */
@@ -84,17 +83,12 @@ final class LocalLeaderReader implements ShardAccess.KeyReader {
     if (replica == null || !replica.serves(beganNanos)) {
       return clients.read(shard, key, mode);
     }
-    return replica
+    DirectRead read = new DirectRead(replica, () -> clients.read(shard, key, mode), beganNanos);
+    replica
         .access
-        .getInternally(List.of(ShardKeyFormat.lock(key), ShardKeyFormat.value(key)), mode, patience)
-        .thenApply(LocalLeaderReader::page)
-        .exceptionallyCompose(
-            failure -> {
-              long spentNanos = scope.nowNanos() - beganNanos;
-              avoid(replica, spentNanos);
-              return byDeadline(
-                  clients.read(shard, key, mode), spentNanos, whyNoAnswer(replica, failure));
-            });
+        .getInternally(List.of(ShardKeyFormat.lock(key), ShardKeyFormat.value(key)), mode, read)
+        .whenComplete(read::ended);
+    return read.result;
   }
 
   /** Copies the values, since a user's codec may keep or change the array. */
@@ -107,32 +101,57 @@ final class LocalLeaderReader implements ShardAccess.KeyReader {
     return new Scan<>(stretch.index(), items);
   }
 
-  /** Pauses the direct reads. After a time-out, the clients also prefer other members. */
-  private void avoid(Replica replica, long spentNanos) {
-    replica.resumeNanos = scope.nowNanos() + PAUSE_NANOS;
-    if (spentNanos >= patience.toNanos()) {
-      ClientService.of(environment).noteContact(environment.self(), false);
+  /** One read of a replica, with the client as its fallback. */
+  private final class DirectRead implements ReadDelayListener {
+    private final CompletableFuture<Scan<byte[], byte[]>> result = new CompletableFuture<>();
+    private final AtomicBoolean askedClient = new AtomicBoolean();
+    private final Replica replica;
+    private final Supplier<CompletableFuture<Scan<byte[], byte[]>>> client;
+    private final long beganNanos;
+
+    DirectRead(
+        Replica replica,
+        Supplier<CompletableFuture<Scan<byte[], byte[]>>> client,
+        long beganNanos) {
+      this.replica = replica;
+      this.client = client;
+      this.beganNanos = beganNanos;
     }
-  }
 
-  private String whyNoAnswer(Replica replica, Throwable failure) {
-    return "no answer within "
-        + options.operationTimeout()
-        + ": no member of group "
-        + replica.access.node().group()
-        + " accepts requests; the failure on this node was: "
-        + FailureInspector.reason(failure);
-  }
+    @Override
+    public long patienceNanos() {
+      return patienceNanos;
+    }
 
-  /** Refuses {@code retry} with {@code reason} when the time for the whole read has passed. */
-  private <T> CompletableFuture<T> byDeadline(
-      CompletableFuture<T> retry, long spentNanos, String reason) {
-    CompletableFuture<T> result = new CompletableFuture<>();
-    EventLoop.Timer deadline =
-        scope.schedule(
-            Math.max(0, options.operationTimeout().toNanos() - spentNanos),
-            () -> result.completeExceptionally(new RefusedException(reason)));
-    FutureCombinators.pipe(retry.whenComplete((page, failure) -> deadline.cancel()), result);
-    return result;
+    @Override
+    public void delayed() {
+      // The client then prefers other members, as after a time-out of its own.
+      ClientService.of(environment).noteContact(environment.self(), false);
+      pauseReplica();
+      askClient();
+    }
+
+    void ended(StoreAccess.Stretch found, Throwable failure) {
+      if (failure == null) {
+        FutureCombinators.complete(result, () -> page(found));
+        return;
+      }
+      pauseReplica();
+      if (scope.nowNanos() - beganNanos >= timeoutNanos) {
+        result.completeExceptionally(failure);
+      } else {
+        askClient();
+      }
+    }
+
+    private void pauseReplica() {
+      replica.resumeNanos = scope.nowNanos() + PAUSE_NANOS;
+    }
+
+    private void askClient() {
+      if (askedClient.compareAndSet(false, true)) {
+        FutureCombinators.pipe(FutureCombinators.begun(client), result);
+      }
+    }
   }
 }

@@ -103,9 +103,12 @@ public final class ShardedStore<K, V> implements Lifecycle {
     this.clients = new ShardClientCache(environment, name, options);
     ShardContext shards =
         new ShardContext(this::shard, key -> now().shardOf(key), scope, options.maxCommandBytes());
-    this.leaders =
-        new LocalLeaderReader(environment, scope, options, ShardAccess.viaClients(shards));
-    this.access = new ShardAccess(shards, leaders);
+    ShardAccess.KeyReader viaClients = ShardAccess.viaClients(shards);
+    this.leaders = new LocalLeaderReader(environment, scope, options, viaClients);
+    this.access =
+        new ShardAccess(
+            shards,
+            (shard, key, mode) -> (owns(shard) ? leaders : viaClients).read(shard, key, mode));
     this.transactions =
         new TransactionCommitter(shards, environment.random("transactions"), environment.clock());
     Optional<StoreClaims.Claim> claim =
@@ -618,6 +621,11 @@ public final class ShardedStore<K, V> implements Lifecycle {
     return layout
         .newest()
         .orElseThrow(() -> new IllegalStateException("store " + name + " has no layout yet"));
+  }
+
+  /** Returns whether the layout has a replica here; any other may predate a forced recovery. */
+  private boolean owns(int shard) {
+    return now().owners(shard).contains(environment.self());
   }
 
   private ConsistentStore<byte[], byte[]> shard(int shard) {

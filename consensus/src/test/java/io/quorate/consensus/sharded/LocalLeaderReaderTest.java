@@ -11,6 +11,7 @@ import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.Versioned;
 import io.quorate.consensus.store.access.LocalAccess;
 import io.quorate.consensus.store.access.LocalStores;
+import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.FailureInspector;
@@ -52,7 +53,7 @@ class LocalLeaderReaderTest {
   void a_get_on_the_leader_needs_no_request_of_a_client() {
     form(3);
     long version = cluster.await(cluster.store(0).put("ada", 7L));
-    cluster.nodes.forEach(node -> ClientService.of(node.environment()).serve(null));
+    refuseClients();
 
     assertThat(cluster.await(cluster.store(leaderOf("ada")).get("ada")))
         .contains(new Versioned<>(7L, version));
@@ -110,9 +111,7 @@ class LocalLeaderReaderTest {
     assertThat(get).isCompletedExceptionally();
     assertThatThrownBy(get::join)
         .extracting(FailureInspector::cause)
-        .isInstanceOfSatisfying(
-            RefusedException.class,
-            refusal -> assertThat(refusal).hasMessageContaining("no member of group accounts."));
+        .isInstanceOf(RefusedException.class);
   }
 
   @Test
@@ -135,6 +134,45 @@ class LocalLeaderReaderTest {
 
     assertThat(replicas.find(group)).isEmpty();
     assertThat(cluster.await(reader.get("ada")).orElseThrow().value()).isEqualTo(-1);
+  }
+
+  @Test
+  void a_leader_that_the_layout_no_longer_names_is_not_read_directly() {
+    form(4);
+    int leader = leaderOf("ada");
+    // The shard cannot move while its new owner is down.
+    cluster.nodes.get(3).crash();
+    AgreedValue<byte[]> layout = cluster.layout();
+    AgreedValue.Version<byte[]> present = cluster.await(layout.read()).orElseThrow();
+    ShardLayout next =
+        ShardLayout.decode(present.value())
+            .with(cluster.ids.get(3))
+            .without(cluster.ids.get(leader));
+    cluster.await(layout.compareAndSet(present.version(), next.encode()));
+    simulation.run(SETTLING);
+    refuseClients();
+
+    CompletableFuture<?> get = cluster.store(leader).get("ada");
+    simulation.run(SETTLING);
+
+    assertThat(replicaOf("ada", leader).node().status().role()).isEqualTo(Role.LEADER);
+    assertThat(get).isCompletedExceptionally();
+  }
+
+  @Test
+  void the_late_answer_of_a_replica_counts_if_no_other_member_answers() {
+    form(3);
+    cluster.await(cluster.store(0).put("ada", 7L));
+    int leader = leaderOf("ada");
+    refuseClients();
+    simulation.network().isolate(cluster.ids.get(leader));
+
+    CompletableFuture<Optional<Versioned<Long>>> get = cluster.store(leader).get("ada");
+    simulation.run(Duration.ofSeconds(2));
+    assertThat(get).isNotDone();
+    simulation.network().heal();
+
+    assertThat(cluster.await(get).orElseThrow().value()).isEqualTo(7);
   }
 
   @Test
@@ -178,6 +216,13 @@ class LocalLeaderReaderTest {
   private void form(int size) {
     cluster = new ShardCluster(simulation, size, RaftOptions.defaults()).form(3, OPTIONS);
     simulation.run(SETTLING);
+  }
+
+  /** Makes the members of all groups refuse the requests of clients. */
+  private void refuseClients() {
+    cluster.nodes.stream()
+        .filter(SimNode::isRunning)
+        .forEach(node -> ClientService.of(node.environment()).serve(null));
   }
 
   private int shardOf(String key) {

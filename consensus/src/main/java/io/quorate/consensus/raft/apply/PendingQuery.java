@@ -2,10 +2,10 @@ package io.quorate.consensus.raft.apply;
 
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.replica.ReadDelayListener;
 import io.quorate.core.OperationException;
 import io.quorate.core.callback.InFlightTable;
 import io.quorate.core.callback.ReplyFuture;
-import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
@@ -26,8 +26,11 @@ public final class PendingQuery<M, T> extends InFlightTable.Operation
   /** The reason why the reader still waits, for the error message. */
   public String delay = "not confirmed";
 
-  /** A limit for the wait besides the group's time-out; null if there is none. */
-  private Duration patience;
+  /** Null if there is no listener, or it has been called. */
+  private ReadDelayListener listener;
+
+  /** The time at which the read fails; the table has an earlier one until a delay is reported. */
+  private long endNanos;
 
   /** The gate of the group; null until the group has the reader. */
   private AnswerGate answers;
@@ -63,15 +66,30 @@ public final class PendingQuery<M, T> extends InFlightTable.Operation
     this.mode = mode;
   }
 
-  /** Makes the read fail after {@code limit} at the latest. Call this before it is queued. */
-  public PendingQuery<M, T> within(Duration limit) {
-    patience = limit;
+  /** Reports a delay to {@code delays}. Call this before the reader is queued. */
+  public PendingQuery<M, T> reportingTo(ReadDelayListener delays) {
+    listener = delays;
     return this;
   }
 
-  /** The time after which the read fails, in a group with the time-out {@code usual}. */
-  public Duration timeout(Duration usual) {
-    return patience != null && patience.compareTo(usual) < 0 ? patience : usual;
+  /** Sets the deadline, or the earlier time at which the read counts as delayed. */
+  public void startClock(long nowNanos, long timeoutNanos) {
+    endNanos = nowNanos + timeoutNanos;
+    if (listener != null && listener.patienceNanos() >= timeoutNanos) {
+      listener = null;
+    }
+    expireAt(listener == null ? endNanos : nowNanos + listener.patienceNanos());
+  }
+
+  /** For a late reader: reports the delay and returns true if the read has time left. */
+  public boolean extend() {
+    ReadDelayListener waiting = listener;
+    if (waiting != null) {
+      listener = null;
+      expireAt(endNanos);
+      waiting.delayed();
+    }
+    return waiting != null;
   }
 
   public boolean usesLease() {

@@ -5,6 +5,7 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.apply.PendingQuery;
 import io.quorate.consensus.raft.storage.SnapshotFiles;
 import io.quorate.consensus.replica.InternalReplica;
+import io.quorate.consensus.replica.ReadDelayListener;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Registration;
@@ -12,7 +13,6 @@ import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
-import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -112,19 +112,20 @@ public final class GroupReplica<C, R> implements InternalReplica<C, R> {
   }
 
   @Override
-  public <T> CompletableFuture<T> readInternally(Supplier<T> query, Read mode, Duration patience) {
+  public <T> CompletableFuture<T> readInternally(
+      Supplier<T> query, Read mode, ReadDelayListener delays) {
     CompletableFuture<T> result = new CompletableFuture<>();
     requestRouter.readLater(
-        new PendingQuery<>(result, query, Supplier::get, mode).within(patience));
+        new PendingQuery<>(result, query, Supplier::get, mode).reportingTo(delays));
     return result;
   }
 
   @Override
   public <T> CompletableFuture<T> readInternallyAsync(
-      Supplier<CompletionStage<T>> query, Read mode, Duration patience) {
+      Supplier<CompletionStage<T>> query, Read mode, ReadDelayListener delays) {
     CompletableFuture<T> result = new CompletableFuture<>();
     requestRouter.readLater(
-        PendingQuery.async(result, query, Supplier::get, mode).within(patience));
+        PendingQuery.async(result, query, Supplier::get, mode).reportingTo(delays));
     return result;
   }
 

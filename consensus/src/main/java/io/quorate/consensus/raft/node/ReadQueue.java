@@ -117,7 +117,7 @@ public final class ReadQueue {
   }
 
   /**
-   * Fails the reads that have timed out.
+   * Fails the reads that have timed out, and reports those that are delayed.
    *
    * @param whyNoLeader returns the reason why there is no leader; empty if there is one
    * @param stranger returns whether the reason is that this node is not a member
@@ -128,13 +128,17 @@ public final class ReadQueue {
       return;
     }
     String noLeader = whyNoLeader.get();
-    String reason = noLeader.isEmpty() ? "" : ": " + noLeader;
+    String reason = " within " + timeout + (noLeader.isEmpty() ? "" : ": " + noLeader);
     // A new member that is still catching up has only configurations from before its addition.
     Throwable cause =
         !noLeader.isEmpty() && stranger.getAsBoolean() ? new NotMemberException(noLeader) : null;
-    late.forEach(
-        reader ->
-            reader.abort(reader.delay + " within " + reader.timeout(timeout) + reason, cause));
+    for (PendingQuery<?, ?> reader : late) {
+      if (reader.extend()) {
+        readers.add(reader);
+      } else {
+        reader.abort(reader.delay + reason, cause);
+      }
+    }
     asking.values().removeIf(Batch::isDone);
     again.removeIf(Batch::isDone);
   }
@@ -148,10 +152,11 @@ public final class ReadQueue {
   private void begin(List<PendingQuery<?, ?>> arrived) {
     asker.awake();
     long nowNanos = asker.nowNanos();
+    long timeoutNanos = timeout.toNanos();
     Batch confirmed = new Batch(new ArrayList<>(), false);
     Batch leased = new Batch(new ArrayList<>(), true);
     for (PendingQuery<?, ?> reader : arrived) {
-      reader.expireAt(nowNanos + reader.timeout(timeout).toNanos());
+      reader.startClock(nowNanos, timeoutNanos);
       if (reader.mode instanceof Read.Linearizable
           || reader.mode instanceof Read.Stale && asker.leadsInDoubt()) {
         (reader.usesLease() ? leased : confirmed).readers.add(reader);

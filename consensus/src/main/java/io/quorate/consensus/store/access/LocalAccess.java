@@ -3,6 +3,7 @@ package io.quorate.consensus.store.access;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.replica.InternalReplica;
+import io.quorate.consensus.replica.ReadDelayListener;
 import io.quorate.consensus.store.state.KeyFilter;
 import io.quorate.consensus.store.state.KeyedRecord;
 import io.quorate.consensus.store.state.RecordTable;
@@ -19,7 +20,6 @@ import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.lsm.ByteTree;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -96,10 +96,11 @@ public final class LocalAccess implements StoreAccess {
    * Reads those of {@code keys} that exist, all at one moment. The future completes and fails as in
    * {@link InternalReplica#readInternally}.
    */
-  public CompletableFuture<Stretch> getInternally(List<byte[]> keys, Read mode, Duration patience) {
+  public CompletableFuture<Stretch> getInternally(
+      List<byte[]> keys, Read mode, ReadDelayListener delays) {
     return machine.readsBlock()
-        ? machine.replica().readInternallyAsync(() -> findAsync(keys), mode, patience)
-        : machine.replica().readInternally(() -> find(keys), mode, patience);
+        ? machine.replica().readInternallyAsync(() -> findAsync(keys), mode, delays)
+        : machine.replica().readInternally(() -> find(keys), mode, delays);
   }
 
   private Stretch find(List<byte[]> keys) {
