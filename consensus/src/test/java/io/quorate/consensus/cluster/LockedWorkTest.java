@@ -371,6 +371,44 @@ class LockedWorkTest {
     assertThat(work).isCompleted();
   }
 
+  @Test
+  void a_closing_node_gives_the_permit_of_a_long_job_to_no_further_job() {
+    lock("a").withLock(HOUR, DistributedLock.Held::lost);
+    SharedSemaphore gpus = gpus("a");
+    CompletableFuture<Void> second =
+        gpus.withPermits(1, HOUR, gpu -> after(Duration.ofSeconds(40)))
+            .thenCompose(done -> gpus.withPermits(1, HOUR, gpu -> after(Duration.ofSeconds(40))));
+    nodes.pass(38);
+
+    nodes.on("a").shutdown();
+    nodes.pass(4);
+
+    assertThatThrownBy(() -> second.getNow(null)).hasMessageContaining("the store is closing");
+  }
+
+  @Test
+  void a_loop_begins_no_work_that_its_closing_node_would_ask_to_stop() {
+    lock("a").withLock(HOUR, DistributedLock.Held::lost);
+    DistributedLock payouts = nodes.on("a").coordination().lock("payouts");
+    CompletableFuture<Void> loop = CompletableFuture.completedFuture(null);
+    for (int payment = 0; payment < 10; payment++) {
+      loop =
+          loop.thenCompose(
+              before ->
+                  payouts.withLock(
+                      HOUR,
+                      held ->
+                          held.lost().acceptEither(after(Duration.ofMillis(2_500)), either -> {})));
+    }
+    nodes.pass(1);
+
+    nodes.on("a").shutdown();
+    nodes.pass(6);
+
+    assertThat(loop).isDone();
+    assertThatThrownBy(loop::join).hasMessageContaining("the store is closing");
+  }
+
   @ParameterizedTest
   @ValueSource(strings = {"a", "b", "c"})
   void the_last_acknowledgements_of_a_closing_node_succeed(String node) {

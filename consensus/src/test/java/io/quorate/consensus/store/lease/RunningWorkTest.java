@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 class RunningWorkTest {
   private static final RunningWork.Piece PIECE = new RunningWork.Piece("lock", false, () -> {});
 
-  private final RunningWork work = new RunningWork();
+  private final RunningWork work = new RunningWork(() -> 0);
 
   @Test
   void work_that_closes_its_store_waits_for_other_work_but_not_for_itself() {
