@@ -349,6 +349,90 @@ class ShutdownOrderTest {
             });
   }
 
+  /** Stands for a client with a listener that uses the node. */
+  static final class Client implements AutoCloseable {
+    private volatile Object component = new Object();
+    private volatile boolean closed;
+
+    @Override
+    public void close() {
+      closed = true;
+    }
+  }
+
+  /** Flushes to its clients when it is destroyed. Spring knows no dependency between them. */
+  static final class Buffer implements DisposableBean {
+    private final List<Client> clients;
+    private boolean flushed;
+
+    Buffer(List<Client> clients) {
+      this.clients = clients;
+    }
+
+    @Override
+    public void destroy() {
+      flushed = clients.stream().noneMatch(client -> client.closed);
+    }
+  }
+
+  @Configuration
+  static class Buffered {
+    @Bean
+    Client client(Coordination shared) {
+      Client client = new Client();
+      client.component = shared;
+      return client;
+    }
+
+    @Bean
+    Buffer buffer(ObjectProvider<Client> clients) {
+      return new Buffer(clients.orderedStream().toList());
+    }
+  }
+
+  @Test
+  void a_bean_is_destroyed_before_the_users_of_the_node_in_its_list() {
+    application(Buffered.class)
+        .run(
+            context -> {
+              Buffer buffer = context.getBean(Buffer.class);
+              assertThat(buffer.clients).hasSize(1);
+
+              context.close();
+
+              assertThat(buffer.flushed).isTrue();
+            });
+  }
+
+  @Configuration
+  static class OlderClient {
+    @Bean
+    Client client() {
+      return new Client();
+    }
+
+    @Bean
+    String listener(Client client, Coordination shared) {
+      client.component = shared;
+      return "registered";
+    }
+  }
+
+  @Test
+  void a_client_that_is_older_than_the_node_outlives_the_work_despite_its_listener() {
+    application(OlderClient.class)
+        .run(
+            context -> {
+              Client client = context.getBean(Client.class);
+              CompletableFuture<Boolean> wasClosed =
+                  waitForWork(context).thenApply(now -> client.closed);
+
+              context.close();
+
+              assertThat(wasClosed).isCompletedWithValue(false);
+            });
+  }
+
   static final class BatchWriter implements DisposableBean {
     private final CompletableFuture<Delivery> batch = new CompletableFuture<>();
     private boolean acknowledged;

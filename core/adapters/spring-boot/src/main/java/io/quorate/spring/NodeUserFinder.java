@@ -6,12 +6,15 @@ import io.quorate.core.Environment;
 import java.lang.reflect.Modifier;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.aop.framework.AopProxyUtils;
@@ -34,6 +37,9 @@ final class NodeUserFinder {
   /** Enough for a service whose repository has a lambda that holds a store. */
   private static final int COMPONENT_DEPTH = 3;
 
+  /** A larger collection holds data, not beans. */
+  private static final int MAX_ELEMENTS = 32;
+
   private final ConfigurableListableBeanFactory beans;
   private final Set<String> dependents = new LinkedHashSet<>();
 
@@ -42,8 +48,8 @@ final class NodeUserFinder {
   }
 
   /**
-   * Returns the names of the beans with a destroy method that depend on the node or hold one of its
-   * components. Includes executors that are newer than the node, since their last tasks may use it.
+   * Returns the names of the beans with a destroy method that depend on the node, or are newer than
+   * the node and may use it. An older bean outlives the node, even if a listener refers to it.
    */
   static List<String> find(ConfigurableListableBeanFactory beans) {
     NodeUserFinder finder = new NodeUserFinder(beans);
@@ -55,15 +61,19 @@ final class NodeUserFinder {
       isNewer |= nodes.contains(name);
       Object bean = target(beans, name);
       if (needsDestruction(beans, name)
-          && (finder.dependents.contains(name)
-              || reaches(bean, NodeUserFinder::isComponent, COMPONENT_DEPTH)
-              || (isNewer && reaches(bean, Executor.class::isInstance, 1)))) {
+          && (finder.dependents.contains(name) || (isNewer && mayUseNode(bean)))) {
         users.add(name);
       }
     }
     // Spring destroys the newest bean first.
     Collections.reverse(users);
     return users;
+  }
+
+  /** The last tasks of an executor may use the node too. */
+  private static boolean mayUseNode(Object bean) {
+    return reaches(bean, NodeUserFinder::isComponent, COMPONENT_DEPTH)
+        || reaches(bean, Executor.class::isInstance, 1);
   }
 
   /** Returns the singleton without its proxy, or null if {@code name} has another scope. */
@@ -101,7 +111,26 @@ final class NodeUserFinder {
       return object != null;
     }
     return depth > 0
-        && fieldValues(object).stream().anyMatch(value -> reaches(value, wanted, depth - 1));
+        && fieldValues(object).stream()
+            .flatMap(NodeUserFinder::withElements)
+            .anyMatch(value -> reaches(value, wanted, depth - 1));
+  }
+
+  /** Replaces a small collection of the JDK, whose fields cannot be read, with its elements. */
+  private static Stream<Object> withElements(Object value) {
+    if (value == null || !value.getClass().getName().startsWith("java.util.")) {
+      return Stream.ofNullable(value);
+    }
+    Object items = value instanceof Map<?, ?> map ? map.values() : value;
+    try {
+      return items instanceof Collection<?> all && all.size() <= MAX_ELEMENTS
+          ? Arrays.stream(all.toArray())
+          : Stream.of(value);
+    } catch (RuntimeException e) {
+      // Another thread may be changing the collection.
+      log.debug("elements of a field cannot be read class={}", value.getClass().getName(), e);
+      return Stream.of(value);
+    }
   }
 
   private static List<Object> fieldValues(Object object) {
