@@ -376,6 +376,32 @@ class RegionRouterTest {
   }
 
   @Test
+  void a_region_that_only_failed_its_probe_long_ago_survives_a_few_stale_connections() {
+    boolean[] well = {false};
+    RegionRouter<String> router =
+        RegionRouter.<String>builder()
+            .region("eu", balancer("eu"))
+            .region("us", balancer("us"))
+            .time(time, time)
+            .probe(
+                (region, timeoutNanos) ->
+                    CompletableFuture.completedFuture(well[0] || !region.equals("eu")),
+                HealthChecker.Options.defaults())
+            .listener(listener)
+            .build();
+    time.runFor(20 * SECOND);
+    well[0] = true;
+    time.runFor(3_000 * SECOND);
+    assertThat(told).containsSubsequence("left eu", "returned eu");
+    told.clear();
+
+    assertThat(calls(router, 0.004, "eu")).containsOnlyKeys("eu");
+
+    assertThat(told).doesNotContain("left eu");
+    router.close();
+  }
+
+  @Test
   void the_loss_of_a_region_is_over_after_one_second() {
     Simulation simulation = new Simulation(1);
     Map<String, LoadBalancer<Server>> regions = new LinkedHashMap<>();
