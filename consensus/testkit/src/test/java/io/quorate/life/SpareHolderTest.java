@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.quorate.core.NodeId;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.replication.checkpoint.CheckpointId;
+import io.quorate.replication.checkpoint.CheckpointOptions;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.training.TrainingException;
 import java.time.Duration;
@@ -201,6 +202,75 @@ class SpareHolderTest {
 
     assertThat(filesOn(spare)).noneMatch(path -> path.contains(first.toString()));
     assertThat(filesOn(spare).filter(path -> path.endsWith("manifest"))).hasSizeBetween(1, 3);
+  }
+
+  @Test
+  void a_spare_keeps_no_pin_that_was_removed_while_it_fetched_the_checkpoint() {
+    TRAINERS.forEach(this::store);
+    trainAndRest(1);
+    String spare = spares().get(0);
+    shop.node(spare).stop();
+    job.parameters = 200_000;
+    job.train(TRAINERS, 2);
+    CheckpointId id = shop.await(store("n4").latest()).orElseThrow().id();
+    shop.await(store("n4").pin(id));
+    shop.simulation.network().bandwidth(NodeId.of(spare), 1_000_000);
+    shop.restart(spare);
+    shop.simulation.runUntil(
+        () -> filesOn(spare).anyMatch(path -> path.contains(id + "/shard-")),
+        Duration.ofMinutes(2));
+
+    shop.await(store("n4").unpin(id));
+    shop.run(30);
+
+    assertThat(filesOn(spare))
+        .anyMatch(path -> path.endsWith(id + "/manifest"))
+        .noneMatch(path -> path.endsWith("pinned"));
+  }
+
+  @Test
+  void a_checkpoint_that_both_trainers_have_deleted_does_not_return() {
+    TRAINERS.forEach(this::store);
+    trainAndRest(1);
+    CheckpointId good = shop.await(store("n4").latest()).orElseThrow().id();
+    trainAndRest(2);
+    CheckpointId bad = shop.await(store("n4").latest()).orElseThrow().id();
+
+    shop.await(store("n4").delete(bad));
+    assertThat(filesOn(spares().get(0))).anyMatch(path -> path.contains(bad.toString()));
+    shop.await(store("n5").delete(bad));
+
+    assertThat(filesOn(spares().get(0))).noneMatch(path -> path.contains(bad.toString()));
+    shop.run(65);
+    assertThat(shop.await(store("n4").latest()).orElseThrow().id()).isEqualTo(good);
+  }
+
+  @Test
+  void a_node_whose_application_has_opened_the_store_before_gets_each_save() {
+    shop.await(store("n1").ready());
+    shop.restart("n1");
+    shop.run(40);
+
+    job.train(TRAINERS, 1);
+    shop.run(1);
+    TRAINERS.forEach(node -> shop.node(node).stop());
+    shop.run(60);
+
+    assertThat(shop.await(store("n1").latest()).orElseThrow().step()).isEqualTo(2);
+  }
+
+  @Test
+  void many_kept_checkpoints_take_at_most_half_of_the_space_of_a_spare() {
+    CheckpointOptions many = CheckpointOptions.in("ranker").withKeepLast(200);
+    TRAINERS.forEach(node -> CheckpointStore.open(shop.cluster(node), "ranker", many));
+    VOTERS.forEach(node -> shop.node(node).disk().freeBytes(7 << 20));
+    job.parameters = 25_000;
+    job.steps = 60;
+    job.checkpointEvery = 1;
+    trainAndRest(1);
+
+    assertThat(filesOn(spares().get(0)).filter(path -> path.endsWith("manifest")))
+        .hasSizeBetween(10, (7 << 20) / 2 / (job.parameters * Float.BYTES));
   }
 
   @Test

@@ -84,6 +84,10 @@ final class CheckpointCopyMaintainer {
     return hasData;
   }
 
+  SpareCopyPolicy spareCopies() {
+    return spareCopies;
+  }
+
   /** Describes the newest checkpoint if this holder has no room for it. */
   Optional<String> missingCopy() {
     return unfitting.map(id -> self + " has too little room for checkpoint " + id);
@@ -250,12 +254,12 @@ final class CheckpointCopyMaintainer {
         .indexOf(self);
   }
 
-  /** A maintained node may be small, and the job's collection may precede the fetch. */
+  /** A spare may be small, and the job's collection may precede the fetch. */
   private CompletableFuture<Void> fetchIfRoom(
       CheckpointId id, CheckpointHolderSurvey holders, boolean isStarting) {
     Summary summary = summaries.get(id);
     if (!peers.roles().isStandby(self)
-        && (!peers.roles().isMaintained() || summary == null || summary.job.isEmpty())) {
+        && (!peers.roles().isSpare() || summary == null || summary.job.isEmpty())) {
       return fetchWithPin(id, holders);
     }
     // The readiness of a starting node must not wait for a spare copy.
@@ -267,6 +271,7 @@ final class CheckpointCopyMaintainer {
                 admitted -> {
                   if (admitted) {
                     return fetchWithPin(id, holders)
+                        .thenComposeAsync(done -> confirmPin(id, holders), scope)
                         .thenRunAsync(() -> holds(id), scope)
                         .thenCompose(done -> collect());
                   } else if (!peers.roles().isStandby(self)
@@ -276,6 +281,27 @@ final class CheckpointCopyMaintainer {
                   return DONE;
                 },
                 scope);
+  }
+
+  /** Removes a pin that its holders have removed since the survey, while this node had no copy. */
+  private CompletableFuture<Void> confirmPin(CheckpointId id, CheckpointHolderSurvey holders) {
+    List<NodeId> sources = holders.of(id);
+    if (!holders.pins().containsKey(id)) {
+      return DONE;
+    }
+    return CheckpointHolderSurvey.ask(peers, sources, sources.size(), scope)
+        .thenCompose(
+            now ->
+                now.answered().containsAll(sources) && !now.pins().containsKey(id)
+                    ? peers.onDisk(() -> unpinIfPresent(id))
+                    : DONE);
+  }
+
+  private Void unpinIfPresent(CheckpointId id) {
+    if (files.pinned(id)) {
+      files.unpin(id);
+    }
+    return null;
   }
 
   private void holds(CheckpointId id) {

@@ -31,6 +31,7 @@ import org.slf4j.LoggerFactory;
  * DIRECTORY/ID/pinned      if it must not be collected; empty, or the pin's holder in UTF-8
  * DIRECTORY/ID/archived    if it was uploaded to an archive, or downloaded from one
  * DIRECTORY/ID/saving      locked by whoever writes the checkpoint
+ * DIRECTORY/spare          empty; if no application has opened the store on this node
  * </pre>
  *
  * <p>A directory without a manifest is a save that did not finish, or a deletion that did not
@@ -46,6 +47,7 @@ final class CheckpointFiles {
   private static final String BAD = "manifest.bad";
   private static final String PIN = "pinned";
   private static final String ARCHIVED = "archived";
+  private static final String SPARE = "spare";
   /** Not a shard name: shards are kept apart from our own files by this prefix. */
   private static final String SHARD_PREFIX = "shard-";
   private static final int ATTEMPTS = 10;
@@ -77,6 +79,44 @@ final class CheckpointFiles {
 
   long usableBytes() {
     return storage.usableBytes();
+  }
+
+  /** The size of all checkpoints, even of those with a damaged manifest. */
+  long usedBytes() {
+    long bytes = 0;
+    for (CheckpointId id : committed()) {
+      for (String name : storage.list(path(id))) {
+        if (name.startsWith(SHARD_PREFIX)) {
+          try (StorageFile file = storage.openToRead(path(id) + "/" + name)) {
+            bytes += file.size();
+          }
+        }
+      }
+    }
+    return bytes;
+  }
+
+  /** Records that an application has opened the store on this node. */
+  void adopt() {
+    storage.createDirectories(directory);
+    if (areSpare()) {
+      storage.delete(directory + "/" + SPARE);
+      storage.syncDirectory(directory);
+    }
+  }
+
+  /** Returns whether {@link #adopt} has never been called on this disk. */
+  boolean areSpare() {
+    return !storage.exists(directory) || storage.exists(directory + "/" + SPARE);
+  }
+
+  /** The directory of the store is missing only if no application has opened it. */
+  private void createDirectory(CheckpointId id) {
+    if (!storage.exists(directory)) {
+      storage.createDirectories(directory);
+      storage.replace(directory + "/" + SPARE, new byte[0]);
+    }
+    storage.createDirectories(path(id));
   }
 
   /** The checkpoints that must not be deleted now. */
@@ -111,7 +151,7 @@ final class CheckpointFiles {
     listing.invalidate(id);
     space.run(
         () -> {
-          storage.createDirectories(path(id));
+          createDirectory(id);
           locks.take(path(id));
         });
   }
@@ -126,7 +166,7 @@ final class CheckpointFiles {
     CheckpointId id = info.id();
     space.run(
         () -> {
-          storage.createDirectories(path(id));
+          createDirectory(id);
           locks.takeBeyondClose(path(id));
         });
     boolean isNeeded = false;

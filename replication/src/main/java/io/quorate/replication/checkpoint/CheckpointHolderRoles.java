@@ -34,17 +34,24 @@ final class CheckpointHolderRoles {
   /** Empty unless the node has opened the store by itself. */
   private final OptionalLong generation;
 
+  private final boolean isSpare;
+
   /** True once the catalog has confirmed this node, which its local copy may not show yet. */
   private volatile boolean confirmed;
 
   /** Call this on the thread that opens the store. */
-  CheckpointHolderRoles(Environment environment, ComponentId id, Optional<ClusterNode> cluster) {
+  CheckpointHolderRoles(
+      Environment environment,
+      ComponentId id,
+      Optional<ClusterNode> cluster,
+      CheckpointFiles files) {
     StoreClaims claims = StoreClaims.of(environment);
     this.self = environment.self();
     this.id = id;
     this.cluster = cluster;
     this.catalog = cluster.flatMap(any -> claims.holders());
     this.generation = claims.openingForMaintenance(id);
+    this.isSpare = generation.isPresent() && files.areSpare();
   }
 
   /** Empty for a store with fixed peers. */
@@ -57,9 +64,9 @@ final class CheckpointHolderRoles {
     return catalog.isEmpty() || !catalog.get().knownHolders(id).isEmpty();
   }
 
-  /** Returns whether this node has opened the store without its application. */
-  boolean isMaintained() {
-    return generation.isPresent();
+  /** Returns whether no application has ever opened the store on this node's disk. */
+  boolean isSpare() {
+    return isSpare;
   }
 
   boolean isStandby(NodeId node) {

@@ -11,7 +11,7 @@ import io.quorate.core.codec.Codec;
  * <pre>
  * 1 byte    version, 1
  * 1 byte    kind
- * varint, text   sequence and origin (not in List, Collect and IsMaintained)
+ * varint, text   sequence and origin (not in List, Collect and IsSpare)
  * Chunk:    text shard, varint offset, then the bytes to the end
  * Fetch:    text shard, varint offset, varint most bytes
  * Commit, Delete:   the manifest to the end
@@ -53,8 +53,8 @@ sealed interface CheckpointMessage {
   /** Delete this checkpoint, unless its id has other contents by now. Answered by nothing. */
   record Delete(CheckpointInfo info) implements CheckpointMessage {}
 
-  /** Answered by one byte: whether the node has opened the store without its application. */
-  record IsMaintained() implements CheckpointMessage {
+  /** Answered by one byte: whether no application has ever opened the store on the node. */
+  record IsSpare() implements CheckpointMessage {
     /** The protocol level that has this message. */
     static final int LEVEL = 3;
   }
@@ -93,7 +93,7 @@ sealed interface CheckpointMessage {
           } else if (message instanceof Delete delete) {
             id(out.int8(10), delete.info.id());
             ManifestCodec.INSTANCE.write(out, delete.info);
-          } else if (message instanceof IsMaintained) {
+          } else if (message instanceof IsSpare) {
             out.int8(11);
           } else {
             throw new AssertionError("unhandled message " + message);
@@ -107,7 +107,7 @@ sealed interface CheckpointMessage {
           if (kind == 1 || kind == 9) {
             return kind == 1 ? new ListAll() : new Collect();
           } else if (kind == 11) {
-            return new IsMaintained();
+            return new IsSpare();
           }
           CheckpointId id = readId(in);
           return switch (kind) {

@@ -225,12 +225,12 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   }
 
   /**
-   * Asks whether {@code peer} has opened the store without its application. Fails if the peer does
-   * not answer. An older release counts as an application.
+   * Asks whether no application has ever opened the store on {@code peer}. Fails if the peer does
+   * not answer. A node of an older release is never a spare.
    */
-  CompletableFuture<Boolean> isMaintained(NodeId peer) {
+  CompletableFuture<Boolean> isSpare(NodeId peer) {
     return requireLevel(peer)
-        .thenCompose(known -> ask(peer, new CheckpointMessage.IsMaintained(), options.copyTimeout()))
+        .thenCompose(known -> ask(peer, new CheckpointMessage.IsSpare(), options.copyTimeout()))
         .thenApply(ByteReader::bool)
         .exceptionallyCompose(
             failure -> isOlder(failure) ? CompletableFuture.completedFuture(false) : CompletableFuture.failedFuture(failure));
@@ -247,7 +247,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   }
 
   private CompletableFuture<Void> requireLevel(NodeId peer) {
-    return channel.requireLevel(peer, CheckpointMessage.IsMaintained.LEVEL, options.copyTimeout());
+    return channel.requireLevel(peer, CheckpointMessage.IsSpare.LEVEL, options.copyTimeout());
   }
 
   /** Sends {@code message} to {@code peer}; completes with whether it was carried out. */
@@ -264,9 +264,9 @@ final class CheckpointPeers implements Handler, AutoCloseable {
       request.refuse(e.getMessage());
       return;
     }
-    if (message instanceof CheckpointMessage.IsMaintained) {
+    if (message instanceof CheckpointMessage.IsSpare) {
       // A slow disk must not delay this answer.
-      request.respond(new ByteWriter().bool(roles.isMaintained()).toByteArray());
+      request.respond(new ByteWriter().bool(roles.isSpare()).toByteArray());
       return;
     }
     CompletableFuture<?> turn = CompletableFuture.completedFuture(null);

@@ -25,8 +25,8 @@ final class CheckpointPlacement {
   /** The holders that the store's jobs may use; empty while the store has no job. */
   private Optional<List<NodeId>> jobHolders = Optional.empty();
 
-  /** The holders on which no application has the store open. */
-  private List<NodeId> maintained = List.of();
+  /** The holders on which no application has ever opened the store. */
+  private List<NodeId> unopened = List.of();
 
   CheckpointPlacement(NodeId self, Scope scope, CheckpointOptions options, boolean followsList) {
     this.self = self;
@@ -64,7 +64,7 @@ final class CheckpointPlacement {
 
   /** The other holders that the store's jobs neither count nor wait for. */
   List<NodeId> spares() {
-    return maintained.stream()
+    return unopened.stream()
         .filter(node -> listed.contains(node) && !node.equals(self))
         .filter(node -> !keepers.peers().contains(node))
         .toList();
@@ -96,17 +96,17 @@ final class CheckpointPlacement {
 
   /**
    * Keeps the copies only on {@code holders}, provided that a peer is among them. Those that are
-   * {@code maintained} become spares, if the other holders can keep enough copies.
+   * {@code unopened} become spares, if the other holders can keep enough copies.
    */
-  void narrow(List<NodeId> holders, Collection<NodeId> maintained) {
+  void narrow(List<NodeId> holders, Collection<NodeId> unopened) {
     this.jobHolders = Optional.of(holders);
-    this.maintained = List.copyOf(maintained);
+    this.unopened = List.copyOf(unopened);
     place();
   }
 
   private List<NodeId> counted() {
     List<NodeId> holders = listed.stream().filter(jobHolders.orElse(listed)::contains).toList();
-    List<NodeId> used = holders.stream().filter(node -> !maintained.contains(node)).toList();
+    List<NodeId> used = holders.stream().filter(node -> !unopened.contains(node)).toList();
     return used.size() >= Math.max(2, wantedCopies) ? used : holders;
   }
 

@@ -29,6 +29,9 @@ final class Copies implements AutoCloseable {
   private static final StepRetryRule UNPINNING =
       StepRetryRule.pausing(1_000_000_000L, 10_000_000_000L).within(3_600_000_000_000L);
 
+  /** The longest wait for other nodes after a local deletion. */
+  private static final long DELETION_NANOS = 1_000_000_000L;
+
   private final NodeId self;
   private final Scope loop;
   private final CheckpointHolderRoles roles;
@@ -140,8 +143,8 @@ final class Copies implements AutoCloseable {
   }
 
   /** See {@link CheckpointPlacement#narrow}. */
-  void narrow(List<NodeId> holders, Collection<NodeId> maintained) {
-    placement.narrow(holders, maintained);
+  void narrow(List<NodeId> holders, Collection<NodeId> unopened) {
+    placement.narrow(holders, unopened);
     finder.placementChanged();
   }
 
@@ -149,9 +152,9 @@ final class Copies implements AutoCloseable {
     return placement.isNarrowed();
   }
 
-  /** See {@link CheckpointPeers#isMaintained}. */
-  CompletableFuture<Boolean> isMaintained(NodeId node) {
-    return peers.isMaintained(node);
+  /** See {@link CheckpointPeers#isSpare}. */
+  CompletableFuture<Boolean> isSpare(NodeId node) {
+    return peers.isSpare(node);
   }
 
   /** The nodes whose copies completed this node's last save for {@code job}. */
@@ -261,6 +264,18 @@ final class Copies implements AutoCloseable {
         message instanceof CheckpointMessage.Unpin unpin
             ? loop.repeat(() -> peers.copyUnpin(holder, unpin), UNPINNING)
             : peers.tell(holder, message));
+  }
+
+  /** See {@link SpareCopyPolicy#deleteIfLast}. Waits only briefly, and never fails. */
+  CompletableFuture<Void> deleteOnSpares(CheckpointId id) {
+    CompletableFuture<Void> deleted =
+        upkeep().map(its -> its.spareCopies().deleteIfLast(id)).orElseGet(CompletableFuture::allOf);
+    BackgroundFailureLogger.watch(loop, "delete the spare copy of checkpoint " + id, deleted);
+    CompletableFuture<Void> awaited = deleted.handle((done, logged) -> null);
+    if (!awaited.isDone()) {
+      loop.finishAfter(DELETION_NANOS, () -> awaited.complete(null));
+    }
+    return awaited;
   }
 
   /** Makes the ids of {@code restored} free on the peers, see {@link ConflictingCheckpointCleaner}. */

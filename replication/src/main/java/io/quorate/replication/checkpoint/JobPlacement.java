@@ -37,11 +37,8 @@ final class JobPlacement implements JobStoreRegistry.Placement {
   /** The holders that the jobs have not excused, as last read. */
   private List<NodeId> holders = List.of();
 
-  /**
-   * For each holder that has ever answered, whether it last had the store open without its
-   * application.
-   */
-  private final Map<NodeId, Boolean> isMaintained = new TreeMap<>();
+  /** For each holder that has ever answered, whether it was a spare at its last answer. */
+  private final Map<NodeId, Boolean> isSpare = new TreeMap<>();
 
   JobPlacement(Copies copies, Optional<Supplier<CompletableFuture<SortedSet<NodeId>>>> openers) {
     this.scope = copies.scope();
@@ -85,7 +82,7 @@ final class JobPlacement implements JobStoreRegistry.Placement {
         .thenComposeAsync(
             nodes -> {
               holders = nodes.stream().filter(node -> !isExcused(node)).toList();
-              isMaintained.keySet().retainAll(holders);
+              isSpare.keySet().retainAll(holders);
               // A job needs two holders in any case.
               return members().size() > 2 ? askRoles() : CompletableFuture.allOf();
             },
@@ -99,15 +96,13 @@ final class JobPlacement implements JobStoreRegistry.Placement {
     CompletableFuture<Void> asked = new CompletableFuture<>();
     for (NodeId node : members()) {
       CompletableFuture<Void> answered = new CompletableFuture<>();
-      if (!isMaintained.containsKey(node) && !participates(node)) {
+      if (!isSpare.containsKey(node) && !participates(node)) {
         awaited.add(answered);
       }
       scope.then(
-          copies.isMaintained(node),
+          copies.isSpare(node),
           (answer, silent) -> {
-            if (silent == null
-                && !answer.equals(isMaintained.put(node, answer))
-                && asked.isDone()) {
+            if (silent == null && !answer.equals(isSpare.put(node, answer)) && asked.isDone()) {
               place();
             }
             answered.complete(null);
@@ -125,12 +120,12 @@ final class JobPlacement implements JobStoreRegistry.Placement {
   private void place() {
     List<NodeId> unknown =
         members().stream()
-            .filter(node -> !isMaintained.containsKey(node) && !participates(node))
+            .filter(node -> !isSpare.containsKey(node) && !participates(node))
             .toList();
     copies.narrow(
         holders,
         holders.stream()
-            .filter(node -> isMaintained.getOrDefault(node, unknown.equals(List.of(node))))
+            .filter(node -> isSpare.getOrDefault(node, unknown.equals(List.of(node))))
             .toList());
   }
 

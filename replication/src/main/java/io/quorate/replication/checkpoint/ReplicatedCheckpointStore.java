@@ -116,7 +116,8 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     this.calls = new StoreCallRunner(environment, loop, "the checkpoint store", MAX_OPERATIONS);
     this.saveLanes = new StreamThreadAllocator(environment, name + "-save-");
     this.readLanes = new StreamThreadAllocator(environment, name + (readOnly ? "-view-" : "-read-"));
-    CheckpointHolderRoles roles = new CheckpointHolderRoles(environment, idOf(options), cluster);
+    CheckpointHolderRoles roles =
+        new CheckpointHolderRoles(environment, idOf(options), cluster, files);
     this.copies =
         new Copies(environment, files, options, loop, directory, followsList, roles, this::heardOf);
     this.operations =
@@ -170,7 +171,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
               new CheckpointFiles(
                   environment.storage(), options.directory(), new Busy(shared.backups()));
           if (!claim.isForMaintenance()) {
-            environment.storage().createDirectories(options.directory());
+            files.adopt();
           }
           files.sweep(Set.of());
           return new ReplicatedCheckpointStore(
@@ -481,15 +482,25 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   @Override
   public CompletableFuture<Void> delete(CheckpointId id) {
     required("id", id);
-    return onDisk(
-        () -> {
-          requireWritable();
-          if (files.pinned(id) || busy.all().contains(id)) {
-            throw new RefusedException("checkpoint " + id + " is pinned or in use");
-          }
-          files.delete(id);
-          return null;
-        });
+    return calls.begin(
+        StoreCallRunner.NO_LIMIT,
+        result ->
+            scope
+                .blocking(directory, () -> deleteOwn(id))
+                .thenCompose(
+                    wasHere -> wasHere ? copies.deleteOnSpares(id) : CompletableFuture.allOf())
+                .whenComplete((done, failure) -> finish(result, null, failure)));
+  }
+
+  /** Returns whether this node had the checkpoint. Blocks. */
+  private boolean deleteOwn(CheckpointId id) {
+    requireWritable();
+    if (files.pinned(id) || busy.all().contains(id)) {
+      throw new RefusedException("checkpoint " + id + " is pinned or in use");
+    }
+    boolean wasHere = files.isCommitted(id);
+    files.delete(id);
+    return wasHere;
   }
 
   @Override

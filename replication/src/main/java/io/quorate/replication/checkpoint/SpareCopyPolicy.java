@@ -6,10 +6,10 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Decides whether a node that only maintains a store takes a copy of a checkpoint. Such a node may
- * be a small voter, so it needs ample room. A standby may become the third holder, which keeps a
- * model if both trainers lose their disks. It never becomes the fourth, since a save on four
- * holders may need three copies. Owned by the event loop.
+ * Decides whether a spare takes a copy of a checkpoint. No application has opened the store on such
+ * a node, and it may be a small voter, so it needs ample room. A standby may become the third
+ * holder, which keeps a model if both trainers lose their disks. It never becomes the fourth, since
+ * a save on four holders may need three copies. Owned by the event loop.
  */
 final class SpareCopyPolicy {
   private static final int MAX_HOLDERS = 3;
@@ -69,7 +69,7 @@ final class SpareCopyPolicy {
    */
   boolean awaitsTrainers(CheckpointHolderSurvey survey) {
     List<NodeId> others = otherHolders();
-    return roles.isMaintained()
+    return roles.isSpare()
         && others.size() >= MAX_HOLDERS - 1
         && others.stream().noneMatch(survey.answered()::contains);
   }
@@ -81,11 +81,43 @@ final class SpareCopyPolicy {
    */
   CompletableFuture<Boolean> admit(long bytes, int copies) {
     boolean isStandby = roles.isStandby(self);
-    int room = isStandby || copies > 1 ? AMPLE_ROOM : NEEDED_ROOM;
+    boolean isThird = isStandby || copies > 1;
     return peers
-        .onDisk(() -> files.usableBytes() / room > bytes)
+        .onDisk(() -> isThird ? hasAmpleRoom(bytes) : files.usableBytes() / NEEDED_ROOM > bytes)
         .thenCompose(
             hasRoom -> hasRoom && isStandby ? join() : CompletableFuture.completedFuture(hasRoom));
+  }
+
+  /** Many kept checkpoints must not take more than half of the space either. Blocks. */
+  private boolean hasAmpleRoom(long bytes) {
+    long usableBytes = files.usableBytes();
+    return usableBytes / AMPLE_ROOM > bytes && usableBytes - bytes > files.usedBytes() + bytes;
+  }
+
+  /**
+   * Deletes a checkpoint on the spares if no other holder has it any more. No application can do
+   * that, and the holders would copy the checkpoint back.
+   */
+  CompletableFuture<Void> deleteIfLast(CheckpointId id) {
+    List<NodeId> others = otherHolders();
+    if (others.size() < MAX_HOLDERS - 1) {
+      return CompletableFuture.allOf();
+    }
+    return CheckpointHolderSurvey.ask(peers, others, others.size(), placement.scope())
+        .thenCompose(
+            survey ->
+                survey.answered().containsAll(others)
+                    ? deleteIfSpares(survey.of(id), id)
+                    : CompletableFuture.allOf());
+  }
+
+  private CompletableFuture<Void> deleteIfSpares(List<NodeId> nodes, CheckpointId id) {
+    return FutureCombinators.values(nodes.stream().map(peers::isSpare).toList())
+        .thenCompose(
+            spares ->
+                FutureCombinators.each(
+                    spares.contains(false) ? List.<NodeId>of() : nodes,
+                    node -> peers.describe(node, id).thenCompose(its -> peers.delete(node, its))));
   }
 
   /**
