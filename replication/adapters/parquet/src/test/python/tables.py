@@ -121,6 +121,8 @@ clicks.to_parquet(folder / "events-clicks", partition_cols=["day"], row_group_si
 shop = frame.assign(country=[f"c{day:02}" for day in frame["day"]], price=frame["f0"] + frame["day"] % 3 / 4,
                     flag=(frame["day"] == 7).astype(int), at=pd.to_datetime(events + random.integers(0, 900, len(events)), unit="s"),
                     user=frame["day"] * 2_000 + random.integers(0, 2_000, len(events)))
+# The shop gains a quarter more customers.
+shop["customer"] = (np.random.default_rng(1).random(len(events)) * np.where(frame["day"] < frame["day"].median(), 1e6, 1.25e6)).astype(int)
 shop.to_parquet(folder / "events-countries", partition_cols=["country"])
 shop.assign(date=[f"2026-03-{day + 1:02}" for day in frame["day"]]).to_parquet(folder / "events-dates", partition_cols=["date"])
 # A campaign in a seventh of the time, away from the start, the middle and the end.

@@ -22,6 +22,9 @@ final class FeatureDriftCheck implements RowSample.Check {
   private static final Pattern DATE = Pattern.compile("\\d{4}-\\d\\d(\\D.*)?");
   private static final Pattern INTEGER = Pattern.compile("-?\\d+");
 
+  /** In standard deviations. Most features of a growing table drift by less, and get a warning. */
+  private static final double MIN_SHIFT = 0.4;
+
   /** The lowest and the highest value of a block in the file with the number {@code file}. */
   private record Range(int file, Value min, Value max) {
     boolean overlaps(Range other) {
@@ -34,13 +37,15 @@ final class FeatureDriftCheck implements RowSample.Check {
     final List<Range> ranges = new ArrayList<>();
     boolean isTime;
     boolean drifts;
+    double shift;
     boolean hasEmptyBlock;
 
     /** True while each block is sorted and varies, as ids do even if each file restarts them. */
     boolean isSorted = true;
 
     boolean differs() {
-      return isSuspect() && (hasEmptyBlock || isFlag() || overlapsMostly());
+      return isSuspect()
+          && (hasEmptyBlock || (shift >= MIN_SHIFT && (isFlag() || overlapsMostly())));
     }
 
     /** A day number and the number of a device look alike, whereas a range of ids ascends. */
@@ -128,7 +133,10 @@ final class FeatureDriftCheck implements RowSample.Check {
   @Override
   public boolean accepts(String name, List<List<Value>> blocks) {
     Column column = stored.get(name);
-    column.drifts = column.drifts || RankRandomnessCheck.drifts(blocks, Value::compare);
+    if (column.shift < MIN_SHIFT && RankRandomnessCheck.drifts(blocks, Value::compare)) {
+      column.drifts = true;
+      column.shift = RankRandomnessCheck.largestShift(blocks, Value::compare);
+    }
     return true;
   }
 

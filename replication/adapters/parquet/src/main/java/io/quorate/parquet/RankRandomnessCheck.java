@@ -31,6 +31,21 @@ final class RankRandomnessCheck {
     return drifts(blocks, centredRanks(blocks.stream().flatMap(List::stream).toList(), order));
   }
 
+  /**
+   * The largest distance of a block's mean rank from that of all values, in deviations of a rank.
+   */
+  static <T> double largestShift(List<List<T>> blocks, Comparator<T> order) {
+    double[] ranks = centredRanks(blocks.stream().flatMap(List::stream).toList(), order);
+    double largest = 0;
+    int next = 0;
+    for (List<T> block : blocks) {
+      double mean = Arrays.stream(ranks, next, next + block.size()).average().orElse(0);
+      largest = Math.max(largest, Math.abs(mean));
+      next += block.size();
+    }
+    return largest == 0 ? 0 : largest / Math.sqrt(variance(ranks));
+  }
+
   private static <T> boolean drifts(List<List<T>> blocks, double[] ranks) {
     double variance = variance(ranks);
     int next = 0;

@@ -76,7 +76,7 @@ record ShuffledTableDetector(DataFolder folder, List<String> files) {
     }
     if (isComplete && !check.doubtful().isEmpty()) {
       log.warn(
-          "table counts as shuffled, although columns have other values in each of its parts:"
+          "table counts as shuffled, although columns differ between its parts:"
               + " unless they are dates or ids, set FileBatchOptions.withInterleave(128) folder={}"
               + " columns={}",
           folder,

@@ -336,6 +336,7 @@ class PandasTest {
     "countries, country, true, 128",
     "dates, date, true, 64",
     "dates, at, true, 32",
+    "dates, customer, true, 32",
     "dates, user, true, 32"
   })
   void labels_and_features_that_vary_add_places_but_ids_and_dates_beside_a_label_do_not(
