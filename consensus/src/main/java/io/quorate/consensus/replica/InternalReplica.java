@@ -69,11 +69,11 @@ public interface InternalReplica<C, R> {
    * Serves a read of the library itself, never on the calling thread. Dependent actions run on the
    * thread that has served the read: they must be quick and must not wait.
    */
-  <T> CompletableFuture<T> readInternally(Supplier<T> query, Read mode, ReadDelayListener delays);
+  <T> CompletableFuture<T> readInternally(Supplier<T> query, Read mode, ReadDelayCallback delays);
 
   /** As {@link #readInternally}, for a query as in {@link #readAsync}. */
   <T> CompletableFuture<T> readInternallyAsync(
-      Supplier<CompletionStage<T>> query, Read mode, ReadDelayListener delays);
+      Supplier<CompletionStage<T>> query, Read mode, ReadDelayCallback delays);
 
   /**
    * The part of {@code bytes} for which the heap has room, for data that can be dropped at any

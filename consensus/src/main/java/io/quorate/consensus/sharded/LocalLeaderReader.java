@@ -4,7 +4,7 @@ import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.raft.client.ClientService;
-import io.quorate.consensus.replica.ReadDelayListener;
+import io.quorate.consensus.replica.ReadDelayCallback;
 import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.access.LocalAccess;
 import io.quorate.consensus.store.access.StoreAccess;
@@ -102,7 +102,7 @@ final class LocalLeaderReader implements ShardAccess.KeyReader {
   }
 
   /** One read of a replica, with the client as its fallback. */
-  private final class DirectRead implements ReadDelayListener {
+  private final class DirectRead implements ReadDelayCallback {
     private final CompletableFuture<Scan<byte[], byte[]>> result = new CompletableFuture<>();
     private final AtomicBoolean askedClient = new AtomicBoolean();
     private final Replica replica;

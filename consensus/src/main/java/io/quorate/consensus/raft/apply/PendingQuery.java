@@ -2,7 +2,7 @@ package io.quorate.consensus.raft.apply;
 
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.replica.ReadDelayListener;
+import io.quorate.consensus.replica.ReadDelayCallback;
 import io.quorate.core.OperationException;
 import io.quorate.core.callback.InFlightTable;
 import io.quorate.core.callback.ReplyFuture;
@@ -26,8 +26,8 @@ public final class PendingQuery<M, T> extends InFlightTable.Operation
   /** The reason why the reader still waits, for the error message. */
   public String delay = "not confirmed";
 
-  /** Null if there is no listener, or it has been called. */
-  private ReadDelayListener listener;
+  /** Null if there is no callback, or it has been called. */
+  private ReadDelayCallback callback;
 
   /** The time at which the read fails; the table has an earlier one until a delay is reported. */
   private long endNanos;
@@ -67,25 +67,25 @@ public final class PendingQuery<M, T> extends InFlightTable.Operation
   }
 
   /** Reports a delay to {@code delays}. Call this before the reader is queued. */
-  public PendingQuery<M, T> reportingTo(ReadDelayListener delays) {
-    listener = delays;
+  public PendingQuery<M, T> reportingTo(ReadDelayCallback delays) {
+    callback = delays;
     return this;
   }
 
   /** Sets the deadline, or the earlier time at which the read counts as delayed. */
   public void startClock(long nowNanos, long timeoutNanos) {
     endNanos = nowNanos + timeoutNanos;
-    if (listener != null && listener.patienceNanos() >= timeoutNanos) {
-      listener = null;
+    if (callback != null && callback.patienceNanos() >= timeoutNanos) {
+      callback = null;
     }
-    expireAt(listener == null ? endNanos : nowNanos + listener.patienceNanos());
+    expireAt(callback == null ? endNanos : nowNanos + callback.patienceNanos());
   }
 
   /** For a late reader: reports the delay and returns true if the read has time left. */
   public boolean extend() {
-    ReadDelayListener waiting = listener;
+    ReadDelayCallback waiting = callback;
     if (waiting != null) {
-      listener = null;
+      callback = null;
       expireAt(endNanos);
       waiting.delayed();
     }

@@ -5,7 +5,7 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.apply.PendingQuery;
 import io.quorate.consensus.raft.storage.SnapshotFiles;
 import io.quorate.consensus.replica.InternalReplica;
-import io.quorate.consensus.replica.ReadDelayListener;
+import io.quorate.consensus.replica.ReadDelayCallback;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Registration;
@@ -113,7 +113,7 @@ public final class GroupReplica<C, R> implements InternalReplica<C, R> {
 
   @Override
   public <T> CompletableFuture<T> readInternally(
-      Supplier<T> query, Read mode, ReadDelayListener delays) {
+      Supplier<T> query, Read mode, ReadDelayCallback delays) {
     CompletableFuture<T> result = new CompletableFuture<>();
     requestRouter.readLater(
         new PendingQuery<>(result, query, Supplier::get, mode).reportingTo(delays));
@@ -122,7 +122,7 @@ public final class GroupReplica<C, R> implements InternalReplica<C, R> {
 
   @Override
   public <T> CompletableFuture<T> readInternallyAsync(
-      Supplier<CompletionStage<T>> query, Read mode, ReadDelayListener delays) {
+      Supplier<CompletionStage<T>> query, Read mode, ReadDelayCallback delays) {
     CompletableFuture<T> result = new CompletableFuture<>();
     requestRouter.readLater(
         PendingQuery.async(result, query, Supplier::get, mode).reportingTo(delays));

@@ -3,7 +3,7 @@ package io.quorate.consensus.store.access;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.replica.InternalReplica;
-import io.quorate.consensus.replica.ReadDelayListener;
+import io.quorate.consensus.replica.ReadDelayCallback;
 import io.quorate.consensus.store.state.KeyFilter;
 import io.quorate.consensus.store.state.KeyedRecord;
 import io.quorate.consensus.store.state.RecordTable;
@@ -97,7 +97,7 @@ public final class LocalAccess implements StoreAccess {
    * {@link InternalReplica#readInternally}.
    */
   public CompletableFuture<Stretch> getInternally(
-      List<byte[]> keys, Read mode, ReadDelayListener delays) {
+      List<byte[]> keys, Read mode, ReadDelayCallback delays) {
     return machine.readsBlock()
         ? machine.replica().readInternallyAsync(() -> findAsync(keys), mode, delays)
         : machine.replica().readInternally(() -> find(keys), mode, delays);

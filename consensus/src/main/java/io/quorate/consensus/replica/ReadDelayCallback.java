@@ -1,7 +1,7 @@
 package io.quorate.consensus.replica;
 
-/** Learns that a read takes long. The read continues until the time-out of its group. */
-public interface ReadDelayListener {
+/** Receives the report that a read of the library is delayed. The read itself continues. */
+public interface ReadDelayCallback {
   /** The time after which the read counts as delayed. */
   long patienceNanos();
 
