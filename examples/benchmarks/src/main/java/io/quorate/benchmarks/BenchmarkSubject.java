@@ -10,6 +10,7 @@ enum BenchmarkSubject {
   LEADER("Cluster with TLS, leader", "cluster-leader", "one-group"),
   FOLLOWER("Cluster with TLS, follower", "cluster-follower", "one-group"),
   CLUSTER_SHARDS("Cluster with TLS, shards", "cluster-sharded", "cluster-store"),
+  CLUSTER_ROUTED("Cluster with TLS, routed shards", "cluster-routed", "cluster-store"),
   SINGLE("Raft", "quorate", "jgroups-raft", "sofa-jraft", "bare"),
   RAFT("Raft", "quorate", "jgroups-raft", "sofa-jraft"),
   LIMIT("Raft", "quorate", "jgroups-raft", "sofa-jraft"),
@@ -48,6 +49,10 @@ enum BenchmarkSubject {
       case LEADER, FOLLOWER -> add(rows, SpeedRow.What.PUT, 100, 64);
       case PROCESSES -> add(rows, SpeedRow.What.PUT, 100, 64, 256);
       case YOUNG, CLUSTER_SHARDS -> add(rows, SpeedRow.What.PUT, 100, 256);
+      case CLUSTER_ROUTED -> {
+        add(rows, SpeedRow.What.PUT, 100, 256);
+        add(rows, SpeedRow.What.READ, 100, 256);
+      }
       case READS -> add(rows, SpeedRow.What.READ, 100, 256);
       case YCSB_QUORUM -> {
         add(rows, SpeedRow.What.YCSB_A, 1000, 64);
@@ -77,7 +82,7 @@ enum BenchmarkSubject {
     return switch (this) {
       case SINGLE -> product.equals("bare") ? 12 : 45;
       case LEADER, FOLLOWER, CLUSTER_SHARDS -> 36;
-      case PROCESSES, YCSB_QUORUM -> 54;
+      case PROCESSES, YCSB_QUORUM, CLUSTER_ROUTED -> 54;
       case TOPICS_TUNED -> product.startsWith("kafka") ? 54 : 24;
       case YOUNG -> 0;
       default -> 24;

@@ -34,7 +34,7 @@ final class WorkloadFactory {
           raft(Products.all().get(product).start(directory));
       case YOUNG -> MemberProcesses.young(product, directory);
       case PROCESSES -> new MemberProcesses(subject, product, directory);
-      case READS -> filled(product, directory, value);
+      case READS, CLUSTER_ROUTED -> filled(product, directory, value);
       case YCSB_QUORUM -> YcsbWorkload.on(RemoteMap.start(product, directory), value);
       case STORE -> store(Candidate.start(product, directory));
       case TOPICS_TUNED, RETENTION -> topic(TopicPeer.start(product, directory));

@@ -4,10 +4,15 @@ import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.sharded.ShardOptions;
+import io.quorate.consensus.sharded.ShardedStore;
+import io.quorate.core.MetricsRegistry;
+import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
@@ -15,12 +20,15 @@ import java.util.stream.IntStream;
 
 /** A store of a {@link TlsCluster} in this JVM. One thread makes the calls. */
 final class ClusterPeer implements Peer {
-  /** The store, and the nodes that are called in turn. */
+  /** The store, and the nodes that are called. */
   enum Route {
     LEADER,
     FOLLOWER,
     ALL_NODES,
-    SHARDS_ON_ALL_NODES
+    SHARDS_ON_ALL_NODES,
+
+    /** Each call asks {@link ShardedStore#preferredNode}, and reaches that node without a hop. */
+    SHARDS_ON_PREFERRED_NODE
   }
 
   private record Calls(
@@ -29,14 +37,21 @@ final class ClusterPeer implements Peer {
 
   private final List<Cluster> nodes;
   private final List<Calls> called = new ArrayList<>();
+  private final List<ShardedStore<byte[], byte[]>> sharded = new ArrayList<>();
+  private final Map<NodeId, Calls> byNode = new HashMap<>();
+  private boolean routesByKey;
   private int turn;
 
   ClusterPeer(Path directory, int count, Route route) throws Exception {
+    routesByKey = route == Route.SHARDS_ON_PREFERRED_NODE;
     nodes = TlsCluster.openAll(directory, count);
     for (Cluster node : nodes) {
-      if (route == Route.SHARDS_ON_ALL_NODES) {
+      if (route == Route.SHARDS_ON_ALL_NODES || route == Route.SHARDS_ON_PREFERRED_NODE) {
         var store = node.sharded("map", Codec.BYTES, Codec.BYTES, ShardOptions.forNodes(count));
-        called.add(new Calls(store::put, store::get));
+        Calls calls = new Calls(store::put, store::get);
+        called.add(calls);
+        sharded.add(store);
+        byNode.put(node.environment().self(), calls);
       } else {
         var store = node.store("map", Codec.BYTES, Codec.BYTES);
         called.add(new Calls(store::put, store::get));
@@ -56,19 +71,34 @@ final class ClusterPeer implements Peer {
     }
   }
 
-  private Calls next() {
+  /** Switches a sharded store between its two routes. */
+  void routeByKey(boolean byKey) {
+    routesByKey = byKey;
+  }
+
+  /** The frames that all nodes have received from each other. */
+  long messages() {
+    return nodes.stream()
+        .map(node -> (MetricsRegistry) node.environment().metrics())
+        .mapToLong(metrics -> metrics.value("transport_frames_received_total"))
+        .sum();
+  }
+
+  private Calls next(byte[] key) {
     turn = (turn + 1) % called.size();
-    return called.get(turn);
+    return routesByKey
+        ? byNode.get(sharded.get(turn).preferredNode(key).orElseThrow())
+        : called.get(turn);
   }
 
   @Override
   public CompletableFuture<?> put(byte[] key, byte[] value) {
-    return next().put.apply(key, value);
+    return next(key).put.apply(key, value);
   }
 
   @Override
   public CompletableFuture<?> read(byte[] key) {
-    return next().get.apply(key, Read.LINEARIZABLE);
+    return next(key).get.apply(key, Read.LINEARIZABLE);
   }
 
   @Override

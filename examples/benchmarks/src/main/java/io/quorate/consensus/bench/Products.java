@@ -23,6 +23,8 @@ public final class Products {
     products.put("cluster-store", at -> new ClusterPeer(at, 3, ClusterPeer.Route.ALL_NODES));
     products.put(
         "cluster-sharded", at -> new ClusterPeer(at, 3, ClusterPeer.Route.SHARDS_ON_ALL_NODES));
+    products.put(
+        "cluster-routed", at -> new ClusterPeer(at, 3, ClusterPeer.Route.SHARDS_ON_PREFERRED_NODE));
     products.put("bare", BarePeer::new);
     products.put("jgroups-raft", JGroupsRaftPeer::new);
     products.put("sofa-jraft", SofaJRaftPeer::new);
