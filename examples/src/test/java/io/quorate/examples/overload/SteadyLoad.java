@@ -146,8 +146,9 @@ final class SteadyLoad implements AutoCloseable {
     sim.run(Duration.ofSeconds(11));
   }
 
-  boolean hasKeptLeader() {
-    return term() == term;
+  /** The number of terms that the coordination group has begun since the load was prepared. */
+  long newTerms() {
+    return term() - term;
   }
 
   boolean hasKeptLocks() {

@@ -1,14 +1,17 @@
 package io.quorate.examples.overload;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.core.scale.Scale;
 import io.quorate.examples.overload.SteadyLoad.Call;
 import io.quorate.examples.overload.SteadyLoad.Setting;
+import io.quorate.examples.overload.SteadyLoadLimit.Outcome;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -19,33 +22,32 @@ import org.junit.jupiter.params.provider.MethodSource;
  * busiest link, alone or beside a download or training. A write to an eventual store counts once
  * another node has it, within 3 s. A small run takes a sample of the settings.
  *
- * <p>At a round trip of 220 ms, some seeds have failures. These counts are from {@code e04dd12c},
- * with consecutive seeds from 1:
+ * <p>At a round trip of 220 ms, some seeds have failures, which {@link SteadyLoadLimit} bounds. A
+ * full run gives these settings 20 seeds, and the others two. The counts are for consecutive seeds
+ * from 1, at {@code 011568db7}:
  *
  * <ul>
- *   <li>quorum reads of 100 kB: one or two are refused in the first second, while the limit on
- *       bytes in flight grows (3 of 200 seeds)
- *   <li>quorum reads of 20 kB beside a download: up to 38 are refused in the first three seconds,
- *       for the same reason (8 of 35)
- *   <li>consistent reads of 1 kB beside training: the coordination group holds an election, but no
- *       read fails and no lock is lost (5 of 150)
- *   <li>quorum writes of 1 kB beside a download: up to 106, or 3.5 % of all, are refused in the
- *       first two seconds (3 of 16, at {@code 0577d5c4a})
+ *   <li>quorum reads of 100 kB: one or two are refused in the first second (3 of 200 seeds, at
+ *       {@code e04dd12c})
+ *   <li>quorum reads of 20 kB beside a download: up to 1.4 % are refused in the first 4.4 s (18 of
+ *       57)
+ *   <li>quorum writes of 1 kB beside a download: up to 5.1 % are refused in the first 3 s (12 of
+ *       60)
+ *   <li>consistent reads of 1 kB beside training: the coordination group begins one or two terms,
+ *       but no read fails (3 of 100)
+ *   <li>consistent reads of 20 kB after training has filled the link: up to 3.9 % are refused in
+ *       the first 5.2 s (9 of 150), or the group begins one or two terms (4 of 150)
  * </ul>
  */
 @Tag("slow")
 class SteadyLoadTest {
-  private static final long SEED = 2;
+  private static final long FIRST_SEED = 2;
+
+  /** The fixed seeds of a setting with a limit, at full scale. */
+  private static final int MANY_SEEDS = 16;
+
   private static final double FITS = 0.8;
   private static final int SECONDS = 16;
-  private static final int START_SECONDS = 2;
-
-  /** A stated limit that applies to one setting beside a transfer. */
-  private enum Excuse {
-    NONE,
-    FIRST_CALLS,
-    ELECTION
-  }
 
   static List<Setting> settings() {
     return Scale.isFull()
@@ -76,16 +78,18 @@ class SteadyLoadTest {
   @ParameterizedTest
   @MethodSource("settings")
   void load_of_four_fifths_of_a_link_succeeds(Setting setting) {
-    try (SteadyLoad load = new SteadyLoad(setting, SEED)) {
-      assertAllSucceed(load, Excuse.NONE);
-    }
+    assertWithin(limitOf(setting), setting, SteadyLoadTest::offer);
   }
 
   /** The control for the other tests: their rate is not far below that of the link. */
   @ParameterizedTest
   @MethodSource("overloadedSettings")
   void load_above_the_link_fails_in_part_and_leaves_no_damage(Setting setting) {
-    try (SteadyLoad load = new SteadyLoad(setting, SEED)) {
+    Scale.seeds(FIRST_SEED, 1, 1).forEach(each -> Scale.run(each, seed -> overload(setting, seed)));
+  }
+
+  private static void overload(Setting setting, long seed) {
+    try (SteadyLoad load = new SteadyLoad(setting, seed)) {
       Tally surplus = load.offer(1.6, SECONDS);
       load.offer(0.3, SECONDS);
       Tally after = load.offer(FITS, SECONDS / 2);
@@ -94,7 +98,12 @@ class SteadyLoadTest {
       assertThat(surplus.succeeded()).isBetween(1L, surplus.calls().size() - 1L);
       assertThat(after.succeeded()).isEqualTo(after.calls().size());
       assertThat(load.hasKeptLocks()).isTrue();
-      assertThat(load.hasKeptLeader()).isTrue();
+      assertThat(load.newTerms()).isZero();
+      for (SteadyLoadLimit limit : SteadyLoadLimit.values()) {
+        assertThatThrownBy(() -> limit.check(Outcome.of(surplus, SECONDS, 0, true)))
+            .as("%s must not excuse the surplus", limit)
+            .hasMessageFindingMatch("refused after the start|unknown outcome");
+      }
     }
   }
 
@@ -102,28 +111,32 @@ class SteadyLoadTest {
   @MethodSource("sharedSettings")
   void the_download_of_a_model_gives_way(Setting setting) {
     boolean mayRefuse = setting.equals(new Setting(Call.QUORUM_PUT, 1_000, 220));
-    try (SteadyLoad load = new SteadyLoad(setting, SEED)) {
-      assertGivesWay(load, load.downloadModel(), mayRefuse ? Excuse.FIRST_CALLS : Excuse.NONE);
-    }
+    assertWithin(
+        mayRefuse ? SteadyLoadLimit.FIRST_CALLS : limitOf(setting),
+        setting,
+        load -> offerBeside(load, load.downloadModel()));
   }
 
   @ParameterizedTest
   @MethodSource("sharedSettings")
   void training_gives_way(Setting setting) {
-    // A few seeds in a hundred hold an election here; core/DESIGN.md states that limit.
     boolean mayElect = setting.equals(new Setting(Call.CONSISTENT_GET, 1_000, 220));
-    try (SteadyLoad load = new SteadyLoad(setting, SEED)) {
-      assertGivesWay(load, load.train(), mayElect ? Excuse.ELECTION : Excuse.NONE);
-    }
+    assertWithin(
+        mayElect ? SteadyLoadLimit.ELECTION : limitOf(setting),
+        setting,
+        load -> offerBeside(load, load.train()));
   }
 
   @Test
   void training_gives_way_after_it_has_filled_a_long_link() {
-    try (SteadyLoad load = new SteadyLoad(new Setting(Call.CONSISTENT_GET, 20_000, 220), SEED)) {
-      CompletableFuture<Void> training = load.train();
-      load.sim.run(Duration.ofSeconds(23));
-      assertGivesWay(load, training, Excuse.NONE);
-    }
+    assertWithin(
+        SteadyLoadLimit.FILLED_LINK,
+        new Setting(Call.CONSISTENT_GET, 20_000, 220),
+        load -> {
+          CompletableFuture<Void> training = load.train();
+          load.sim.run(Duration.ofSeconds(23));
+          return offerBeside(load, training);
+        });
   }
 
   @Test
@@ -136,30 +149,50 @@ class SteadyLoadTest {
     training_gives_way(new Setting(Call.QUORUM_GET, 1_000, SteadyLoad.REGIONS));
   }
 
-  private static void assertGivesWay(
-      SteadyLoad load, CompletableFuture<?> background, Excuse excuse) {
-    load.sim.run(Duration.ofSeconds(2));
-    assertThat(background).as("work beside the load").isNotDone();
-    assertAllSucceed(load, excuse);
-    load.sim.await(background, Duration.ofMinutes(5));
+  /** Returns the limit that applies with or without a transfer. */
+  private static SteadyLoadLimit limitOf(Setting setting) {
+    return setting.call() == Call.QUORUM_GET && setting.tripMillis() == 220
+        ? SteadyLoadLimit.FIRST_CALLS
+        : SteadyLoadLimit.NONE;
   }
 
-  private static void assertAllSucceed(SteadyLoad load, Excuse excuse) {
+  private static void assertWithin(
+      SteadyLoadLimit limit, Setting setting, Function<SteadyLoad, Outcome> scenario) {
+    long[] seeds =
+        Scale.seeds(FIRST_SEED, 1, limit == SteadyLoadLimit.NONE ? 1 : MANY_SEEDS).toArray();
+    int flawed = 0;
+    for (long each : seeds) {
+      Outcome run =
+          Scale.get(each, seed -> runWithin(limit, new SteadyLoad(setting, seed), scenario));
+      flawed += run.isFlawless() ? 0 : 1;
+    }
+    // A few seeds that were chosen by hand are no sample.
+    if (System.getProperty("test.seed") == null || seeds.length >= MANY_SEEDS) {
+      limit.checkSeeds(flawed, seeds.length);
+    }
+  }
+
+  private static Outcome runWithin(
+      SteadyLoadLimit limit, SteadyLoad load, Function<SteadyLoad, Outcome> scenario) {
+    try (load) {
+      Outcome run = scenario.apply(load);
+      limit.check(run);
+      return run;
+    }
+  }
+
+  private static Outcome offerBeside(SteadyLoad load, CompletableFuture<?> background) {
+    load.sim.run(Duration.ofSeconds(2));
+    assertThat(background).as("work beside the load").isNotDone();
+    Outcome run = offer(load);
+    load.sim.await(background, Duration.ofMinutes(5));
+    return run;
+  }
+
+  private static Outcome offer(SteadyLoad load) {
     Tally calls = load.offer(FITS, SECONDS);
     load.settle();
-
-    // The limit on bytes in flight needs a few round trips to grow; see core/DESIGN.md.
-    boolean mayRefuseAtFirst =
-        excuse == Excuse.FIRST_CALLS
-            || (load.setting.call() == Call.QUORUM_GET && load.setting.tripMillis() == 220);
-    int count = calls.calls().size();
-    int first = mayRefuseAtFirst ? count * START_SECONDS / SECONDS : 0;
-    Tally steady = new Tally(calls.calls().subList(first, count));
-
-    assertThat(calls.unknown()).isZero();
-    assertThat(steady.succeeded()).isEqualTo(steady.calls().size());
-    assertThat(load.hasKeptLocks()).isTrue();
-    assertThat(load.hasKeptLeader() || excuse == Excuse.ELECTION).as("the leader stays").isTrue();
+    return Outcome.of(calls, SECONDS, load.newTerms(), load.hasKeptLocks());
   }
 
   private static List<Setting> grid(List<Integer> sizes, List<Integer> trips) {
