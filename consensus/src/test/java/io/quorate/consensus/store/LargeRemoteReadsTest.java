@@ -81,6 +81,18 @@ class LargeRemoteReadsTest {
   }
 
   @Test
+  void a_distant_voter_sends_no_values_once_it_was_measured() {
+    sim.network().roundTrip("c", "client", Duration.ofMillis(80));
+    sim.network().zone("client", NodeId.of("new"));
+    client =
+        ConsistentStore.remote(
+            sim.environment(NodeId.of("new")), "blobs", VOTERS, Codec.STRING, Codec.BYTES);
+    valuesFromEachVoter(Read.LINEARIZABLE);
+
+    assertThat(valuesFromEachVoter(Read.LINEARIZABLE)).containsExactly(READS / 2L, READS / 2L, 0L);
+  }
+
+  @Test
   void a_silent_voter_delays_no_read_once_it_was_noticed() {
     sim.network().isolate(VOTERS.get(2));
     sim.run(Duration.ofSeconds(5));

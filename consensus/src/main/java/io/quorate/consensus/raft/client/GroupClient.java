@@ -269,6 +269,7 @@ public final class GroupClient<C, R> {
       BudgetClaim claim = reads.sent(host.equals(self) ? 0 : linkBytes);
       byte[] payload = router.header(ClientService.QUESTION, host).bytes(body).toByteArray();
       Duration patience = Duration.ofNanos(Math.min(leftNanos, patienceNanos));
+      long sentNanos = scope.nowNanos();
       CompletableFuture<byte[]> attempt =
           isSmall
               ? router.attemptRead(host, payload, patience, this::answered)
@@ -278,6 +279,9 @@ public final class GroupClient<C, R> {
             claim.ended(error == null);
             if (error == null) {
               answers.saw(answer.length);
+              if (takesTurns() && !host.equals(self)) {
+                rotation.answered(host, sentNanos);
+              }
               router.answered(host, mode instanceof Read.Linearizable);
               answered(answer);
               return;

@@ -2,17 +2,37 @@ package io.quorate.consensus.raft.client;
 
 import io.quorate.core.NodeId;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 
 /**
- * Spreads large linearizable reads over the voters of a group, so that the answers use all their
- * links. Uses only voters that the caller has named: others may be distant or unreachable. Owned by
- * the loop of Raft.
+ * Spreads large linearizable reads over the voters of a group that answer equally fast, so that the
+ * answers use all their links. Uses only voters that the caller has named: others may be
+ * unreachable. Owned by the loop of Raft.
  */
 final class LargeReadRotation {
   /** Each return to a member that is still silent or slow delays some reads by a second or more. */
   private static final long PAUSE_NANOS = 1_800_000_000_000L;
 
+  /** The first answers may have waited for a connection. */
+  private static final int MIN_ANSWERS = 4;
+
+  /** A voter may take twice as long as the fastest one, and this much more. */
+  private static final long MARGIN_NANOS = 2_000_000;
+
+  /** The shortest time among a voter's answers. */
+  private record Pace(long nanos, int answers) {
+    Pace with(Pace other) {
+      return new Pace(Math.min(nanos, other.nanos), Math.min(MIN_ANSWERS, answers + other.answers));
+    }
+  }
+
   private final MemberRouter router;
+
+  /** Cleared after {@link #PAUSE_NANOS}, so that a slow voter gets reads again. */
+  private final Map<NodeId, Pace> paces = new TreeMap<>();
+
+  private long clearedNanos;
 
   /** The position of the last read's voter among the named members. */
   private int turn;
@@ -23,15 +43,38 @@ final class LargeReadRotation {
   LargeReadRotation(MemberRouter router) {
     this.router = router;
     this.resumeNanos = router.scope().nowNanos();
+    this.clearedNanos = resumeNanos;
   }
 
-  /** Returns the next voter in turn, or the router's member if that voter is unusable. */
+  /** Returns the next usable voter in turn, or else the router's member. */
   NodeId next() {
     List<NodeId> named = router.namedMembers();
-    turn = (turn + 1) % named.size();
-    NodeId next = named.get(turn);
     boolean isPaused = router.scope().nowNanos() - resumeNanos < 0;
-    return !isPaused && router.isResponsiveVoter(next) ? next : router.choose();
+    for (int i = 0; i < named.size() && !isPaused; i++) {
+      turn = (turn + 1) % named.size();
+      NodeId next = named.get(turn);
+      if (router.isResponsiveVoter(next) && !isSlow(next)) {
+        return next;
+      }
+    }
+    return router.choose();
+  }
+
+  private boolean isSlow(NodeId voter) {
+    Pace own = paces.get(voter);
+    return own != null
+        && own.answers == MIN_ANSWERS
+        && paces.values().stream().anyMatch(other -> own.nanos > 2 * other.nanos + MARGIN_NANOS);
+  }
+
+  /** Records the answer to a read that was sent at {@code sentNanos}. */
+  void answered(NodeId voter, long sentNanos) {
+    long nowNanos = router.scope().nowNanos();
+    if (nowNanos - clearedNanos >= PAUSE_NANOS) {
+      paces.clear();
+      clearedNanos = nowNanos;
+    }
+    paces.merge(voter, new Pace(nowNanos - sentNanos, 1), Pace::with);
   }
 
   /** Keeps the reads with one member for a long time. Call this after a read has failed. */
