@@ -358,9 +358,9 @@ class DeterminismRulesTest {
     static Object threads(List<String> list) throws Exception {
       new Thread(() -> {}).start();
       TimeUnit.SECONDS.sleep(1);
-      list.stream().parallel().count();
+      long count = list.stream().parallel().count();
       Collection<String> collection = list;
-      return List.of(Executors.newCachedThreadPool(), collection.parallelStream().count());
+      return List.of(count, Executors.newCachedThreadPool(), collection.parallelStream().count());
     }
 
     static Object chance() {
