@@ -26,13 +26,11 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A get on the leader of its shard reads the replica directly, and stays linearizable. */
-@Tag("slow")
 class LocalLeaderReaderTest {
   private static final ShardOptions OPTIONS = new ShardOptions(4, 3, Optional.empty());
   private static final Duration SETTLING = Duration.ofSeconds(10);
