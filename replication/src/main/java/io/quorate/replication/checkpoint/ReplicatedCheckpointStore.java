@@ -2,7 +2,6 @@ package io.quorate.replication.checkpoint;
 
 import static io.quorate.replication.calls.KeyValueConverter.required;
 
-import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
@@ -16,7 +15,6 @@ import io.quorate.core.admin.Operable;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.FutureCombinators;
-import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.catalog.ComponentId;
@@ -27,7 +25,6 @@ import io.quorate.replication.calls.StoreCallRunner;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
 import io.quorate.replication.cluster.JobStoreRegistry;
-import io.quorate.replication.cluster.SharedOptions;
 import java.io.OutputStream;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -76,6 +73,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   private final CheckpointOperations operations;
   private final List<Registration> registrations = new CopyOnWriteArrayList<>();
   private final Optional<ArchiveScheduler> archiver;
+  private final CheckpointPinner pinner;
   private final CheckpointSaveMetrics figures;
   /** True if files may be read alone. */
   private final boolean readOnly;
@@ -124,6 +122,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
         new CheckpointOperations(
             environment, loop, new StoreName(options.name()), this, copies, files);
     this.archiver = archive.map(its -> new ArchiveScheduler(environment, options, scope, its, files));
+    this.pinner = new CheckpointPinner(this, scope, files, copies, archiver);
     this.environmentEnd = ClosingStage.COMPONENTS.add(environment, this::stop);
   }
 
@@ -146,11 +145,11 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
             () -> cluster.adopt("checkpoints", name, store.operations.component(options))));
     store.registrations.add(cluster.watchNodes(store.operations::follow));
     ComponentId id = new ComponentId("checkpoints", name);
-    String shared = SharedOptions.valueName("checkpoint", options.name());
+    SharedRetention shared = new SharedRetention(cluster, options, store.copies);
     if (store.claim.isForMaintenance()) {
-      store.followOptions(cluster.agreed(shared));
+      shared.follow(store.registrations);
     } else {
-      store.shareOptions(cluster, shared);
+      store.shareRetention = shared.publish();
       store.offerToJobs(new JobPlacement(store.copies, Optional.of(() -> cluster.holders(id))));
     }
     return store;
@@ -182,43 +181,6 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   private static ComponentId idOf(CheckpointOptions options) {
     return new ComponentId(
         "checkpoints", StoreName.forOperators(options.name(), options.directory()));
-  }
-
-  /** Only a node that collects may lower the retention, so a reader's defaults delete nothing. */
-  private void shareOptions(ClusterNode cluster, String valueName) {
-    SharedOptions own =
-        SharedOptions.in(options.directory())
-            .with("keepLast", options.keepLast())
-            .with("copies", options.copies());
-    own.publish(
-        cluster,
-        valueName,
-        copies.scope(),
-        former -> own.with("keepLast", Math.max(options.keepLast(), former.get("keepLast", 0))));
-    shareRetention = () -> own.publish(cluster, valueName, copies.scope());
-  }
-
-  /** Keeps as many checkpoints and copies as the application has last asked for on any node. */
-  private void followOptions(AgreedValue<byte[]> shared) {
-    Scope open = copies.scope();
-    // A watch may replay former values, by which this node would delete too much.
-    Runnable read =
-        () ->
-            BackgroundFailureLogger.watch(
-                open,
-                "read the options",
-                open.repeat(shared::read, StepRetryRule.pausing(200_000_000L, 5_000_000_000L))
-                    .thenAccept(
-                        found ->
-                            found
-                                .map(its -> SharedOptions.decode(its.value()))
-                                .ifPresent(
-                                    its ->
-                                        copies.retain(
-                                            (int) its.get("keepLast", Integer.MAX_VALUE),
-                                            (int) its.get("copies", 1)))));
-    registrations.add(shared.watch(unconfirmed -> read.run()));
-    read.run();
   }
 
   private void offerToJobs(JobPlacement placement) {
@@ -265,6 +227,12 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   <T> CompletableFuture<T> whenFormed(Supplier<CompletableFuture<T>> work) {
     return beginFormed(
         result -> work.get().whenComplete((value, failure) -> finish(result, value, failure)));
+  }
+
+  /** Runs {@code change} on the disk, unless the store is read-only. Call this on the loop. */
+  <T> CompletableFuture<T> changeFiles(Callable<T> change) {
+    requireWritable();
+    return scope.blocking(directory, change);
   }
 
   /** Runs work that calls a user's stream. Call this on the loop. */
@@ -564,12 +532,13 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
 
   @Override
   public CompletableFuture<Void> pin(CheckpointId id) {
-    return pinFor(id, "");
+    return pinner.pin(required("id", id), "");
   }
 
   @Override
   public CompletableFuture<Void> pin(CheckpointId id, String holder) {
-    return pinFor(id, named(holder));
+    named(holder);
+    return pinner.pin(required("id", id), holder);
   }
 
   private static String named(String holder) {
@@ -579,70 +548,14 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     return holder;
   }
 
-  private CompletableFuture<Void> pinFor(CheckpointId id, String holder) {
-    required("id", id);
-    return changePin(
-        () -> {
-          files.info(id);
-          files.pin(id, holder);
-          archiver.ifPresent(its -> scope.finish(its::compareAgain));
-          return Optional.of(new CheckpointMessage.Pin(id, holder));
-        });
-  }
-
-  /** Runs {@code change} on the disk, and shares the message that it returns with the peers. */
-  private CompletableFuture<Void> changePin(Callable<Optional<CheckpointMessage>> change) {
-    return whenFormed(
-        () -> {
-          requireWritable();
-          return scope
-              .blocking(directory, change)
-              .thenCompose(
-                  message -> message.map(this::sharePin).orElseGet(CompletableFuture::allOf));
-        });
-  }
-
-  /** A pin must be as durable as a save. A peer that misses its removal only keeps a copy longer. */
-  private CompletableFuture<Void> sharePin(CheckpointMessage change) {
-    return copies
-        .share(change)
-        .thenAccept(
-            enough -> {
-              if (!enough && change instanceof CheckpointMessage.Pin pin) {
-                throw new IndeterminateException(
-                    "checkpoint "
-                        + pin.id()
-                        + " is pinned on this node, but on fewer than "
-                        + copies.keepers().copies()
-                        + " nodes: pin it again later");
-              }
-            });
-  }
-
   @Override
   public CompletableFuture<Void> unpin(CheckpointId id) {
-    required("id", id);
-    return changePin(
-        () -> {
-          if (!files.pinned(id)) {
-            // Fails for an unknown id. After a failed repair, only the pin is left.
-            files.info(id);
-          }
-          return removePin(id, "");
-        });
+    return pinner.unpin(required("id", id));
   }
 
   @Override
   public CompletableFuture<Void> unpin(CheckpointId id, String holder) {
-    required("id", id);
-    named(holder);
-    return changePin(() -> files.isPinnedBy(id, holder) ? removePin(id, holder) : Optional.empty());
-  }
-
-  private Optional<CheckpointMessage> removePin(CheckpointId id, String holder) {
-    files.unpin(id);
-    archiver.ifPresent(its -> scope.finish(() -> its.unpinned(id)));
-    return Optional.of(new CheckpointMessage.Unpin(id, holder));
+    return pinner.unpin(required("id", id), named(holder));
   }
 
   @Override

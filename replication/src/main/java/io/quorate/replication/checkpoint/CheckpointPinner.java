@@ -1,0 +1,92 @@
+package io.quorate.replication.checkpoint;
+
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.callback.Scope;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+
+/** Sets and removes the pins of a store, and informs its peers and its archive. Thread-safe. */
+final class CheckpointPinner {
+  private final ReplicatedCheckpointStore store;
+  private final Scope scope;
+  private final CheckpointFiles files;
+  private final Copies copies;
+  private final Optional<ArchiveScheduler> archiver;
+
+  CheckpointPinner(
+      ReplicatedCheckpointStore store,
+      Scope scope,
+      CheckpointFiles files,
+      Copies copies,
+      Optional<ArchiveScheduler> archiver) {
+    this.store = store;
+    this.scope = scope;
+    this.files = files;
+    this.copies = copies;
+    this.archiver = archiver;
+  }
+
+  /** Pins the checkpoint for {@code holder}, which is empty for an anonymous pin. */
+  CompletableFuture<Void> pin(CheckpointId id, String holder) {
+    return changePin(
+        () -> {
+          files.info(id);
+          files.pin(id, holder);
+          archiver.ifPresent(its -> scope.finish(its::compareAgain));
+          return Optional.of(new CheckpointMessage.Pin(id, holder));
+        });
+  }
+
+  /** Removes the pin, regardless of its holder. */
+  CompletableFuture<Void> unpin(CheckpointId id) {
+    return changePin(
+        () -> {
+          if (!files.pinned(id)) {
+            // Fails for an unknown id. After a failed repair, only the pin is left.
+            files.info(id);
+          }
+          return removePin(id, "");
+        });
+  }
+
+  /** Removes the pin if {@code holder} has set it. */
+  CompletableFuture<Void> unpin(CheckpointId id, String holder) {
+    return changePin(() -> files.isPinnedBy(id, holder) ? removePin(id, holder) : Optional.empty());
+  }
+
+  private Optional<CheckpointMessage> removePin(CheckpointId id, String holder) {
+    files.unpin(id);
+    archiver.ifPresent(its -> scope.finish(() -> its.unpinned(id)));
+    return Optional.of(new CheckpointMessage.Unpin(id, holder));
+  }
+
+  /** Runs {@code change} on the disk, and shares the message that it returns with the peers. */
+  private CompletableFuture<Void> changePin(Callable<Optional<CheckpointMessage>> change) {
+    return store.whenFormed(
+        () ->
+            store
+                .changeFiles(change)
+                .thenCompose(
+                    message -> message.map(this::sharePin).orElseGet(CompletableFuture::allOf)));
+  }
+
+  /**
+   * A pin must be as durable as a save. A peer that misses its removal only keeps a copy longer.
+   */
+  private CompletableFuture<Void> sharePin(CheckpointMessage change) {
+    return copies
+        .share(change)
+        .thenAccept(
+            enough -> {
+              if (!enough && change instanceof CheckpointMessage.Pin pin) {
+                throw new IndeterminateException(
+                    "checkpoint "
+                        + pin.id()
+                        + " is pinned on this node, but on fewer than "
+                        + copies.keepers().copies()
+                        + " nodes: pin it again later");
+              }
+            });
+  }
+}

@@ -1,0 +1,68 @@
+package io.quorate.replication.checkpoint;
+
+import io.quorate.core.AgreedValue;
+import io.quorate.core.Registration;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.callback.StepRetryRule;
+import io.quorate.core.cluster.ClusterNode;
+import io.quorate.replication.cluster.BackgroundFailureLogger;
+import io.quorate.replication.cluster.SharedOptions;
+import java.util.List;
+
+/**
+ * Passes a store's retention from the application's nodes to those that only maintain the store.
+ */
+final class SharedRetention {
+  private final ClusterNode cluster;
+  private final CheckpointOptions options;
+  private final Copies copies;
+  private final String valueName;
+
+  SharedRetention(ClusterNode cluster, CheckpointOptions options, Copies copies) {
+    this.cluster = cluster;
+    this.options = options;
+    this.copies = copies;
+    this.valueName = SharedOptions.valueName("checkpoint", options.name());
+  }
+
+  /**
+   * Publishes this node's options, but does not lower the retention, so a reader's defaults delete
+   * nothing. Returns the action that lowers it too, for a node that collects.
+   */
+  Runnable publish() {
+    SharedOptions own =
+        SharedOptions.in(options.directory())
+            .with("keepLast", options.keepLast())
+            .with("copies", options.copies());
+    own.publish(
+        cluster,
+        valueName,
+        copies.scope(),
+        former -> own.with("keepLast", Math.max(options.keepLast(), former.get("keepLast", 0))));
+    return () -> own.publish(cluster, valueName, copies.scope());
+  }
+
+  /** Keeps as many checkpoints and copies as the application has last asked for on any node. */
+  void follow(List<Registration> registrations) {
+    AgreedValue<byte[]> shared = cluster.agreed(valueName);
+    Scope open = copies.scope();
+    // A watch may replay former values, by which this node would delete too much.
+    Runnable read =
+        () ->
+            BackgroundFailureLogger.watch(
+                open,
+                "read the options",
+                open.repeat(shared::read, StepRetryRule.pausing(200_000_000L, 5_000_000_000L))
+                    .thenAccept(
+                        found ->
+                            found
+                                .map(its -> SharedOptions.decode(its.value()))
+                                .ifPresent(
+                                    its ->
+                                        copies.retain(
+                                            (int) its.get("keepLast", Integer.MAX_VALUE),
+                                            (int) its.get("copies", 1)))));
+    registrations.add(shared.watch(unconfirmed -> read.run()));
+    read.run();
+  }
+}
