@@ -93,6 +93,16 @@ class LargeRemoteReadsTest {
   }
 
   @Test
+  void absent_keys_do_not_hide_a_narrow_link() {
+    sim.network().bandwidth("c", "client", 10_000_000);
+    for (int i = 0; i < 2 * READS; i++) {
+      sim.await(client.get(i % 2 == 0 ? "key" : "absent"), LIMIT);
+    }
+
+    assertThat(valuesFromEachVoter(Read.LINEARIZABLE)).containsExactly(READS / 2L, READS / 2L, 0L);
+  }
+
+  @Test
   void a_silent_voter_delays_no_read_once_it_was_noticed() {
     sim.network().isolate(VOTERS.get(2));
     sim.run(Duration.ofSeconds(5));

@@ -279,7 +279,8 @@ public final class GroupClient<C, R> {
             claim.ended(error == null);
             if (error == null) {
               answers.saw(answer.length);
-              if (takesTurns() && !host.equals(self)) {
+              // A small answer reveals nothing about the rate of a link.
+              if (takesTurns() && !host.equals(self) && 2L * answer.length >= linkBytes) {
                 rotation.answered(host, sentNanos);
               }
               router.answered(host, mode instanceof Read.Linearizable);

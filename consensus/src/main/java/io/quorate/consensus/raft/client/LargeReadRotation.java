@@ -1,6 +1,7 @@
 package io.quorate.consensus.raft.client;
 
 import io.quorate.core.NodeId;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -14,16 +15,26 @@ final class LargeReadRotation {
   /** Each return to a member that is still silent or slow delays some reads by a second or more. */
   private static final long PAUSE_NANOS = 1_800_000_000_000L;
 
-  /** The first answers may have waited for a connection. */
-  private static final int MIN_ANSWERS = 4;
+  /** A single answer may have waited for a connection, or have met an idle link. */
+  private static final int ANSWERS = 8;
 
   /** A voter may take twice as long as the fastest one, and this much more. */
   private static final long MARGIN_NANOS = 2_000_000;
 
-  /** The shortest time among a voter's answers. */
-  private record Pace(long nanos, int answers) {
-    Pace with(Pace other) {
-      return new Pace(Math.min(nanos, other.nanos), Math.min(MIN_ANSWERS, answers + other.answers));
+  /** The times of a voter's last answers. */
+  private static final class Pace {
+    private final long[] recentNanos = new long[ANSWERS];
+    private long answers;
+
+    /** Their median, which includes a standing queue; 0 until there are enough answers. */
+    private long nanos;
+
+    void add(long answerNanos) {
+      recentNanos[(int) (answers++ % ANSWERS)] = answerNanos;
+      if (answers % ANSWERS == 0) {
+        Arrays.sort(recentNanos);
+        nanos = recentNanos[ANSWERS / 2];
+      }
     }
   }
 
@@ -63,8 +74,8 @@ final class LargeReadRotation {
   private boolean isSlow(NodeId voter) {
     Pace own = paces.get(voter);
     return own != null
-        && own.answers == MIN_ANSWERS
-        && paces.values().stream().anyMatch(other -> own.nanos > 2 * other.nanos + MARGIN_NANOS);
+        && paces.values().stream()
+            .anyMatch(other -> other.nanos > 0 && own.nanos > 2 * other.nanos + MARGIN_NANOS);
   }
 
   /** Records the answer to a read that was sent at {@code sentNanos}. */
@@ -74,7 +85,7 @@ final class LargeReadRotation {
       paces.clear();
       clearedNanos = nowNanos;
     }
-    paces.merge(voter, new Pace(nowNanos - sentNanos, 1), Pace::with);
+    paces.computeIfAbsent(voter, any -> new Pace()).add(nowNanos - sentNanos);
   }
 
   /** Keeps the reads with one member for a long time. Call this after a read has failed. */
