@@ -10,7 +10,7 @@ package io.quorate.consensus.raft.client;
  *
  * <ul>
  *   <li>A lone batch takes at most one and a half syncs. Otherwise the network or the processor is
- *       the limit, and two batches do well to overlap.
+ *       the limit, and overlapping batches are faster.
  *   <li>The callers form a closed loop: for several syncs, each answer was promptly followed by a
  *       command, and no other command arrived. Independent callers would only be delayed.
  * </ul>

@@ -10,14 +10,23 @@ public final class MedianEstimator {
 
   private static final long MIN_STEP_NANOS = 1_000;
 
+  /** So many first samples may come from a cold process, so only the shortest of them counts. */
+  private static final int COLD_SAMPLES = 8;
+
   private volatile long nanos;
+  private volatile int samples;
 
   /** Adds a sample. */
   public void add(long sampleNanos) {
     long before = nanos;
+    int earlier = samples;
+    if (earlier < COLD_SAMPLES) {
+      nanos = earlier == 0 ? sampleNanos : Math.min(before, sampleNanos);
+      samples = earlier + 1;
+      return;
+    }
     long step = Math.max(MIN_STEP_NANOS, before / STEP_PART);
-    nanos =
-        before == 0 ? sampleNanos : Math.max(before - step, Math.min(before + step, sampleNanos));
+    nanos = Math.max(before - step, Math.min(before + step, sampleNanos));
   }
 
   /** The estimate; 0 before the first sample. Any thread. */
