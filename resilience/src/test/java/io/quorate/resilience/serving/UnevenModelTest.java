@@ -9,6 +9,8 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.DoubleSupplier;
+import java.util.function.IntToDoubleFunction;
+import java.util.stream.DoubleStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -25,6 +27,7 @@ class UnevenModelTest {
   private final Random random = new Random(1);
 
   private DoubleSupplier fixedSeconds = () -> 0;
+  private IntToDoubleFunction extraSeconds = requests -> 0;
   private double rowSeconds;
   private double noise;
   private double settled = 10;
@@ -40,7 +43,8 @@ class UnevenModelTest {
 
     @Override
     public List<Double> predict(List<Double> inputs, CompletionStage<Void> abandoned) {
-      double seconds = fixedSeconds.getAsDouble() * spread();
+      double seconds =
+          fixedSeconds.getAsDouble() * spread() + extraSeconds.applyAsDouble(inputs.size());
       for (int i = 0; i < inputs.size(); i++) {
         seconds += rowSeconds * spread();
       }
@@ -80,6 +84,14 @@ class UnevenModelTest {
     return goodput(rate, timeout, BatchOptions.defaults());
   }
 
+  /** The largest of {@code count} log-normal factors with a median of 1. */
+  private double largest(int count, double sigma) {
+    return DoubleStream.generate(() -> Math.exp(sigma * random.nextGaussian()))
+        .limit(count)
+        .max()
+        .orElseThrow();
+  }
+
   @ParameterizedTest(name = "noise {0}, load {1}")
   @CsvSource({"0.3, 2", "0.3, 5", "0.8, 2", "0.8, 5"})
   void requests_of_unequal_cost_keep_nine_tenths_of_the_capacity(double sigma, double load) {
@@ -87,6 +99,33 @@ class UnevenModelTest {
     noise = sigma;
 
     assertThat(goodput(load * 40, 1)).isGreaterThan(0.9 * 40);
+  }
+
+  /** Full batches carry 360 requests a second. */
+  @Test
+  void a_noisy_model_below_its_capacity_answers_nearly_all_calls() {
+    extraSeconds = requests -> 0.002 * requests;
+    fixedSeconds = () -> 0.05;
+    noise = 0.3;
+    end = 610;
+
+    assertThat(goodput(280, 0.5)).isGreaterThan(0.98 * 280);
+  }
+
+  @Test
+  void a_model_that_waits_for_its_slowest_request_keeps_its_batches() {
+    extraSeconds = requests -> 0.04 * largest(requests, 0.6);
+    end = 610;
+
+    assertThat(goodput(250, 1)).isGreaterThan(0.98 * 250);
+  }
+
+  @Test
+  void a_model_that_pads_its_texts_to_the_longest_keeps_its_batches() {
+    extraSeconds = requests -> 0.03 + 0.001 * requests * largest(requests, 0.5);
+    end = 610;
+
+    assertThat(goodput(240, 1)).isGreaterThan(0.98 * 240);
   }
 
   @Test
@@ -118,6 +157,16 @@ class UnevenModelTest {
     noise = 0.15;
 
     assertThat(goodput(400, 1)).isGreaterThan(320);
+  }
+
+  /** Batches of a fifth of the timeout carry 250 requests a second, and those of a third 350. */
+  @Test
+  void an_overload_extends_batches_to_a_third_of_the_timeout() {
+    extraSeconds = requests -> 0.002 * requests;
+    fixedSeconds = () -> 0.05;
+    noise = 0.15;
+
+    assertThat(goodput(500, 0.5)).isGreaterThan(310);
   }
 
   /** Batches of twice the fixed time carry 100 requests a second; longer ones would be late. */
