@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.quorate.core.NodeId;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.replication.checkpoint.CheckpointId;
+import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointOptions;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.training.TrainingException;
@@ -246,6 +247,50 @@ class SpareHolderTest {
   }
 
   @Test
+  void the_only_node_that_has_opened_the_store_deletes_only_its_own_copy() {
+    shop.await(store("n1").ready());
+    shop.run(40);
+    shop.await(shop.store("n1", STORE).put().apply("ranker"));
+    shop.run(65);
+    CheckpointId id = shop.await(store("n1").latest()).orElseThrow().id();
+
+    shop.await(store("n1").delete(id));
+    shop.run(5);
+
+    assertThat(shop.await(store("n1").latest()).map(CheckpointInfo::id)).contains(id);
+  }
+
+  @Test
+  void the_third_copy_stays_if_the_other_trainer_has_lost_its_copy_without_deleting_it() {
+    TRAINERS.forEach(this::store);
+    job.parameters = 200_000;
+    trainAndRest(1);
+    String spare = spares().get(0);
+    CheckpointId id = shop.await(store("n4").latest()).orElseThrow().id();
+    shop.node("n5").wipe();
+    shop.node("n5").disk().freeBytes(7 << 20);
+    shop.node("n5").restart();
+    shop.run(20);
+    shop.node("n5").disk().freeBytes(job.parameters);
+    store("n5");
+    shop.run(5);
+
+    shop.await(store("n4").delete(id));
+    shop.run(30);
+
+    assertThat(filesOn(spare)).anyMatch(path -> path.endsWith(id + "/manifest"));
+  }
+
+  @Test
+  void a_node_with_a_prepared_directory_takes_no_third_copy() {
+    VOTERS.forEach(node -> shop.cluster(node).environment().storage().createDirectories("ranker"));
+
+    trainAndRest(1);
+
+    assertThat(spares()).isEmpty();
+  }
+
+  @Test
   void a_node_whose_application_has_opened_the_store_before_gets_each_save() {
     shop.await(store("n1").ready());
     shop.restart("n1");
@@ -260,14 +305,39 @@ class SpareHolderTest {
   }
 
   @Test
-  void many_kept_checkpoints_take_at_most_half_of_the_space_of_a_spare() {
+  void a_spare_copies_only_the_newest_three_of_many_kept_checkpoints() {
     CheckpointOptions many = CheckpointOptions.in("ranker").withKeepLast(200);
-    TRAINERS.forEach(node -> CheckpointStore.open(shop.cluster(node), "ranker", many));
+    List<CheckpointStore> stores =
+        TRAINERS.stream()
+            .map(node -> CheckpointStore.open(shop.cluster(node), "ranker", many))
+            .toList();
     VOTERS.forEach(node -> shop.node(node).disk().freeBytes(7 << 20));
     job.parameters = 25_000;
     job.steps = 60;
     job.checkpointEvery = 1;
     trainAndRest(1);
+
+    List<CheckpointInfo> kept = shop.await(stores.get(0).list());
+    assertThat(kept).hasSizeGreaterThan(50);
+    assertThat(filesOn(spares().get(0)).filter(path -> path.endsWith("manifest")))
+        .containsExactlyInAnyOrderElementsOf(
+            kept.stream().limit(3).map(info -> "ranker/" + info.id() + "/manifest").toList());
+  }
+
+  @Test
+  void many_pinned_checkpoints_take_at_most_half_of_the_space_of_a_spare() {
+    CheckpointOptions many = CheckpointOptions.in("ranker").withKeepLast(200);
+    List<CheckpointStore> stores =
+        TRAINERS.stream()
+            .map(node -> CheckpointStore.open(shop.cluster(node), "ranker", many))
+            .toList();
+    VOTERS.forEach(node -> shop.node(node).disk().freeBytes(7 << 20));
+    job.parameters = 25_000;
+    job.steps = 60;
+    job.checkpointEvery = 1;
+    job.train(TRAINERS, 1);
+    shop.await(stores.get(0).list()).forEach(info -> shop.await(stores.get(0).pin(info.id())));
+    shop.run(65);
 
     assertThat(filesOn(spares().get(0)).filter(path -> path.endsWith("manifest")))
         .hasSizeBetween(10, (7 << 20) / 2 / (job.parameters * Float.BYTES));

@@ -137,7 +137,8 @@ final class CheckpointCopyMaintainer {
               .thenCompose(
                   damaged -> {
                     damaged.forEach(id -> holders.discount(self, id));
-                    return fetchCurrent(holders, id -> fetchWithPin(id, holders));
+                    return fetchCurrent(
+                        holders, keepLast.getAsInt(), id -> fetchWithPin(id, holders));
                   })
               .thenCompose(fetched -> surveyCheck.apply(holders));
         });
@@ -244,8 +245,14 @@ final class CheckpointCopyMaintainer {
     }
     return wanted.isEmpty()
         ? DONE
-        : fetchCurrent(
-            holders, id -> wanted.contains(id) ? fetchIfRoom(id, holders, isStarting) : DONE);
+        : spareCopies
+            .limitThirdCopies(holders, keepLast.getAsInt())
+            .thenCompose(
+                keptPerJob ->
+                    fetchCurrent(
+                        holders,
+                        keptPerJob,
+                        id -> wanted.contains(id) ? fetchIfRoom(id, holders, isStarting) : DONE));
   }
 
   private int turnOf(CheckpointHolderSurvey holders, CheckpointId id) {
@@ -283,7 +290,7 @@ final class CheckpointCopyMaintainer {
                 scope);
   }
 
-  /** Removes a pin that its holders have removed since the survey, while this node had no copy. */
+  /** Removes a copied pin if the source nodes have unpinned the checkpoint during the fetch. */
   private CompletableFuture<Void> confirmPin(CheckpointId id, CheckpointHolderSurvey holders) {
     List<NodeId> sources = holders.of(id);
     if (!holders.pins().containsKey(id)) {
@@ -316,7 +323,9 @@ final class CheckpointCopyMaintainer {
 
   /** Applies {@code fetch} to the checkpoints that a collection would keep, the newest first. */
   private CompletableFuture<Void> fetchCurrent(
-      CheckpointHolderSurvey holders, Function<CheckpointId, CompletableFuture<Void>> fetch) {
+      CheckpointHolderSurvey holders,
+      int keptPerJob,
+      Function<CheckpointId, CompletableFuture<Void>> fetch) {
     Map<String, Integer> newer = new TreeMap<>();
     CompletableFuture<Void> all = DONE;
     for (CheckpointId id : holders.byId().keySet()) {
@@ -325,9 +334,9 @@ final class CheckpointCopyMaintainer {
           all.thenComposeAsync(done -> jobOf(id, nodes), scope)
               .thenCompose(
                   job -> {
+                    int kept = job.orElse("").isEmpty() ? keepLast.getAsInt() : keptPerJob;
                     boolean isCurrent =
-                        job.isPresent()
-                            && newer.merge(job.get(), 1, Integer::sum) <= keepLast.getAsInt();
+                        job.isPresent() && newer.merge(job.get(), 1, Integer::sum) <= kept;
                     boolean isKept = isCurrent || holders.pins().containsKey(id);
                     return isKept ? fetch.apply(id) : DONE;
                   });

@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
  * DIRECTORY/ID/pinned      if it must not be collected; empty, or the pin's holder in UTF-8
  * DIRECTORY/ID/archived    if it was uploaded to an archive, or downloaded from one
  * DIRECTORY/ID/saving      locked by whoever writes the checkpoint
- * DIRECTORY/spare          empty; if no application has opened the store on this node
+ * DIRECTORY/spare          an empty marker, present until an application opens the store here
  * </pre>
  *
  * <p>A directory without a manifest is a save that did not finish, or a deletion that did not
@@ -110,7 +110,7 @@ final class CheckpointFiles {
     return !storage.exists(directory) || storage.exists(directory + "/" + SPARE);
   }
 
-  /** The directory of the store is missing only if no application has opened it. */
+  /** Creates the directory of a checkpoint, and marks a new store directory as a spare's. */
   private void createDirectory(CheckpointId id) {
     if (!storage.exists(directory)) {
       storage.createDirectories(directory);

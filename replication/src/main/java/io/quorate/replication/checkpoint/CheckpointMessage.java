@@ -59,6 +59,9 @@ sealed interface CheckpointMessage {
     static final int LEVEL = 3;
   }
 
+  /** Answered by one byte: whether the application has deleted its copy. Needs level 3. */
+  record HasDeleted(CheckpointId id) implements CheckpointMessage {}
+
   /** The table above. */
   Codec<CheckpointMessage> CODEC =
       new Codec<>() {
@@ -95,6 +98,8 @@ sealed interface CheckpointMessage {
             ManifestCodec.INSTANCE.write(out, delete.info);
           } else if (message instanceof IsSpare) {
             out.int8(11);
+          } else if (message instanceof HasDeleted hasDeleted) {
+            id(out.int8(12), hasDeleted.id);
           } else {
             throw new AssertionError("unhandled message " + message);
           }
@@ -119,6 +124,7 @@ sealed interface CheckpointMessage {
             case 7 -> new Pin(id, in.text());
             case 8 -> new Unpin(id, in.text());
             case 10 -> new Delete(ManifestCodec.INSTANCE.read(in));
+            case 12 -> new HasDeleted(id);
             default -> throw in.malformed("kind " + kind);
           };
         }

@@ -229,8 +229,18 @@ final class CheckpointPeers implements Handler, AutoCloseable {
    * not answer. A node of an older release is never a spare.
    */
   CompletableFuture<Boolean> isSpare(NodeId peer) {
+    return askUnlessOlder(peer, new CheckpointMessage.IsSpare());
+  }
+
+  /** Asks whether {@code id} is among the {@link RecentDeletions} of {@code peer}. */
+  CompletableFuture<Boolean> hasDeleted(NodeId peer, CheckpointId id) {
+    return askUnlessOlder(peer, new CheckpointMessage.HasDeleted(id));
+  }
+
+  /** Completes with false for a node of an older release. */
+  private CompletableFuture<Boolean> askUnlessOlder(NodeId peer, CheckpointMessage question) {
     return requireLevel(peer)
-        .thenCompose(known -> ask(peer, new CheckpointMessage.IsSpare(), options.copyTimeout()))
+        .thenCompose(known -> ask(peer, question, options.copyTimeout()))
         .thenApply(ByteReader::bool)
         .exceptionallyCompose(
             failure -> isOlder(failure) ? CompletableFuture.completedFuture(false) : CompletableFuture.failedFuture(failure));
@@ -317,6 +327,8 @@ final class CheckpointPeers implements Handler, AutoCloseable {
       }
     } else if (message instanceof CheckpointMessage.Collect) {
       new Retention(files, keepLast.getAsInt()).collect(inUse);
+    } else if (message instanceof CheckpointMessage.HasDeleted asked) {
+      out.bool(RecentDeletions.of(environment).contains(options.directory(), asked.id()));
     } else if (message instanceof CheckpointMessage.Delete delete) {
       CheckpointId id = delete.info().id();
       if (files.isCommitted(id) && files.info(id).equals(delete.info())) {

@@ -468,6 +468,9 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     }
     boolean wasHere = files.isCommitted(id);
     files.delete(id);
+    if (wasHere) {
+      RecentDeletions.of(environment).add(options.directory(), id);
+    }
     return wasHere;
   }
 

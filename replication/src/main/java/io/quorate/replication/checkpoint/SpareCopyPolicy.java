@@ -3,6 +3,8 @@ package io.quorate.replication.checkpoint;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.FutureCombinators;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -22,6 +24,9 @@ final class SpareCopyPolicy {
 
   /** The same for a holder that makes the second copy. */
   private static final int NEEDED_ROOM = 2;
+
+  /** The number of a job's newest checkpoints that get a third copy, besides the pinned ones. */
+  private static final int MAX_THIRD_COPIES = 3;
 
   private final NodeId self;
   private final CheckpointPlacement placement;
@@ -49,17 +54,55 @@ final class SpareCopyPolicy {
 
   /**
    * Returns whether this standby should try to become the third holder. The standby in the best
-   * zone tries one round before the others. With explicit {@code copies}, a job would count the
-   * standby.
+   * zone tries one round before the others. A job would count a standby that is no spare.
    *
    * @param earlierRounds the rounds that have already found too few copies of {@code id}
    */
   boolean isCandidate(CheckpointHolderSurvey survey, CheckpointId id, int earlierRounds) {
     List<NodeId> standbys = survey.without(id).stream().filter(roles::isStandby).toList();
+    return roles.isSpare()
+        && allowsThirdCopy()
+        && (earlierRounds > 0 || zonePolicy.inTurn(standbys, survey.of(id)).indexOf(self) == 0);
+  }
+
+  /** With explicit {@code copies}, a job would count the third holder. */
+  private boolean allowsThirdCopy() {
     return otherHolders().size() == MAX_HOLDERS - 1
         && placement.listed().size() >= MIN_NODES
-        && placement.wantedCopies() == 1
-        && (earlierRounds > 0 || zonePolicy.inTurn(standbys, survey.of(id)).indexOf(self) == 0);
+        && placement.wantedCopies() == 1;
+  }
+
+  /**
+   * Completes with the number of each job's newest checkpoints that this node keeps, and deletes
+   * its older third copies. A spare beside two answering trainers keeps only a few, so that a large
+   * {@code keepLast} leaves room for the newest checkpoint.
+   */
+  CompletableFuture<Integer> limitThirdCopies(CheckpointHolderSurvey survey, int keepLast) {
+    List<NodeId> others = otherHolders();
+    if (keepLast <= MAX_THIRD_COPIES
+        || !roles.isSpare()
+        || !allowsThirdCopy()
+        || !survey.answered().containsAll(others)) {
+      return CompletableFuture.completedFuture(keepLast);
+    }
+    return FutureCombinators.values(others.stream().map(peers::isSpare).toList())
+        .thenCompose(
+            spares ->
+                spares.contains(true)
+                    ? CompletableFuture.completedFuture(keepLast)
+                    : peers
+                        .onDisk(() -> collectThirdCopies(survey, others))
+                        .thenApply(deleted -> MAX_THIRD_COPIES));
+  }
+
+  /** Keeps each checkpoint that belongs to no job, or that a trainer lacks. Blocks. */
+  private List<CheckpointId> collectThirdCopies(
+      CheckpointHolderSurvey survey, List<NodeId> trainers) {
+    Set<CheckpointId> needed = new TreeSet<>(Retention.byJob(files).getOrDefault("", List.of()));
+    files.committed().stream()
+        .filter(id -> !survey.of(id).containsAll(trainers))
+        .forEach(needed::add);
+    return new Retention(files, MAX_THIRD_COPIES).collect(needed);
   }
 
   /**
@@ -88,36 +131,48 @@ final class SpareCopyPolicy {
             hasRoom -> hasRoom && isStandby ? join() : CompletableFuture.completedFuture(hasRoom));
   }
 
-  /** Many kept checkpoints must not take more than half of the space either. Blocks. */
+  /** Many jobs or pins must not take more than half of the space either. Blocks. */
   private boolean hasAmpleRoom(long bytes) {
     long usableBytes = files.usableBytes();
     return usableBytes / AMPLE_ROOM > bytes && usableBytes - bytes > files.usedBytes() + bytes;
   }
 
   /**
-   * Deletes a checkpoint on the spares if no other holder has it any more. No application can do
-   * that, and the holders would copy the checkpoint back.
+   * Deletes the third copy of a job's checkpoint if the other trainer has deleted its copy too. No
+   * application runs on a spare, and the other holders would copy the checkpoint back. A trainer
+   * that only lacks the checkpoint may still need it.
    */
   CompletableFuture<Void> deleteIfLast(CheckpointId id) {
-    List<NodeId> others = otherHolders();
-    if (others.size() < MAX_HOLDERS - 1) {
+    if (!allowsThirdCopy()) {
       return CompletableFuture.allOf();
     }
+    List<NodeId> others = otherHolders();
     return CheckpointHolderSurvey.ask(peers, others, others.size(), placement.scope())
         .thenCompose(
             survey ->
-                survey.answered().containsAll(others)
-                    ? deleteIfSpares(survey.of(id), id)
+                survey.of(id).size() == 1
+                        && survey.without(id).size() == 1
+                        && !survey.pins().containsKey(id)
+                    ? deleteIfThird(id, survey.of(id).get(0), survey.without(id).get(0))
                     : CompletableFuture.allOf());
   }
 
-  private CompletableFuture<Void> deleteIfSpares(List<NodeId> nodes, CheckpointId id) {
-    return FutureCombinators.values(nodes.stream().map(peers::isSpare).toList())
+  private CompletableFuture<Void> deleteIfThird(CheckpointId id, NodeId holder, NodeId trainer) {
+    return FutureCombinators.values(List.of(peers.isSpare(holder), peers.hasDeleted(trainer, id)))
         .thenCompose(
-            spares ->
-                FutureCombinators.each(
-                    spares.contains(false) ? List.<NodeId>of() : nodes,
-                    node -> peers.describe(node, id).thenCompose(its -> peers.delete(node, its))));
+            answers ->
+                answers.contains(false) ? CompletableFuture.allOf() : deleteIfOfJob(id, holder));
+  }
+
+  /** Outside a job, the save itself has made the copy. */
+  private CompletableFuture<Void> deleteIfOfJob(CheckpointId id, NodeId holder) {
+    return peers
+        .describe(holder, id)
+        .thenCompose(
+            info ->
+                Retention.jobOf(info).isEmpty()
+                    ? CompletableFuture.allOf()
+                    : peers.delete(holder, info));
   }
 
   /**
