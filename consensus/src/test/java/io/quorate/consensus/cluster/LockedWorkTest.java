@@ -387,6 +387,27 @@ class LockedWorkTest {
   }
 
   @Test
+  void work_of_a_closing_node_takes_an_inner_lock_again_after_a_long_use() {
+    DistributedLock ledger = nodes.on("a").coordination().lock("ledger");
+    CompletableFuture<Void> settlement =
+        lock("a")
+            .withLock(
+                HOUR,
+                outer ->
+                    after(Duration.ofMillis(2_000))
+                        .thenCompose(
+                            read -> ledger.withLock(HOUR, held -> after(Duration.ofMillis(2_800))))
+                        .thenCompose(
+                            booked -> ledger.withLock(HOUR, held -> after(Duration.ofMillis(50)))));
+    nodes.pass(1);
+
+    nodes.on("a").shutdown();
+    nodes.pass(6);
+
+    assertThat(settlement).isCompleted();
+  }
+
+  @Test
   void a_loop_begins_no_work_that_its_closing_node_would_ask_to_stop() {
     lock("a").withLock(HOUR, DistributedLock.Held::lost);
     DistributedLock payouts = nodes.on("a").coordination().lock("payouts");
