@@ -121,13 +121,13 @@ final class NodeUserFinder {
     if (value == null || !value.getClass().getName().startsWith("java.util.")) {
       return Stream.ofNullable(value);
     }
-    Object items = value instanceof Map<?, ?> map ? map.values() : value;
     try {
+      Object items = value instanceof Map<?, ?> map ? map.values() : value;
       return items instanceof Collection<?> all && all.size() <= MAX_ELEMENTS
           ? Arrays.stream(all.toArray())
           : Stream.of(value);
     } catch (RuntimeException e) {
-      // Another thread may be changing the collection.
+      // Another thread may be changing the collection, or it may wrap a lazy one.
       log.debug("elements of a field cannot be read class={}", value.getClass().getName(), e);
       return Stream.of(value);
     }
