@@ -27,7 +27,7 @@ final class ShardAccess {
   private final KeyReader keys;
   private final TransactionLockResolver locks;
 
-  /** Reads the lock and the value of a user's key at one moment, as far as they exist. */
+  /** Reads the lock and the value of a user's key atomically. Either may be absent. */
   interface KeyReader {
     CompletableFuture<Scan<byte[], byte[]>> read(int shard, byte[] key, Read mode);
   }
