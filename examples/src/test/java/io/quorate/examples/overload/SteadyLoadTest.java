@@ -55,6 +55,7 @@ class SteadyLoadTest {
         : List.of(
             new Setting(Call.CONSISTENT_GET, 1_000, 220),
             new Setting(Call.SHARDED_PUT, 1_000_000, 1),
+            new Setting(Call.SHARDED_GET, 100_000, 220),
             new Setting(Call.QUORUM_GET, 100_000, 220),
             new Setting(Call.EVENTUAL_PUT, 100_000, SteadyLoad.REGIONS));
   }

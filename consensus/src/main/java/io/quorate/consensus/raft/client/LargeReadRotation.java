@@ -21,6 +21,12 @@ final class LargeReadRotation {
   /** A voter may take twice as long as the fastest one, and this much more. */
   private static final long MARGIN_NANOS = 2_000_000;
 
+  /**
+   * Reads stay with one member until an answer arrives within this time. A follower's answer takes
+   * a round trip more than the leader's, and on a long path such mixed times cause refusals.
+   */
+  private static final long NEAR_NANOS = 100_000_000;
+
   /** The times of a voter's last answers. */
   private static final class Pace {
     private final long[] recentNanos = new long[ANSWERS];
@@ -44,6 +50,7 @@ final class LargeReadRotation {
   private final Map<NodeId, Pace> paces = new TreeMap<>();
 
   private long clearedNanos;
+  private boolean isNear;
 
   /** The position of the last read's voter among the named members. */
   private int turn;
@@ -61,7 +68,7 @@ final class LargeReadRotation {
   NodeId next() {
     List<NodeId> named = router.namedMembers();
     boolean isPaused = router.scope().nowNanos() - resumeNanos < 0;
-    for (int i = 0; i < named.size() && !isPaused; i++) {
+    for (int i = 0; i < named.size() && isNear && !isPaused; i++) {
       turn = (turn + 1) % named.size();
       NodeId next = named.get(turn);
       if (router.isResponsiveVoter(next) && !isSlow(next)) {
@@ -85,6 +92,7 @@ final class LargeReadRotation {
       paces.clear();
       clearedNanos = nowNanos;
     }
+    isNear |= nowNanos - sentNanos < NEAR_NANOS;
     paces.computeIfAbsent(voter, any -> new Pace()).add(nowNanos - sentNanos);
   }
 
