@@ -103,6 +103,17 @@ class LargeRemoteReadsTest {
   }
 
   @Test
+  void one_pause_of_a_voter_does_not_end_its_turns() {
+    sim.node(VOTERS.get(2)).pause(Duration.ofMillis(100));
+    IntStream.range(0, READS)
+        .mapToObj(i -> client.get("key"))
+        .toList()
+        .forEach(read -> sim.await(read, LIMIT));
+
+    assertThat(valuesFromEachVoter(Read.LINEARIZABLE)).containsOnly((long) READS / VOTERS.size());
+  }
+
+  @Test
   void a_silent_voter_delays_no_read_once_it_was_noticed() {
     sim.network().isolate(VOTERS.get(2));
     sim.run(Duration.ofSeconds(5));

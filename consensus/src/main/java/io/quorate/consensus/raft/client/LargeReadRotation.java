@@ -15,8 +15,8 @@ final class LargeReadRotation {
   /** Each return to a member that is still silent or slow delays some reads by a second or more. */
   private static final long PAUSE_NANOS = 1_800_000_000_000L;
 
-  /** A single answer may have waited for a connection, or have met an idle link. */
-  private static final int ANSWERS = 8;
+  /** The number of answers in each median. A single answer may be unusually slow or fast. */
+  private static final int ANSWERS = 4;
 
   /** A voter may take twice as long as the fastest one, and this much more. */
   private static final long MARGIN_NANOS = 2_000_000;
@@ -32,11 +32,19 @@ final class LargeReadRotation {
     private final long[] recentNanos = new long[ANSWERS];
     private long answers;
 
-    /** Their median, which includes a standing queue; 0 until there are enough answers. */
+    /** The median of the last full set of answers, including queueing; 0 before the first set. */
     private long nanos;
 
-    void add(long answerNanos) {
-      recentNanos[(int) (answers++ % ANSWERS)] = answerNanos;
+    /** The arrival of the last answer that was counted. */
+    private long countedNanos;
+
+    void add(long sentNanos, long nowNanos) {
+      if (answers > 0 && sentNanos - countedNanos < 0) {
+        // One pause delays all reads in flight, and must count only once.
+        return;
+      }
+      countedNanos = nowNanos;
+      recentNanos[(int) (answers++ % ANSWERS)] = nowNanos - sentNanos;
       if (answers % ANSWERS == 0) {
         Arrays.sort(recentNanos);
         nanos = recentNanos[ANSWERS / 2];
@@ -50,6 +58,8 @@ final class LargeReadRotation {
   private final Map<NodeId, Pace> paces = new TreeMap<>();
 
   private long clearedNanos;
+
+  /** True once an answer has arrived within {@link #NEAR_NANOS}. */
   private boolean isNear;
 
   /** The position of the last read's voter among the named members. */
@@ -93,7 +103,7 @@ final class LargeReadRotation {
       clearedNanos = nowNanos;
     }
     isNear |= nowNanos - sentNanos < NEAR_NANOS;
-    paces.computeIfAbsent(voter, any -> new Pace()).add(nowNanos - sentNanos);
+    paces.computeIfAbsent(voter, any -> new Pace()).add(sentNanos, nowNanos);
   }
 
   /** Keeps the reads with one member for a long time. Call this after a read has failed. */
