@@ -325,6 +325,21 @@ class SpareHolderTest {
   }
 
   @Test
+  void a_spare_does_not_fetch_the_older_checkpoints_while_a_trainer_is_down() {
+    CheckpointOptions many = CheckpointOptions.in("ranker").withKeepLast(200);
+    TRAINERS.forEach(node -> CheckpointStore.open(shop.cluster(node), "ranker", many));
+    job.steps = 20;
+    job.checkpointEvery = 1;
+    trainAndRest(1);
+    String spare = spares().get(0);
+
+    shop.node("n5").stop();
+    shop.run(95);
+
+    assertThat(filesOn(spare).filter(path -> path.endsWith("manifest"))).hasSize(3);
+  }
+
+  @Test
   void many_pinned_checkpoints_take_at_most_half_of_the_space_of_a_spare() {
     CheckpointOptions many = CheckpointOptions.in("ranker").withKeepLast(200);
     List<CheckpointStore> stores =

@@ -54,7 +54,8 @@ final class SpareCopyPolicy {
 
   /**
    * Returns whether this standby should try to become the third holder. The standby in the best
-   * zone tries one round before the others. A job would count a standby that is no spare.
+   * zone tries one round before the others. Only a spare tries, since a job would count any other
+   * holder.
    *
    * @param earlierRounds the rounds that have already found too few copies of {@code id}
    */
@@ -65,7 +66,10 @@ final class SpareCopyPolicy {
         && (earlierRounds > 0 || zonePolicy.inTurn(standbys, survey.of(id)).indexOf(self) == 0);
   }
 
-  /** With explicit {@code copies}, a job would count the third holder. */
+  /**
+   * Returns whether the store has two other holders, enough nodes and the default {@code copies}.
+   * With explicit {@code copies}, a job would count the third holder.
+   */
   private boolean allowsThirdCopy() {
     return otherHolders().size() == MAX_HOLDERS - 1
         && placement.listed().size() >= MIN_NODES
@@ -74,16 +78,16 @@ final class SpareCopyPolicy {
 
   /**
    * Completes with the number of each job's newest checkpoints that this node keeps, and deletes
-   * its older third copies. A spare beside two answering trainers keeps only a few, so that a large
-   * {@code keepLast} leaves room for the newest checkpoint.
+   * its older third copies. A spare beside two trainers keeps only a few, so that a large {@code
+   * keepLast} leaves room for the newest checkpoint.
    */
   CompletableFuture<Integer> limitThirdCopies(CheckpointHolderSurvey survey, int keepLast) {
     List<NodeId> others = otherHolders();
-    if (keepLast <= MAX_THIRD_COPIES
-        || !roles.isSpare()
-        || !allowsThirdCopy()
-        || !survey.answered().containsAll(others)) {
+    if (keepLast <= MAX_THIRD_COPIES || !roles.isSpare() || !allowsThirdCopy()) {
       return CompletableFuture.completedFuture(keepLast);
+    } else if (!survey.answered().containsAll(others)) {
+      // A silent trainer still has its disk, so the older checkpoints need no new copy.
+      return CompletableFuture.completedFuture(MAX_THIRD_COPIES);
     }
     return FutureCombinators.values(others.stream().map(peers::isSpare).toList())
         .thenCompose(
@@ -95,7 +99,7 @@ final class SpareCopyPolicy {
                         .thenApply(deleted -> MAX_THIRD_COPIES));
   }
 
-  /** Keeps each checkpoint that belongs to no job, or that a trainer lacks. Blocks. */
+  /** Deletes the older checkpoints of jobs, except those that a trainer lacks. Blocks. */
   private List<CheckpointId> collectThirdCopies(
       CheckpointHolderSurvey survey, List<NodeId> trainers) {
     Set<CheckpointId> needed = new TreeSet<>(Retention.byJob(files).getOrDefault("", List.of()));
@@ -131,7 +135,7 @@ final class SpareCopyPolicy {
             hasRoom -> hasRoom && isStandby ? join() : CompletableFuture.completedFuture(hasRoom));
   }
 
-  /** Many jobs or pins must not take more than half of the space either. Blocks. */
+  /** Returns whether a third copy fits, and leaves at least half of the space free. Blocks. */
   private boolean hasAmpleRoom(long bytes) {
     long usableBytes = files.usableBytes();
     return usableBytes / AMPLE_ROOM > bytes && usableBytes - bytes > files.usedBytes() + bytes;
@@ -164,7 +168,7 @@ final class SpareCopyPolicy {
                 answers.contains(false) ? CompletableFuture.allOf() : deleteIfOfJob(id, holder));
   }
 
-  /** Outside a job, the save itself has made the copy. */
+  /** Deletes the copy only if it belongs to a job. Other saves may have counted that copy. */
   private CompletableFuture<Void> deleteIfOfJob(CheckpointId id, NodeId holder) {
     return peers
         .describe(holder, id)
