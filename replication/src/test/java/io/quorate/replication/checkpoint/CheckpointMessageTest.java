@@ -1,0 +1,29 @@
+package io.quorate.replication.checkpoint;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.codec.MalformedException;
+import java.util.Arrays;
+import org.junit.jupiter.api.Test;
+
+class CheckpointMessageTest {
+  @Test
+  void the_messages_of_level_3_keep_their_bytes() {
+    CheckpointId id = new CheckpointId(7, NodeId.of("n1"));
+
+    assertForm(new CheckpointMessage.IsSpare(), new byte[] {1, 11});
+    assertForm(new CheckpointMessage.HasDeleted(id), new byte[] {1, 12, 7, 2, 'n', '1'});
+  }
+
+  private static void assertForm(CheckpointMessage message, byte[] bytes) {
+    assertThat(CheckpointMessage.CODEC.encode(message)).isEqualTo(bytes);
+    assertThat(CheckpointMessage.CODEC.decode(bytes)).isEqualTo(message);
+    for (int length = 0; length < bytes.length; length++) {
+      byte[] truncated = Arrays.copyOf(bytes, length);
+      assertThatThrownBy(() -> CheckpointMessage.CODEC.decode(truncated))
+          .isInstanceOf(MalformedException.class);
+    }
+  }
+}
