@@ -10,7 +10,8 @@ import io.quorate.core.codec.Codec;
  *
  * <pre>
  * 1 byte    version, 1
- * 1 byte    kind
+ * 1 byte    kind: 1 List, 2 Begin, 3 Chunk, 4 Commit, 5 Describe, 6 Fetch, 7 Pin, 8 Unpin,
+ *           9 Collect, 10 Delete; from protocol level 3: 11 IsSpare, 12 HasDeleted
  * varint, text   sequence and origin (not in List, Collect and IsSpare)
  * Chunk:    text shard, varint offset, then the bytes to the end
  * Fetch:    text shard, varint offset, varint most bytes
@@ -55,11 +56,11 @@ sealed interface CheckpointMessage {
 
   /** Answered by one byte: whether no application has ever opened the store on the node. */
   record IsSpare() implements CheckpointMessage {
-    /** The protocol level that has this message. */
+    /** The protocol level that has this message and {@link HasDeleted}. */
     static final int LEVEL = 3;
   }
 
-  /** Answered by one byte: whether the application has deleted its copy. Needs level 3. */
+  /** Answered by one byte: whether the id is among the node's {@link RecentDeletions}. */
   record HasDeleted(CheckpointId id) implements CheckpointMessage {}
 
   /** The table above. */

@@ -187,8 +187,8 @@ public interface CheckpointStore extends Lifecycle {
    * Deletes this node's copy of {@code id}, if it has one. Is refused while the checkpoint is
    * pinned or in use, and by the default implementation. Delete it on all nodes that have opened
    * the store, or the lost copy may be made again. If a job has two trainers, the second of their
-   * calls also deletes the third copy that the cluster has made, provided that all holders answer,
-   * and that the first trainer has not restarted since its call.
+   * calls also deletes the third copy of the job's checkpoint. That copy stays if a holder does not
+   * answer, or if the first trainer has restarted since its call.
    */
   default CompletableFuture<Void> delete(CheckpointId id) {
     return CompletableFuture.failedFuture(new RefusedException("this store cannot delete " + id));

@@ -27,7 +27,7 @@ final class SharedRetention {
 
   /**
    * Publishes this node's options, but does not lower the retention, so a reader's defaults delete
-   * nothing. Returns the action that lowers it too, for a node that collects.
+   * nothing. Returns an action that may lower the retention. Run it when this node collects.
    */
   Runnable publish() {
     SharedOptions own =

@@ -10,7 +10,7 @@ public final class MedianEstimator {
 
   private static final long MIN_STEP_NANOS = 1_000;
 
-  /** So many first samples may come from a cold process, so only the shortest of them counts. */
+  /** The number of first samples of which only the shortest counts: the process may be cold. */
   private static final int COLD_SAMPLES = 8;
 
   private volatile long nanos;
