@@ -115,6 +115,7 @@ final class WorkloadFactory {
         before = topic.delivered();
         Thread.sleep(200);
       } while (topic.delivered() > before);
+      topic.findLeader();
       byte[] value = row.value();
       long[] last = {0, 0};
       long[] begin = {0};

@@ -26,8 +26,9 @@ final class QuorateTopicPeer implements TopicPeer {
   private final List<Environment> environments = new ArrayList<>();
   private final List<Raft> rafts = new ArrayList<>();
   private final AtomicLong delivered = new AtomicLong();
-  private final ReplicatedTopics publisher;
+  private final List<ReplicatedTopics> topics = new ArrayList<>();
   private final Retention retention;
+  private volatile ReplicatedTopics publisher;
 
   QuorateTopicPeer(Path directory, SubscribeOptions subscription, Retention retention)
       throws Exception {
@@ -39,7 +40,6 @@ final class QuorateTopicPeer implements TopicPeer {
               EnvironmentOptions.of(id, "bench").withDataDirectory(directory.resolve(id.value()))));
     }
     Mesh.connect(environments);
-    List<ReplicatedTopics> topics = new ArrayList<>();
     for (Environment environment : environments) {
       Raft raft = Raft.open(environment);
       rafts.add(raft);
@@ -55,11 +55,16 @@ final class QuorateTopicPeer implements TopicPeer {
       each.subscribe(TOPIC, subscription, delivery -> delivered.incrementAndGet())
           .get(30, TimeUnit.SECONDS);
     }
+    findLeader();
+  }
+
+  @Override
+  public void findLeader() {
     publisher =
         topics.stream()
             .filter(each -> each.node().status().role() == Role.LEADER)
             .findFirst()
-            .orElseThrow();
+            .orElseThrow(() -> new IllegalStateException("the topics have no leader"));
   }
 
   @Override

@@ -32,6 +32,9 @@ public interface TopicPeer extends AutoCloseable {
   /** Waits for the work that a product does in the background once its topic is overfull. */
   default void awaitSteadyState() throws Exception {}
 
+  /** Directs later messages to the present leader, as Kafka's producer does by itself. */
+  default void findLeader() {}
+
   /** Publishes; completes when the product acknowledges it. */
   CompletableFuture<?> publish(byte[] payload);
 
