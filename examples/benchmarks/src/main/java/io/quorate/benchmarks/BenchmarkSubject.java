@@ -10,7 +10,7 @@ enum BenchmarkSubject {
   LEADER("Cluster with TLS, leader", "cluster-leader", "one-group"),
   FOLLOWER("Cluster with TLS, follower", "cluster-follower", "one-group"),
   CLUSTER_SHARDS("Cluster with TLS, shards", "cluster-sharded", "cluster-store"),
-  CLUSTER_ROUTED("Cluster with TLS, routed shards", "cluster-routed", "cluster-store"),
+  CLUSTER_ROUTED("Routed shards with TLS", "cluster-routed", "cluster-store"),
   SINGLE("Raft", "quorate", "jgroups-raft", "sofa-jraft", "bare"),
   RAFT("Raft", "quorate", "jgroups-raft", "sofa-jraft"),
   LIMIT("Raft", "quorate", "jgroups-raft", "sofa-jraft"),
