@@ -83,13 +83,34 @@ class LargeRemoteReadsTest {
   @Test
   void a_distant_voter_sends_no_values_once_it_was_measured() {
     sim.network().roundTrip("c", "client", Duration.ofMillis(80));
-    sim.network().zone("client", NodeId.of("new"));
-    client =
-        ConsistentStore.remote(
-            sim.environment(NodeId.of("new")), "blobs", VOTERS, Codec.STRING, Codec.BYTES);
+    connectNewClient();
     valuesFromEachVoter(Read.LINEARIZABLE);
 
     assertThat(valuesFromEachVoter(Read.LINEARIZABLE)).containsExactly(READS / 2L, READS / 2L, 0L);
+  }
+
+  @Test
+  void reads_stay_with_one_voter_if_the_majority_spans_regions() {
+    Duration far = Duration.ofMillis(40);
+    sim.network().roundTrip("a", "b", far).roundTrip("a", "c", far).roundTrip("b", "c", far);
+    connectNewClient();
+
+    assertThat(valuesFromEachVoter(Read.LINEARIZABLE))
+        .containsExactlyInAnyOrder((long) READS, 0L, 0L);
+  }
+
+  @Test
+  void a_voter_gets_one_read_at_a_time_until_it_was_measured() {
+    sim.network().roundTrip("c", "client", Duration.ofMillis(80));
+    connectNewClient();
+    long beforeBytes = sentBytes(VOTERS.get(2));
+
+    IntStream.range(0, READS)
+        .mapToObj(i -> client.get("key"))
+        .toList()
+        .forEach(read -> sim.await(read, LIMIT));
+
+    assertThat((sentBytes(VOTERS.get(2)) - beforeBytes) / VALUE_BYTES).isLessThanOrEqualTo(1);
   }
 
   @Test
@@ -125,6 +146,15 @@ class LargeRemoteReadsTest {
       valuesFromEachVoter(Read.LINEARIZABLE);
       assertThat(Duration.ofNanos(sim.nowNanos() - startNanos)).isLessThan(Duration.ofMillis(500));
     }
+  }
+
+  /** Replaces the client by one that has made a single read. */
+  private void connectNewClient() {
+    sim.network().zone("client", NodeId.of("new"));
+    client =
+        ConsistentStore.remote(
+            sim.environment(NodeId.of("new")), "blobs", VOTERS, Codec.STRING, Codec.BYTES);
+    sim.await(client.get("key"), LIMIT);
   }
 
   private List<Long> valuesFromEachVoter(Read mode) {

@@ -279,9 +279,8 @@ public final class GroupClient<C, R> {
             claim.ended(error == null);
             if (error == null) {
               answers.saw(answer.length);
-              // A small answer reveals nothing about the rate of a link.
-              if (takesTurns() && !host.equals(self) && 2L * answer.length >= linkBytes) {
-                rotation.answered(host, sentNanos);
+              if (takesTurns() && !host.equals(self)) {
+                rotation.answered(host, sentNanos, 2L * answer.length >= linkBytes);
               }
               router.answered(host, mode instanceof Read.Linearizable);
               answered(answer);

@@ -22,10 +22,11 @@ final class LargeReadRotation {
   private static final long MARGIN_NANOS = 2_000_000;
 
   /**
-   * Reads stay with one member until an answer arrives within this time. A follower's answer takes
-   * a round trip more than the leader's, and on a long path such mixed times cause refusals.
+   * Reads stay with one member until an answer arrives within this time, which no majority across
+   * regions allows. A follower's answer takes a round trip more than the leader's, and on a long
+   * path such mixed times cause refusals.
    */
-  private static final long NEAR_NANOS = 100_000_000;
+  private static final long NEAR_NANOS = 30_000_000;
 
   /** The times of a voter's last answers. */
   private static final class Pace {
@@ -37,6 +38,9 @@ final class LargeReadRotation {
 
     /** The arrival of the last answer that was counted. */
     private long countedNanos;
+
+    /** True from a read of this voter until its next answer. */
+    private boolean isProbed;
 
     void add(long sentNanos, long nowNanos) {
       if (answers > 0 && sentNanos - countedNanos < 0) {
@@ -81,11 +85,19 @@ final class LargeReadRotation {
     for (int i = 0; i < named.size() && isNear && !isPaused; i++) {
       turn = (turn + 1) % named.size();
       NodeId next = named.get(turn);
-      if (router.isResponsiveVoter(next) && !isSlow(next)) {
+      if (router.isResponsiveVoter(next) && !isSlow(next) && mayProbe(next)) {
         return next;
       }
     }
     return router.choose();
+  }
+
+  /** Allows one read at a time until the voter's pace is known, since it may be distant. */
+  private boolean mayProbe(NodeId voter) {
+    Pace pace = paces.computeIfAbsent(voter, any -> new Pace());
+    boolean allowed = pace.nanos > 0 || !pace.isProbed;
+    pace.isProbed = true;
+    return allowed;
   }
 
   private boolean isSlow(NodeId voter) {
@@ -95,15 +107,23 @@ final class LargeReadRotation {
             .anyMatch(other -> other.nanos > 0 && own.nanos > 2 * other.nanos + MARGIN_NANOS);
   }
 
-  /** Records the answer to a read that was sent at {@code sentNanos}. */
-  void answered(NodeId voter, long sentNanos) {
+  /**
+   * Records the answer to a read that was sent at {@code sentNanos}.
+   *
+   * @param isLarge false if the answer is too small to reveal the rate of a link
+   */
+  void answered(NodeId voter, long sentNanos, boolean isLarge) {
     long nowNanos = router.scope().nowNanos();
     if (nowNanos - clearedNanos >= PAUSE_NANOS) {
       paces.clear();
       clearedNanos = nowNanos;
     }
-    isNear |= nowNanos - sentNanos < NEAR_NANOS;
-    paces.computeIfAbsent(voter, any -> new Pace()).add(sentNanos, nowNanos);
+    Pace pace = paces.computeIfAbsent(voter, any -> new Pace());
+    pace.isProbed = false;
+    if (isLarge) {
+      isNear |= nowNanos - sentNanos < NEAR_NANOS;
+      pace.add(sentNanos, nowNanos);
+    }
   }
 
   /** Keeps the reads with one member for a long time. Call this after a read has failed. */
