@@ -24,6 +24,7 @@ final class AddressAnnouncementHandler implements Handler, AutoCloseable {
 
   private final byte[] own;
   private final ConcurrentSkipListMap<NodeId, Address> said = new ConcurrentSkipListMap<>();
+  private final ConcurrentSkipListMap<NodeId, Address> former = new ConcurrentSkipListMap<>();
   private final Set<NodeId> connected = new ConcurrentSkipListSet<>();
   private final BiConsumer<NodeId, Address> onNewAddress;
   private final Endpoint endpoint;
@@ -37,6 +38,11 @@ final class AddressAnnouncementHandler implements Handler, AutoCloseable {
   /** The last announced address of each member. */
   SortedMap<NodeId, Address> addresses() {
     return new TreeMap<>(said);
+  }
+
+  /** The first announced address of each member that has announced another one since. */
+  SortedMap<NodeId, Address> formerAddresses() {
+    return new TreeMap<>(former);
   }
 
   /** Repeats the announcement, which is lost if it reaches a node that is still starting. */
@@ -59,7 +65,11 @@ final class AddressAnnouncementHandler implements Handler, AutoCloseable {
   public void onMessage(NodeId from, byte[] payload) {
     try {
       Address address = Address.parse(new String(payload, StandardCharsets.UTF_8));
-      if (!address.equals(said.put(from, address))) {
+      Address before = said.put(from, address);
+      if (!address.equals(before)) {
+        if (before != null) {
+          former.putIfAbsent(from, before);
+        }
         onNewAddress.accept(from, address);
       }
     } catch (IllegalArgumentException e) {

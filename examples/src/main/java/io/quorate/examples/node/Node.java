@@ -415,6 +415,11 @@ final class Node implements AutoCloseable {
     }
 
     @Override
+    public SortedMap<NodeId, Address> formerAddresses() {
+      return arrivals.formerAddresses();
+    }
+
+    @Override
     public void members(SortedSet<NodeId> now) {
       members = now;
       arrivals.repeatTo(now);

@@ -12,6 +12,7 @@ import io.quorate.replication.quorum.QuorumStore;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.SortedSet;
@@ -33,6 +34,9 @@ final class Steward implements AutoCloseable {
   interface World {
     /** Updates the addresses of peers from all known entries. */
     void reach(SortedMap<NodeId, ClusterEntry> entries);
+
+    /** The first address of each node that has moved while this node ran. */
+    SortedMap<NodeId, Address> formerAddresses();
 
     /** Sets the current members. */
     void members(SortedSet<NodeId> members);
@@ -119,6 +123,7 @@ final class Steward implements AutoCloseable {
         world.members(members(founders, entries));
         tellProgress(entries);
         enterSelf(entries.get(self));
+        enterMovedFounders(entries);
         if (registry.node().status().role() == Role.LEADER && change.isDone()) {
           change = changeList();
         }
@@ -143,6 +148,19 @@ final class Steward implements AutoCloseable {
     } else if (own != null && own.phase() == Phase.LEARNER) {
       // This node receives the log. A leader of an earlier release waits for this confirmation.
       await(registry.advance(self, Phase.LEARNER, Phase.MEMBER));
+    }
+  }
+
+  /**
+   * Registers the founders that have moved before they could register. Such a node hears of no
+   * leader, since the others follow only a founder that has left its registered address.
+   */
+  private void enterMovedFounders(SortedMap<NodeId, ClusterEntry> entries)
+      throws InterruptedException, ExecutionException, TimeoutException {
+    for (Map.Entry<NodeId, Address> moved : world.formerAddresses().entrySet()) {
+      if (founders.contains(moved.getKey()) && !entries.containsKey(moved.getKey())) {
+        await(registry.enterFounder(moved.getKey(), moved.getValue()));
+      }
     }
   }
 

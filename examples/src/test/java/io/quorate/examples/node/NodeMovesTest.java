@@ -35,6 +35,9 @@ class NodeMovesTest {
     cluster = new NodeCluster(directory, 3).patient();
     cluster.startAll();
     cluster.awaitStatus(1, "PUT", "/strong/greeting", "hello", 204);
+    while (!cluster.awaitStatus(1, "GET", "/cluster", "", 200).body().contains("\"n3\":{")) {
+      Thread.sleep(50);
+    }
     cluster.kill(3);
     cluster.move(3);
 
@@ -54,6 +57,43 @@ class NodeMovesTest {
     cluster.awaitReady(1);
     cluster.kill(2);
     cluster.awaitStatus(1, "PUT", "/strong/greeting", "again", 204);
+  }
+
+  @Test
+  void a_founder_that_moves_before_it_has_registered_takes_part() throws Exception {
+    cluster = new NodeCluster(directory, 4);
+    cluster.start(1);
+    cluster.awaitReady(1);
+    // Two of four have no quorum, so n3 announces its address, but cannot register.
+    cluster.start(3);
+    while (framesReceivedBy(1) < 20) {
+      Thread.sleep(50);
+    }
+    cluster.kill(3);
+    cluster.move(3);
+
+    for (int node = 2; node <= 4; node++) {
+      cluster.start(node);
+    }
+    for (int node = 2; node <= 4; node++) {
+      cluster.awaitReady(node);
+    }
+
+    cluster.awaitStatus(1, "PUT", "/strong/greeting", "hello", 204);
+    cluster.awaitStatus(3, "GET", "/ready", "", 200);
+    assertThat(cluster.awaitStatus(3, "GET", "/strong/greeting", "", 200).body())
+        .isEqualTo("hello");
+  }
+
+  private double framesReceivedBy(int node) throws Exception {
+    return cluster
+        .awaitStatus(node, "GET", "/metrics", "", 200)
+        .body()
+        .lines()
+        .filter(line -> line.matches("\\w*transport_frames_received_total\\b.*"))
+        .mapToDouble(line -> Double.parseDouble(line.substring(line.lastIndexOf(' '))))
+        .findFirst()
+        .orElseThrow();
   }
 
   @Test
