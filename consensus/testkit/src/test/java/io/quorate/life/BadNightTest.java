@@ -14,6 +14,7 @@ import org.junit.jupiter.api.Test;
 @Tag("slow")
 class BadNightTest {
   private static final List<String> TRAINERS = List.of("n1", "n2");
+  private static final List<String> ALL = List.of("n1", "n2", "n3");
   private static final int TIMEOUT_SECONDS = (int) NightlyTrainers.STEP_TIMEOUT.toSeconds();
 
   private final OperatedStores shop = new OperatedStores(3);
@@ -58,6 +59,37 @@ class BadNightTest {
         .contains("ranker has been waiting", "the settings");
     assertThat(shop.page("n2", "/ready").status()).isEqualTo(200);
     assertThat(shop.page("n3", "/health").status()).isEqualTo(200);
+  }
+
+  @Test
+  void a_canary_keeps_waiting_beside_a_run_that_takes_steps_without_a_checkpoint() {
+    job.train(ALL, 1);
+    job.steps = 1_000;
+    job.checkpointEvery = 1_000;
+    job.rate = 2;
+    CompletableFuture<TrainingModel> canary = job.open("n1", 2);
+    shop.run(2);
+    job.rate = 1;
+    job.open("n2", 2);
+    job.open("n3", 2);
+    shop.run(3 * TIMEOUT_SECONDS);
+
+    assertThat(canary).isNotDone();
+    assertThat(shop.page("n1", "/health").status()).isEqualTo(200);
+  }
+
+  @Test
+  void a_node_that_awaits_the_next_run_is_healthy_while_the_active_run_takes_steps() {
+    job.steps = 1_000;
+    job.checkpointEvery = 1_000;
+    ALL.forEach(node -> job.open(node, 1));
+    shop.run(10);
+    shop.restart("n1");
+    CompletableFuture<TrainingModel> early = job.open("n1", 2);
+    shop.run(2 * TIMEOUT_SECONDS);
+
+    assertThat(early).isNotDone();
+    assertThat(shop.page("n1", "/health").status()).isEqualTo(200);
   }
 
   @Test

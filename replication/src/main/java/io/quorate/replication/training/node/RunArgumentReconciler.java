@@ -106,7 +106,8 @@ final class RunArgumentReconciler {
     this.outcomes = outcomes;
     this.standing = new StandingRequest(cluster.environment(), scope, ledger, this::outrun);
     this.waitMonitor =
-        new RunWaitMonitor(scope, ledger, arguments.options().limits().stepTimeout());
+        new RunWaitMonitor(
+            cluster.environment(), scope, ledger, arguments.options().limits().stepTimeout());
   }
 
   /** Upholds the request of {@code ended}. Call this before {@link #open}. */
@@ -176,6 +177,7 @@ final class RunArgumentReconciler {
     round++;
     requestExpired = true;
     standing.withdraw();
+    waitMonitor.waits(false);
     return hasRequested ? withdraw() : CompletableFuture.allOf();
   }
 
@@ -343,7 +345,7 @@ final class RunArgumentReconciler {
             + self
             + " has "
             + obstacle
-            + "; the run has saved no checkpoint for "
+            + "; the run has taken no step for "
             + arguments.options().limits().stepTimeout().toSeconds()
             + " s. Give all nodes the same data and settings, and begin a new run");
   }

@@ -8,6 +8,7 @@ import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.status.ComponentDetail;
+import io.quorate.core.status.ReportedComponent;
 import io.quorate.core.status.StatusReportCodec;
 import io.quorate.replication.training.core.JobState;
 import java.time.Duration;
@@ -18,7 +19,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 
-/** Reads the requests of a job's other nodes from their reports. Owned by the job's loop. */
+/** Reads requests and steps from the reports of a job's other nodes. Owned by the job's loop. */
 final class RunRequestPoll {
   /** The time for which a silent participant counts as restarting, and not as stopped. */
   private static final long RESTART_NANOS = 20_000_000_000L;
@@ -107,17 +108,27 @@ final class RunRequestPoll {
 
   /** Completes on the loop; empty if the node is silent, or does not have the job open. */
   private CompletableFuture<Optional<ComponentDetail.Training>> reportOf(NodeId node) {
+    return partOn(node)
+        .thenApply(
+            part ->
+                part.flatMap(its -> its.detail(ComponentDetail.Training.class))
+                    .filter(detail -> !detail.left()));
+  }
+
+  /** Completes with the steps that {@code master} reports, or with 0 if it is silent. */
+  CompletableFuture<Long> stepOn(NodeId master) {
+    return partOn(master)
+        .thenApply(part -> part.map(its -> Report.from(its.fields()).number("step")).orElse(0L));
+  }
+
+  private CompletableFuture<Optional<ReportedComponent>> partOn(NodeId node) {
     return admin
         .ask(node, "report", Report.of("kind", JobLedger.KIND), TIMEOUT)
         .handleAsync(
-            (report, silence) -> Optional.ofNullable(report).flatMap(this::openJobIn),
-            scope::finish);
+            (report, silence) -> Optional.ofNullable(report).flatMap(this::partIn), scope::finish);
   }
 
-  private Optional<ComponentDetail.Training> openJobIn(Report node) {
-    return StatusReportCodec.node(node.toMap())
-        .part(new ComponentId(JobLedger.KIND, job))
-        .flatMap(part -> part.detail(ComponentDetail.Training.class))
-        .filter(detail -> !detail.left());
+  private Optional<ReportedComponent> partIn(Report node) {
+    return StatusReportCodec.node(node.toMap()).part(new ComponentId(JobLedger.KIND, job));
   }
 }
