@@ -42,6 +42,39 @@ class BadNightTest {
     assertThat(shop.page("n1", "/health").status()).isEqualTo(200);
   }
 
+  /** Begins night 2 while only n2 has the new rate. Returns the model of n1. */
+  private CompletableFuture<TrainingModel> beginNightDuringADeployment() {
+    job.acceptsOtherSettings = true;
+    job.train(TRAINERS, 1);
+    CompletableFuture<TrainingModel> outdated = job.open("n1", 2);
+    shop.run(2);
+    job.rate = 2;
+    job.open("n2", 2);
+    shop.run(3 * TIMEOUT_SECONDS);
+    assertThat(outdated).isNotDone();
+    return outdated;
+  }
+
+  @Test
+  void a_night_that_accepts_other_settings_outlasts_a_slow_deployment() {
+    beginNightDuringADeployment();
+    shop.restart("n1");
+
+    assertThat(shop.await(job.open("n1", 2)).parameters()).startsWith(4f, 2f);
+  }
+
+  @Test
+  void the_wait_for_a_deployment_ends_when_another_node_opens_the_next_night() {
+    CompletableFuture<TrainingModel> outdated = beginNightDuringADeployment();
+    shop.restart("n2");
+    CompletableFuture<TrainingModel> next = job.open("n2", 3);
+    shop.run(2 * TIMEOUT_SECONDS);
+
+    assertThat(outdated).isCompletedExceptionally();
+    shop.await(job.open("n1", 3));
+    assertThat(shop.await(next).parameters()).startsWith(4f, 3f);
+  }
+
   @Test
   void a_restarted_node_waits_for_any_time_and_only_its_health_fails() {
     job.steps = 20;

@@ -4,6 +4,7 @@ import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.Environment;
 import io.quorate.replication.training.GradientFunction;
 import io.quorate.replication.training.Loss;
+import io.quorate.replication.training.MasterBuilder;
 import io.quorate.replication.training.Optimizer;
 import io.quorate.replication.training.TrainingJob;
 import io.quorate.replication.training.TrainingMaster;
@@ -26,6 +27,7 @@ final class NightlyTrainers {
   int steps = 2;
   int checkpointEvery = 100;
   double rate = 1;
+  boolean acceptsOtherSettings;
 
   /** The number of gradients that all nodes have computed. */
   int gradients;
@@ -52,13 +54,15 @@ final class NightlyTrainers {
           sum[0] -= 1;
           return new Loss(1, 1);
         };
+    MasterBuilder master =
+        TrainingMaster.builder(own, options, Optimizer.sgd(rate))
+            .initial(initial)
+            .run(night)
+            .steps(steps);
     return TrainingJob.open(
             cluster,
             options,
-            TrainingMaster.builder(own, options, Optimizer.sgd(rate))
-                .initial(initial)
-                .run(night)
-                .steps(steps),
+            acceptsOtherSettings ? master.acceptOtherSettings() : master,
             TrainingWorker.builder(own, options, gradient, new StepNumberBatches())
                 .parameters(parameters))
         .model();

@@ -293,6 +293,11 @@ public final class MasterBuilder {
       }
 
       @Override
+      public boolean acceptsOtherSettings() {
+        return acceptsOtherSettings;
+      }
+
+      @Override
       public RunData<?> data() {
         return workers.data();
       }

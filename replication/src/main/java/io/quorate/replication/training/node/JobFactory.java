@@ -16,5 +16,10 @@ public interface JobFactory {
 
   RunArguments arguments();
 
+  /** Returns whether the application lets a run continue with other settings. */
+  default boolean acceptsOtherSettings() {
+    return false;
+  }
+
   RunData<?> data();
 }

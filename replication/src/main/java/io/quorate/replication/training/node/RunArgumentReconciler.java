@@ -59,6 +59,7 @@ final class RunArgumentReconciler {
   private final Scope scope;
   private final JobLedger ledger;
   private final RunArguments arguments;
+  private final boolean acceptsOtherSettings;
   private final RunDataOpener opener;
   private final Outcomes outcomes;
   private final StandingRequest standing;
@@ -102,6 +103,7 @@ final class RunArgumentReconciler {
     this.scope = reader.scope();
     this.ledger = ledger;
     this.arguments = factory.arguments();
+    this.acceptsOtherSettings = factory.acceptsOtherSettings();
     this.opener = new RunDataOpener(reader, ledger, factory);
     this.outcomes = outcomes;
     this.standing = new StandingRequest(cluster.environment(), scope, ledger, this::outrun);
@@ -319,8 +321,7 @@ final class RunArgumentReconciler {
     if (!obstacle.isEmpty()) {
       outcomes.waiting();
       if (!hasRestartedInto(state)) {
-        long number = round;
-        waitMonitor.whenStalled(() -> number == round, () -> outcomes.refuse(state, stalled()));
+        refuseWhenStalled(round, state, opened);
       }
     } else if (state.phase() == Phase.ACTIVE) {
       outcomes.enter(state, opened.data());
@@ -337,6 +338,30 @@ final class RunArgumentReconciler {
    */
   private boolean hasRestartedInto(JobState state) {
     return counted.isEmpty() && isAsFound(state) && state.nodes().participants().contains(self);
+  }
+
+  private void refuseWhenStalled(long number, JobState state, Opened opened) {
+    waitMonitor.whenStalled(
+        () -> number == round,
+        () -> {
+          if (awaitsDeployment(state, opened)) {
+            refuseWhenStalled(number, state, opened);
+          } else {
+            outcomes.refuse(state, stalled());
+          }
+        });
+  }
+
+  /**
+   * Returns whether only the settings differ, in a job that has run before and accepts other
+   * settings. A deployment can then save the run, unless a node has moved on to a later run.
+   */
+  private boolean awaitsDeployment(JobState state, Opened opened) {
+    Optional<String> recordedData = ledger.run().inputsOf(state).map(RunInputs::data);
+    return acceptsOtherSettings
+        && state.attempt() > 1
+        && opened.inputs().map(RunInputs::data).equals(recordedData)
+        && ledger.run().requests().stream().noneMatch(its -> its.run() > state.plan().run());
   }
 
   private TrainingException stalled() {
