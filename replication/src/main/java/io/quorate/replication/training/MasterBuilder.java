@@ -199,6 +199,9 @@ public final class MasterBuilder {
    * codec or optimizer was different. By default such a checkpoint is refused, with the
    * differences. The parameters and the number of steps are kept. An optimizer of another kind
    * begins with an empty state.
+   *
+   * <p>In a {@link TrainingJob} that has run before, a node whose settings differ from the active
+   * run's then waits for a deployment, instead of failing after the step timeout.
    */
   public MasterBuilder acceptOtherSettings() {
     this.acceptsOtherSettings = true;

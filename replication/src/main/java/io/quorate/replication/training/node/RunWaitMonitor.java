@@ -80,19 +80,33 @@ final class RunWaitMonitor {
 
   /** Returns whether the node has waited for the timeout without a step of the run. Thread-safe. */
   boolean isOverdue() {
-    return sinceNanos.stream().anyMatch(since -> scope.nowNanos() - since >= timeoutNanos);
+    return remainingNanos() <= 0;
+  }
+
+  private long remainingNanos() {
+    long nowNanos = scope.nowNanos();
+    return timeoutNanos - (nowNanos - sinceNanos.orElse(nowNanos));
   }
 
   /** Runs {@code action} after a timeout without a step, if {@code applies} still holds. */
   void whenStalled(BooleanSupplier applies, Runnable action) {
+    checkAfter(timeoutNanos, applies, action);
+  }
+
+  private void checkAfter(long nanos, BooleanSupplier applies, Runnable action) {
     long saved = ledger.state().step();
     scope.later(
-        timeoutNanos,
+        nanos,
         () -> {
-          if (applies.getAsBoolean() && ledger.state().step() == saved && isOverdue()) {
-            action.run();
-          } else if (applies.getAsBoolean()) {
+          if (!applies.getAsBoolean()) {
+            return;
+          }
+          if (ledger.state().step() != saved) {
             whenStalled(applies, action);
+          } else if (isOverdue()) {
+            action.run();
+          } else {
+            checkAfter(remainingNanos(), applies, action);
           }
         });
   }
