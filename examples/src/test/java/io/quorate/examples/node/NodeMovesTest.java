@@ -52,6 +52,11 @@ class NodeMovesTest {
     }
 
     // The others have stored its address: after their restart, only its messages can reach them.
+    try (Storage files = Storage.directory(cluster.data(1))) {
+      while (!Home.find(files).orElseThrow().peers().containsKey(NodeId.of("n3"))) {
+        Thread.sleep(50);
+      }
+    }
     cluster.kill(1);
     cluster.start(1);
     cluster.awaitReady(1);
@@ -66,7 +71,10 @@ class NodeMovesTest {
     cluster.awaitReady(1);
     // Two of four have no quorum, so n3 announces its address, but cannot register.
     cluster.start(3);
-    while (framesReceivedBy(1) < 20) {
+    cluster.awaitReady(3);
+    // A ready node announces its address four times a second, beside about ten other frames.
+    double framesWhenReady = framesReceivedBy(1);
+    while (framesReceivedBy(1) < framesWhenReady + 40) {
       Thread.sleep(50);
     }
     cluster.kill(3);
