@@ -486,6 +486,11 @@ public final class StatusReportCodec {
     return Optional.of(failures).filter(any -> report.containsKey("handoffFailures"));
   }
 
+  /** Reads the steps of a training job; empty if the node does not know the job's state yet. */
+  public static Optional<Long> trainingStep(ReportedComponent job) {
+    return new ReportFields(job.fields()).number("step");
+  }
+
   private static List<ComponentId> ids(ReportFields in, String name) {
     return in.texts(name).stream().map(ComponentId::parse).toList();
   }

@@ -118,7 +118,7 @@ final class RunRequestPoll {
   /** Completes with the steps that {@code master} reports, or with 0 if it is silent. */
   CompletableFuture<Long> stepOn(NodeId master) {
     return partOn(master)
-        .thenApply(part -> part.map(its -> Report.from(its.fields()).number("step")).orElse(0L));
+        .thenApply(part -> part.flatMap(StatusReportCodec::trainingStep).orElse(0L));
   }
 
   private CompletableFuture<Optional<ReportedComponent>> partOn(NodeId node) {
