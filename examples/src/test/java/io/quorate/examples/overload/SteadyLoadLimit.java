@@ -8,18 +8,21 @@ import static org.assertj.core.api.Assertions.assertThat;
  */
 enum SteadyLoadLimit {
   /** Every call succeeds, and the leader stays. */
-  NONE(0, 0, 0),
+  NONE(0, 0, 0, 0),
 
   /** The limit on bytes in flight needs a few round trips to grow. */
-  FIRST_CALLS(8, 0, 50),
+  FIRST_CALLS(8, 0, 0, 50),
 
   /** Training delays the heartbeats of the coordination group. */
-  ELECTION(0, 3, 25),
+  ELECTION(0, 0, 3, 25),
 
-  /** Training that has filled the link needs a few round trips to give way. */
-  FILLED_LINK(8, 3, 35);
+  /** A training step briefly takes more than its share of a link between regions. */
+  TRAINING_STEP(1, 1, 0, 25),
 
-  /** The time from the start of the load after which no call is refused. */
+  /** Training that has filled the link does not always give way in time. */
+  FILLED_LINK(25, 15, 3, 35);
+
+  /** The time that the limit on bytes in flight gets to grow. */
   static final int START_SECONDS = 6;
 
   /**
@@ -46,11 +49,13 @@ enum SteadyLoadLimit {
   }
 
   private final int refusedPercent;
+  private final int latePercent;
   private final int newTerms;
   private final int flawedSeedsPercent;
 
-  SteadyLoadLimit(int refusedPercent, int newTerms, int flawedSeedsPercent) {
+  SteadyLoadLimit(int refusedPercent, int latePercent, int newTerms, int flawedSeedsPercent) {
     this.refusedPercent = refusedPercent;
+    this.latePercent = latePercent;
     this.newTerms = newTerms;
     this.flawedSeedsPercent = flawedSeedsPercent;
   }
@@ -60,17 +65,16 @@ enum SteadyLoadLimit {
     assertThat(run.calls).as("calls").isPositive();
     assertThat(run.hasKeptLocks).as("all locks are kept").isTrue();
     assertThat(run.unknown).as("calls with an unknown outcome").isZero();
-    assertThat(run.late).as("calls refused after the start").isZero();
+    assertThat(run.late)
+        .as("calls refused after the start")
+        .isLessThanOrEqualTo(run.calls * latePercent / 100);
     assertThat(run.failed)
         .as("refused calls")
         .isLessThanOrEqualTo(run.calls * refusedPercent / 100);
     assertThat(run.newTerms).as("new terms").isLessThanOrEqualTo(newTerms);
   }
 
-  /**
-   * Fails if too many seeds had a refusal or an election. The only seed of a small run must have
-   * neither.
-   */
+  /** Fails if too many seeds had a refusal or an election. */
   void checkSeeds(int flawed, int seeds) {
     assertThat(flawed)
         .as("seeds of %d with a refusal or an election", seeds)

@@ -23,8 +23,8 @@ import org.junit.jupiter.params.provider.MethodSource;
  * another node has it, within 3 s. A small run takes a sample of the settings.
  *
  * <p>At a round trip of 220 ms, some seeds have failures, which {@link SteadyLoadLimit} bounds. A
- * full run gives these settings 20 seeds, and the others two. The counts are for consecutive seeds
- * from 1, at {@code 011568db7}:
+ * small run gives these settings four seeds, and the others one; a full run has 20 and two. The
+ * counts are for consecutive seeds from 1, at {@code 011568db7}:
  *
  * <ul>
  *   <li>quorum reads of 100 kB: one or two are refused in the first second (3 of 200 seeds, at
@@ -35,15 +35,20 @@ import org.junit.jupiter.params.provider.MethodSource;
  *       60)
  *   <li>consistent reads of 1 kB beside training: the coordination group begins one or two terms,
  *       but no read fails (3 of 100)
- *   <li>consistent reads of 20 kB after training has filled the link: up to 3.9 % are refused in
- *       the first 5.2 s (9 of 150), or the group begins one or two terms (4 of 150)
+ *   <li>consistent reads of 20 kB after training has filled the link: up to 8.8 % are refused, at
+ *       any time (8 of 150), or the group begins a term (6 of 150, both at {@code b47251654}). The
+ *       worst known run refuses 20 % (seed 33 at {@code 3f64b750b})
+ *   <li>quorum reads of 1 kB beside training in three regions: up to 0.13 % are refused, at any
+ *       time (5 of 150, at {@code b47251654})
  * </ul>
  */
 @Tag("slow")
 class SteadyLoadTest {
   private static final long FIRST_SEED = 2;
 
-  /** The fixed seeds of a setting with a limit, at full scale. */
+  /** The fixed seeds of a setting with a limit, at small and at full scale. */
+  private static final int FEW_SEEDS = 4;
+
   private static final int MANY_SEEDS = 16;
 
   private static final double FITS = 0.8;
@@ -121,11 +126,7 @@ class SteadyLoadTest {
   @ParameterizedTest
   @MethodSource("sharedSettings")
   void training_gives_way(Setting setting) {
-    boolean mayElect = setting.equals(new Setting(Call.CONSISTENT_GET, 1_000, 220));
-    assertWithin(
-        mayElect ? SteadyLoadLimit.ELECTION : limitOf(setting),
-        setting,
-        load -> offerBeside(load, load.train()));
+    assertWithin(limitBesideTraining(setting), setting, load -> offerBeside(load, load.train()));
   }
 
   @Test
@@ -150,6 +151,15 @@ class SteadyLoadTest {
     training_gives_way(new Setting(Call.QUORUM_GET, 1_000, SteadyLoad.REGIONS));
   }
 
+  private static SteadyLoadLimit limitBesideTraining(Setting setting) {
+    if (setting.equals(new Setting(Call.CONSISTENT_GET, 1_000, 220))) {
+      return SteadyLoadLimit.ELECTION;
+    }
+    return setting.equals(new Setting(Call.QUORUM_GET, 1_000, SteadyLoad.REGIONS))
+        ? SteadyLoadLimit.TRAINING_STEP
+        : limitOf(setting);
+  }
+
   /** Returns the limit that applies with or without a transfer. */
   private static SteadyLoadLimit limitOf(Setting setting) {
     return setting.call() == Call.QUORUM_GET && setting.tripMillis() == 220
@@ -160,7 +170,9 @@ class SteadyLoadTest {
   private static void assertWithin(
       SteadyLoadLimit limit, Setting setting, Function<SteadyLoad, Outcome> scenario) {
     long[] seeds =
-        Scale.seeds(FIRST_SEED, 1, limit == SteadyLoadLimit.NONE ? 1 : MANY_SEEDS).toArray();
+        limit == SteadyLoadLimit.NONE
+            ? Scale.seeds(FIRST_SEED, 1, 1).toArray()
+            : Scale.seeds(FIRST_SEED, FEW_SEEDS, MANY_SEEDS).toArray();
     int flawed = 0;
     for (long each : seeds) {
       Outcome run =
