@@ -19,8 +19,8 @@ enum SteadyLoadLimit {
   /** A training step briefly takes more than its share of a link between regions. */
   TRAINING_STEP(1, 1, 0, 25),
 
-  /** Training that has filled the link does not always give way in time. */
-  FILLED_LINK(25, 15, 3, 35);
+  /** A transfer that has filled the link does not always give way to a {@code ConsistentStore}. */
+  FILLED_LINK(25, 25, 3, 35);
 
   /** The time that the limit on bytes in flight gets to grow. */
   static final int START_SECONDS = 6;

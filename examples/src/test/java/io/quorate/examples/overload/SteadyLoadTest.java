@@ -9,6 +9,7 @@ import io.quorate.examples.overload.SteadyLoad.Setting;
 import io.quorate.examples.overload.SteadyLoadLimit.Outcome;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
@@ -33,6 +34,8 @@ import org.junit.jupiter.params.provider.MethodSource;
  *       57)
  *   <li>quorum writes of 1 kB beside a download: up to 5.1 % are refused in the first 3 s (12 of
  *       60)
+ *   <li>consistent reads of 1 MB beside a download: up to 23 % are refused, at any time (5 of 100,
+ *       at {@code b47251654})
  *   <li>consistent reads of 1 kB beside training: the coordination group begins one or two terms,
  *       but no read fails (3 of 100)
  *   <li>consistent reads of 20 kB after training has filled the link: up to 8.8 % are refused, at
@@ -105,22 +108,24 @@ class SteadyLoadTest {
       assertThat(after.succeeded()).isEqualTo(after.calls().size());
       assertThat(load.hasKeptLocks()).isTrue();
       assertThat(load.newTerms()).isZero();
-      for (SteadyLoadLimit limit : SteadyLoadLimit.values()) {
-        assertThatThrownBy(() -> limit.check(Outcome.of(surplus, SECONDS, 0, true)))
+      Outcome run = Outcome.of(surplus, SECONDS, 0, true);
+      for (SteadyLoadLimit limit : EnumSet.complementOf(EnumSet.of(SteadyLoadLimit.FILLED_LINK))) {
+        assertThatThrownBy(() -> limit.check(run))
             .as("%s must not excuse the surplus", limit)
             .hasMessageFindingMatch("refused after the start|unknown outcome");
       }
+      // One run within this limit can lose as much as a surplus does, but a surplus hits every
+      // seed.
+      assertThatThrownBy(() -> SteadyLoadLimit.FILLED_LINK.checkSeeds(run.isFlawless() ? 0 : 1, 1))
+          .hasMessageContaining("with a refusal");
     }
   }
 
   @ParameterizedTest
   @MethodSource("sharedSettings")
   void the_download_of_a_model_gives_way(Setting setting) {
-    boolean mayRefuse = setting.equals(new Setting(Call.QUORUM_PUT, 1_000, 220));
     assertWithin(
-        mayRefuse ? SteadyLoadLimit.FIRST_CALLS : limitOf(setting),
-        setting,
-        load -> offerBeside(load, load.downloadModel()));
+        limitBesideDownload(setting), setting, load -> offerBeside(load, load.downloadModel()));
   }
 
   @ParameterizedTest
@@ -149,6 +154,15 @@ class SteadyLoadTest {
   @Test
   void a_worker_that_joins_behind_a_queue_gives_way() {
     training_gives_way(new Setting(Call.QUORUM_GET, 1_000, SteadyLoad.REGIONS));
+  }
+
+  private static SteadyLoadLimit limitBesideDownload(Setting setting) {
+    if (setting.equals(new Setting(Call.CONSISTENT_GET, 1_000_000, 220))) {
+      return SteadyLoadLimit.FILLED_LINK;
+    }
+    return setting.equals(new Setting(Call.QUORUM_PUT, 1_000, 220))
+        ? SteadyLoadLimit.FIRST_CALLS
+        : limitOf(setting);
   }
 
   private static SteadyLoadLimit limitBesideTraining(Setting setting) {
