@@ -114,8 +114,7 @@ class SteadyLoadTest {
             .as("%s must not excuse the surplus", limit)
             .hasMessageFindingMatch("refused after the start|unknown outcome");
       }
-      // One run within this limit can lose as much as a surplus does, but a surplus hits every
-      // seed.
+      // This limit may excuse a single run. A surplus exceeds it by affecting every seed.
       assertThatThrownBy(() -> SteadyLoadLimit.FILLED_LINK.checkSeeds(run.isFlawless() ? 0 : 1, 1))
           .hasMessageContaining("with a refusal");
     }
