@@ -558,7 +558,7 @@
       </build>
     </profile>
 
-    <!-- examples/benchmarks/run: the tables of the FIGURES pages. -->
+    <!-- examples/benchmarks/run: the tables of the manual's benchmark pages. -->
     <profile>
       <id>benchmarks</id>
       <modules>

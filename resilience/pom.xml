@@ -33,7 +33,7 @@
       <artifactId>lincheck</artifactId>
       <scope>test</scope>
     </dependency>
-    <!-- What the recipes of RECIPES.md are run with. -->
+    <!-- What the recipes of the manual are run with. -->
     <dependency>
       <groupId>com.h2database</groupId>
       <artifactId>h2</artifactId>

@@ -1,4 +1,5 @@
-# Alarms for Prometheus about nodes of Quorate; README.md says what to do about each. Checked by promtool with alerts-test.yml.
+# Alarms for Prometheus about nodes of Quorate; ../manual/operate/nodes.md says what to do about each.
+# Checked by promtool with alerts-test.yml.
 groups:
   - name: quorate
     rules:

@@ -1,4 +1,4 @@
-# Three members of a Cluster. KUBERNETES.md explains the settings.
+# Three members of a Cluster. ../manual/operate/kubernetes.md explains the settings.
 apiVersion: v1
 kind: Service
 metadata:

@@ -99,7 +99,7 @@
       <scope>test</scope>
     </dependency>
     <dependency>
-      <!-- The README's RestClient. -->
+      <!-- The manual's RestClient. -->
       <groupId>org.springframework</groupId>
       <artifactId>spring-web</artifactId>
       <version>${spring.version}</version>

@@ -13,7 +13,7 @@
 
   <artifactId>quorate-kotlin-recipe</artifactId>
   <name>Quorate from Kotlin</name>
-  <description>Tests of Guard from Kotlin, with the recipe of resilience/RECIPES.md</description>
+  <description>Tests of Guard from Kotlin, with the recipe of the manual</description>
 
   <properties>
     <kotlin.version>2.5.0</kotlin.version>

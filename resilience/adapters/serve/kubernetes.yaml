@@ -1,4 +1,5 @@
-# Three members that keep the registry, and autoscaled replicas that serve it. KUBERNETES.md explains the settings.
+# Three members that keep the registry, and autoscaled replicas that serve it.
+# examples/manual/operate/serving-on-kubernetes.md explains the settings.
 apiVersion: v1
 kind: ConfigMap
 metadata:

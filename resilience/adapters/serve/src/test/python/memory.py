@@ -1,4 +1,4 @@
-"""Releases 50 versions of 21 MB on a server with the settings of README.md. See processes.py for the arguments."""
+"""Releases 50 versions of 21 MB on a server with the settings of the manual. See processes.py for the arguments."""
 import re
 from http.client import HTTPConnection
 from pathlib import Path
@@ -28,7 +28,7 @@ def resident_megabytes():
 
 
 with cleanup():
-    page = Path("README.md").read_text()
+    page = Path("../../../examples/manual/integrations/onnx-server.md").read_text()
     variables = [pair.split("=") for pair in re.search(r"^export (MALLOC_.*)", page, re.M)[1].split()]
     flags = re.search(r"^java (-Xms.*?) -jar", page, re.M)[1].split()
     [address] = free_addresses(1)

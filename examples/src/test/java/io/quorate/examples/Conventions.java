@@ -25,7 +25,7 @@ import java.util.function.BooleanSupplier;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** Finds deviations from the conventions of the API, which {@code GUIDE.md} states. */
+/** Finds deviations from the conventions of the API, which the manual states. */
 final class Conventions {
   private static final Pattern EXPORT = Pattern.compile("exports ([\\w.]+);");
   private static final List<Class<?>> FAILURES =

@@ -67,7 +67,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** All components start and stop as the conventions in {@code GUIDE.md} say. */
+/** All components start and stop as the conventions in the manual say. */
 class LifecycleConventionTest {
   private static final NodeId A = NodeId.of("a");
   private static final NodeId B = NodeId.of("b");

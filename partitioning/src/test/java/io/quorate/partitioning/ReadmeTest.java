@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 
-/** The README's examples: what stands between the marks here stands there too. */
+/** The manual's examples: what stands between the marks here stands there too. */
 class ReadmeTest {
   private final List<String> streamed = new ArrayList<>();
 
@@ -83,7 +83,7 @@ class ReadmeTest {
 
   @Test
   void the_readme_shows_these_examples() throws Exception {
-    String readme = Files.readString(Path.of("README.md"));
+    String readme = Files.readString(Path.of("../examples/manual/build/partitioning.md"));
     List<String> source = Files.readAllLines(
         Path.of("src/test/java/io/quorate/partitioning/ReadmeTest.java"));
     int shown = 0;

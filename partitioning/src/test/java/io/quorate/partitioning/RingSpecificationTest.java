@@ -10,13 +10,13 @@ import java.util.List;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
-/** Checks the test vectors of {@code RING.md}, which another implementation has computed. */
+/** Checks the test vectors of the manual, which another implementation has computed. */
 class RingSpecificationTest {
   private static List<String> lines;
 
   @BeforeAll
   static void read() throws Exception {
-    lines = Files.readAllLines(Path.of("RING.md"));
+    lines = Files.readAllLines(Path.of("../examples/manual/build/hash-ring.md"));
   }
 
   /** The cells of the table under this header, without their back quotes. */

@@ -13,7 +13,7 @@ import io.quorate.core.pubsub.TopicOptions;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 
-/** Shown in the README: a replica that starts late learns which model to serve. */
+/** Shown in the manual: a replica that starts late learns which model to serve. */
 final class ModelUpdatesExample {
   private static final String TOPIC = "model.updated";
 

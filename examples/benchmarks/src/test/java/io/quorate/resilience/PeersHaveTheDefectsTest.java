@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 /**
  * Shows defects D1 to D9 in resilience4j 2.4.0 (D1 to D6) and Failsafe 3.3.2 (D7 to D9). A test
  * here that fails means that the peer has been repaired, or never had the defect: then correct
- * {@code resilience/DESIGN.md}. The same scenarios on ours: {@code PeerDefectsTest}.
+ * {@code design/resilience.md}. The same scenarios on ours: {@code PeerDefectsTest}.
  *
  * <p>Run it with {@code mvn -Pbenchmarks -pl examples/benchmarks -am test
  * -Dtest=PeersHaveTheDefectsTest}.

@@ -51,7 +51,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Two remote clients contend for each primitive, with exactly the grant that TLS.md names. */
+/** Two remote clients contend for each primitive, with exactly the grant that tls.md names. */
 @Tag("slow")
 class GrantedCallsTest {
   private static final List<NodeId> MEMBERS = Stream.of("n1", "n2", "n3").map(NodeId::of).toList();

@@ -30,7 +30,7 @@ class WholeServiceTest {
         Files.readString(
             Path.of("src/test/java/io/quorate/examples/firstprograms/WholeService.java"));
 
-    assertThat(Files.readString(Path.of("GUIDE.md")))
+    assertThat(Files.readString(Path.of("manual/start/service.md")))
         .contains(source.substring(source.indexOf("import")));
   }
 

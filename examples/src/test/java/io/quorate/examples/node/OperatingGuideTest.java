@@ -58,7 +58,7 @@ class OperatingGuideTest {
   @Test
   void alarms_and_graphs_ask_for_figures_that_the_guide_s_alarms_name() throws IOException {
     String alerts = Files.readString(OperatingPages.folder().resolve("alerts.yml"));
-    String guide = Files.readString(OperatingPages.folder().resolve("README.md"));
+    String guide = Files.readString(Path.of("manual/operate/nodes.md"));
 
     assertThat(
             Pattern.compile("alert: (\\w+)").matcher(alerts).results().map(found -> found.group(1)))

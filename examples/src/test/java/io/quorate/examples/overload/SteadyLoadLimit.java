@@ -3,7 +3,7 @@ package io.quorate.examples.overload;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * The bounds of the failures that "Limits of flow control" in {@code core/DESIGN.md} states. No
+ * The bounds of the failures that "Limits of flow control" in {@code design/core.md} states. No
  * limit excuses a lost lock or a call with an unknown outcome.
  */
 enum SteadyLoadLimit {

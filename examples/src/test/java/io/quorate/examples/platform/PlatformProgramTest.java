@@ -84,7 +84,7 @@ class PlatformProgramTest {
             "Raft leader killed, recovered in 2 s",
             "bad model released, recovered in 15 s",
             "data file corrupted, recovered in 10 s");
-    assertThat(met.keySet()).as("the table in README.md").isEqualTo(shownRequirements());
+    assertThat(met.keySet()).as("the table in the manual").isEqualTo(shownRequirements());
   }
 
   @Test
@@ -104,9 +104,9 @@ class PlatformProgramTest {
     assertThat(exitCode).isEqualTo(met(json).containsValue(false) ? 1 : 0);
   }
 
-  /** The first column of the table that the project's README shows. */
+  /** The first column of the table that the manual shows. */
   private static Set<String> shownRequirements() {
-    return ShownOutput.in("examples/OUTPUT.md", "requirement ")
+    return ShownOutput.in("examples/manual/reference/example-programs.md", "requirement ")
         .lines()
         .dropWhile(line -> !line.startsWith("requirement "))
         .skip(1)

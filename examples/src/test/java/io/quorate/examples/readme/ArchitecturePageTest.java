@@ -19,7 +19,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
-/** Compares the parts in the tables of {@code ARCHITECTURE.md} with the sources. */
+/** Compares the parts in the tables of {@code architecture.md} with the sources. */
 class ArchitecturePageTest {
   private static final List<String> MODULES =
       List.of(
@@ -40,7 +40,8 @@ class ArchitecturePageTest {
 
   private static final Pattern COMMENT = Pattern.compile("(?m)^ *(/\\*|\\*|//).*$");
   private static final Pattern QUOTED = Pattern.compile("`([^`]+)`");
-  private static final String PAGE = Readme.text(Readme.ROOT.resolve("examples/ARCHITECTURE.md"));
+  private static final String PAGE =
+      Readme.text(Readme.ROOT.resolve("examples/manual/understand/architecture.md"));
 
   /** The packages that each package uses, all without the prefix {@code io.quorate}. */
   private static final Map<String, Set<String>> USES = new TreeMap<>();

@@ -23,9 +23,15 @@ class ClientsPageTest {
 
   @Test
   void the_client_writes_over_tls() throws Exception {
-    OperatingPages.run("core/TLS.md", directory, text -> text.replace("n1 n2 n3", "n1 n2 n3 web"));
+    OperatingPages.run(
+        "examples/manual/security/tls.md",
+        directory,
+        text -> text.replace("n1 n2 n3", "n1 n2 n3 web"));
     Snippet client =
-        new Snippet(Readme.read(Readme.ROOT.resolve("examples/CLIENTS.md")).blocks().get(0));
+        new Snippet(
+            Readme.read(Readme.ROOT.resolve("examples/manual/build/remote-clients.md"))
+                .blocks()
+                .get(0));
     assertThat(client.compile(directory)).isEmpty();
     TlsOptions tls =
         TlsOptions.of(

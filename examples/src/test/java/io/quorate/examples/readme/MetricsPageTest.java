@@ -24,7 +24,7 @@ class MetricsPageTest {
 
   private static final List<String> SOURCES = MainSources.all();
   private static final List<String> PAGE =
-      Readme.read(OperatingPages.folder().resolve("METRICS.md")).lines();
+      Readme.read(Readme.ROOT.resolve("examples/manual/reference/metrics.md")).lines();
 
   @Test
   void the_page_lists_exactly_the_metrics_of_a_node() {

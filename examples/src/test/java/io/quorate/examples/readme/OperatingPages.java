@@ -17,7 +17,7 @@ public final class OperatingPages {
 
   private OperatingPages() {}
 
-  /** The folder of the pages and of the files that they mention. */
+  /** The folder of the files that the pages for operators mention. */
   public static Path folder() {
     return Readme.ROOT.resolve("examples/operating");
   }

@@ -20,6 +20,7 @@ record Readme(String path, List<String> lines) {
   static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
 
   private static final Pattern LINK = Pattern.compile("\\]\\(([^)\\s]+)\\)");
+  private static final Pattern MODULE = Pattern.compile("<!-- module: (\\S+) -->");
   private static final Pattern INLINE = Pattern.compile("`([^`]+)`");
 
   /**
@@ -60,7 +61,9 @@ record Readme(String path, List<String> lines) {
    * Returns whether its snippets need what only their own module's tests have on the class path.
    */
   boolean isOfAdapter() {
-    return path.contains("/adapters/") || path.contains("/testkit/") || path.endsWith("RECIPES.md");
+    return folder().contains("/adapters/")
+        || folder().endsWith("/testkit")
+        || path.endsWith("guard-recipes.md");
   }
 
   static Readme read(Path path) {
@@ -79,10 +82,19 @@ record Readme(String path, List<String> lines) {
     }
   }
 
-  /** The top-level module that it is a page of; empty for the whole project. */
+  /**
+   * The folder of the module whose packages and tests the Java blocks use. A page names it in its
+   * first line, as {@code <!-- module: FOLDER -->}. The default is the top-level folder that
+   * contains the page, which is empty for the first README.
+   */
+  String folder() {
+    Matcher named = MODULE.matcher(lines.isEmpty() ? "" : lines.get(0));
+    return named.matches() ? named.group(1) : path.substring(0, Math.max(0, path.indexOf('/')));
+  }
+
+  /** The top-level module that contains {@link #folder}. */
   String module() {
-    int slash = path.indexOf('/');
-    return slash < 0 ? "" : path.substring(0, slash);
+    return folder().replaceFirst("/.*", "");
   }
 
   List<Block> blocks() {

@@ -22,7 +22,9 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 class ReadmeClusterTest {
   private static final List<String> COMMANDS =
-      Readme.read(Readme.ROOT.resolve("examples/operating/EXAMPLE-NODE.md")).commands().stream()
+      Readme.read(Readme.ROOT.resolve("examples/manual/reference/example-node.md"))
+          .commands()
+          .stream()
           .map(Readme.Command::text)
           .toList();
 

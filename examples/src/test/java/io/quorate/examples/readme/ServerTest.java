@@ -19,7 +19,7 @@ class ServerTest {
   @Test
   void the_server_runs_until_a_signal_and_can_still_write_while_it_stops() throws Exception {
     Block block =
-        Readme.read(Readme.ROOT.resolve("examples/GUIDE.md")).blocks().stream()
+        Readme.read(Readme.ROOT.resolve("examples/manual/start/service.md")).blocks().stream()
             .filter(each -> each.text().contains("class Server"))
             .findFirst()
             .orElseThrow();

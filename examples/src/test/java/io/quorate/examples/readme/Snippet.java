@@ -127,7 +127,7 @@ final class Snippet {
       CORE.forEach(name -> source.append("import io.quorate.core").append(name).append(".*;\n"));
       source.append("import io.quorate.consensus.cluster.*;\n");
     }
-    if (block.readme().path().startsWith("replication/models/")) {
+    if (block.readme().folder().equals("replication/models")) {
       source.append("import io.quorate.models.*;\nimport io.quorate.resilience.Deadline;\n");
     }
     String module = block.readme().module();

@@ -30,7 +30,7 @@ class TlsPageTest {
 
   @Test
   void nodes_accept_the_certificates_of_the_new_authority() throws Exception {
-    OperatingPages.run("core/TLS.md", directory, text -> text);
+    OperatingPages.run("examples/manual/security/tls.md", directory, text -> text);
 
     try (Environment a = Environment.real(options("n1").withPeers());
         Environment b = Environment.real(options("n2").withPeers(a.transport().address()))) {

@@ -15,7 +15,7 @@ class TroubleshootingTest {
 
   @Test
   void every_quoted_message_occurs_in_the_main_sources() {
-    String page = Readme.text(OperatingPages.folder().resolve("TROUBLESHOOTING.md"));
+    String page = Readme.text(Readme.ROOT.resolve("examples/manual/operate/troubleshooting.md"));
     List<String> quoted = QUOTED.matcher(page).results().map(found -> found.group(1)).toList();
 
     assertThat(quoted).hasSizeGreaterThan(20).allMatch(TroubleshootingTest::occurs);

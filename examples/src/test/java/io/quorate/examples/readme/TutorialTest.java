@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Follows the tutorial from its own text, on free ports of the loopback address. */
 @Tag("campaign")
 class TutorialTest {
-  private static final String PAGE = "examples/TUTORIAL.md";
+  private static final String PAGE = "examples/manual/start/tutorial.md";
   private static final String JAR = "$QUORATE/examples/target/examples.jar";
   private static final Pattern PORT = Pattern.compile(":([78]10\\d)\\b");
 

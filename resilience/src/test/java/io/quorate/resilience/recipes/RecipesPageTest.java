@@ -48,7 +48,8 @@ class RecipesPageTest {
 
   @Test
   void every_block_of_code_on_the_page_is_run() throws IOException {
-    List<String> blocks = blocks(Files.readString(Path.of("RECIPES.md")));
+    List<String> blocks =
+        blocks(Files.readString(Path.of("../examples/manual/build/guard-recipes.md")));
     String sources = sources();
 
     assertThat(blocks)

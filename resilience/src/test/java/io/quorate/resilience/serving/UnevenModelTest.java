@@ -179,7 +179,7 @@ class UnevenModelTest {
     assertThat(goodput(200, 0.5)).isGreaterThan(90);
   }
 
-  /** OVERLOAD.md has these figures. */
+  /** The manual has these figures. */
   @ParameterizedTest(name = "{0} s, batch size {1}")
   @CsvSource({
     "0.05, 64, 90, 101",

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("campaign")
 @Timeout(900)
 class GuideTest {
-  private static final Path GUIDE = Path.of("../../../examples/operating/README.md");
+  private static final Path GUIDE = Path.of("../../../examples/manual/operate/nodes.md");
   private static final Pattern BLOCK = Pattern.compile("(?s)```sh\n(.*?)```");
 
   /** The deployment that the guide leaves open; {@code launch NAME} starts one process. */
@@ -97,7 +97,7 @@ class GuideTest {
             JAVA io.quorate.cli.Customer "${address[@]:1:3}" & customer=$!
             until [ -e loaded ]; do kill -0 $customer; sleep 1; done
             """;
-    String drill = String.join("", blocksOf(GUIDE.resolveSibling("BACKUPS.md")));
+    String drill = String.join("", blocksOf(GUIDE.resolveSibling("backups.md")));
 
     assertThat(run(production + drill + "touch enough\nwait $customer\n"))
         .contains("would mix two states", "a cluster of their own", "No request failed");

@@ -159,7 +159,7 @@ class VerifyExamplesTest {
             .toString());
     Matcher programs =
         Pattern.compile("```java([^`]*public class (Stock2?) [^`]*)```")
-            .matcher(Files.readString(ROOT.resolve("consensus/RAFT.md")));
+            .matcher(Files.readString(ROOT.resolve("examples/manual/build/raft.md")));
     while (programs.find()) {
       arguments.add(
           Files.writeString(directory.resolve(programs.group(2) + ".java"), programs.group(1))

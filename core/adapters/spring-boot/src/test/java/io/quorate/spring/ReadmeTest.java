@@ -33,7 +33,7 @@ import org.springframework.core.env.PropertySource;
 import org.springframework.core.io.ByteArrayResource;
 import org.springframework.web.client.RestClient;
 
-/** The beans of the README run, and its settings are bound without starting a node. */
+/** The beans of the manual run, and its settings are bound without starting a node. */
 class ReadmeTest {
   @Configuration
   static class Prices {
@@ -151,7 +151,8 @@ class ReadmeTest {
   private static PropertySource<?> source(int index) throws IOException {
     List<MatchResult> blocks =
         Pattern.compile("(?s)```yaml(.*?)```")
-            .matcher(Files.readString(Path.of("README.md")))
+            .matcher(
+                Files.readString(Path.of("../../../examples/manual/integrations/spring-boot.md")))
             .results()
             .toList();
     assertThat(blocks).as("each block needs a test").hasSize(4);

@@ -6,7 +6,7 @@ import java.time.Duration;
 import java.util.Locale;
 
 /**
- * Prints what {@code core/README.md} says about membership as the cluster grows: what a member
+ * Prints what the manual says about membership as the cluster grows: what a member
  * costs at rest, and how long news takes. All but the share of a core is virtual time, the same
  * each run.
  */

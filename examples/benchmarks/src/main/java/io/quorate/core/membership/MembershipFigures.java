@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * Prints what {@code core/README.md} says about the speed and the patience of membership, on
+ * Prints what the manual says about the speed and the patience of membership, on
  * virtual time: the same on each run.
  */
 final class MembershipFigures {

@@ -155,7 +155,7 @@ class CassandraKeyValueTest {
     }
   }
 
-  /** The example in the README. */
+  /** The example in the manual. */
   @Test
   void a_quorum_store_moves_to_cassandra(@TempDir Path disk) throws Exception {
     byte[] bytes = {1, 2, 3};

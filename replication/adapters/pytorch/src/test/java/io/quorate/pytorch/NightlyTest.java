@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The program of {@code NIGHTLY.md} in three processes, compared with PyTorch and delta-rs. */
+/** The program of the nightly job in three processes, compared with PyTorch and delta-rs. */
 @Tag("slow")
 class NightlyTest {
   private static final List<String> NODES = List.of("a", "b", "c");

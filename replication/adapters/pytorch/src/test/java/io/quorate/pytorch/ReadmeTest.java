@@ -29,14 +29,15 @@ class ReadmeTest {
   void the_page_shows_this_program() throws Exception {
     String program = Files.readString(Path.of("src/test/java/io/quorate/pytorch/Circle.java"));
     String main = program.substring(program.indexOf("  public static void main"));
-    assertThat(Files.readString(Path.of("README.md")))
+    assertThat(Files.readString(Path.of("../../../examples/manual/integrations/pytorch.md")))
         .contains(main.substring(0, main.lastIndexOf('}')).stripTrailing().stripIndent());
   }
 
   @Test
   void the_page_of_the_nightly_job_shows_its_program() throws Exception {
     String program = Files.readString(Path.of("src/test/java/io/quorate/pytorch/Nightly.java"));
-    assertThat(Files.readString(Path.of("NIGHTLY.md")))
+    assertThat(
+            Files.readString(Path.of("../../../examples/manual/integrations/pytorch-nightly.md")))
         .contains(program.substring(program.indexOf("public final class")));
   }
 }

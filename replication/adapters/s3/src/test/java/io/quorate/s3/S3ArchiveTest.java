@@ -513,7 +513,7 @@ class S3ArchiveTest {
     }
   }
 
-  /** The example in the README. */
+  /** The example in the manual. */
   @Test
   void a_store_with_an_archive_saves_locally_first() throws Exception {
     S3Client client = server.client();

@@ -35,6 +35,7 @@ class KubernetesRecipeTest {
   @Test
   void the_image_and_the_page_provide_the_command_line() throws IOException {
     assertThat(file("Dockerfile")).contains("quorate-cli.jar", "/usr/local/bin/quorate");
-    assertThat(file("README.md")).contains("consensus/adapters/cli -am package", "alias quorate=");
+    assertThat(file("../../../examples/manual/integrations/onnx-server.md"))
+        .contains("consensus/adapters/cli -am package", "alias quorate=");
   }
 }
