@@ -23,12 +23,17 @@
     <module>partitioning</module>
     <module>resilience</module>
     <module>resilience/testkit</module>
+    <module>resilience/serving</module>
     <module>core</module>
+    <module>core/simulator</module>
+    <module>core/topics</module>
     <module>core/testkit</module>
+    <module>core/swim</module>
     <module>core/bom</module>
     <module>consensus</module>
     <module>replication</module>
     <module>replication/testkit</module>
+    <module>replication/training</module>
     <module>replication/models</module>
     <module>consensus/adapters/cli</module>
     <module>consensus/testkit</module>
@@ -86,6 +91,8 @@
     <test.jvm.machine/>
     <!-- Set by the profile coverage. -->
     <test.jvm.agent/>
+    <!-- Set by the profile netty-4.1. -->
+    <test.netty.version>${netty.version}</test.netty.version>
     <test.heap>1g</test.heap>
     <test.timeout>20 m</test.timeout>
     <!-- One more than the processors of a small machine: many wait for time to pass, or for processes. -->
@@ -167,6 +174,21 @@
       </dependency>
       <dependency>
         <groupId>io.quorate</groupId>
+        <artifactId>quorate-simulator</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.quorate</groupId>
+        <artifactId>quorate-topics</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.quorate</groupId>
+        <artifactId>quorate-swim</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.quorate</groupId>
         <artifactId>quorate-models</artifactId>
         <version>${project.version}</version>
       </dependency>
@@ -188,6 +210,11 @@
       </dependency>
       <dependency>
         <groupId>io.quorate</groupId>
+        <artifactId>quorate-model-server</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.quorate</groupId>
         <artifactId>quorate-resilience-testkit</artifactId>
         <version>${project.version}</version>
         <scope>test</scope>
@@ -200,6 +227,11 @@
       <dependency>
         <groupId>io.quorate</groupId>
         <artifactId>quorate-replication</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.quorate</groupId>
+        <artifactId>quorate-training</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -421,7 +453,7 @@
               </sourceFileIncludes>
               <additionalOptions>
                 <option>--module</option>
-                <option>io.quorate.core,io.quorate.partitioning,io.quorate.consensus,io.quorate.replication,io.quorate.resilience,io.quorate.models</option>
+                <option>io.quorate.core,io.quorate.partitioning,io.quorate.consensus,io.quorate.replication,io.quorate.resilience,io.quorate.models,io.quorate.topics,io.quorate.simulator,io.quorate.swim,io.quorate.training,io.quorate.serving</option>
               </additionalOptions>
               <skippedModules>quorate-resilience-testkit,quorate-testkit,quorate-bom,quorate-replication-testkit,quorate-cli,quorate-cluster-testkit,quorate-examples</skippedModules>
             </configuration>
@@ -553,6 +585,44 @@
                 </configuration>
               </execution>
             </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+
+    <!-- mvn -Pnetty-4.1 -pl core,core/swim test: the same classes on the Netty that many applications bring. -->
+    <profile>
+      <id>netty-4.1</id>
+      <properties>
+        <test.netty.version>4.1.142.Final</test.netty.version>
+      </properties>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-surefire-plugin</artifactId>
+            <configuration>
+              <test>io/quorate/core/transport/**/*Test.java,PeerFinderTest,PeerProcessTest,EnvironmentTest,MembershipUdpTest</test>
+              <classpathDependencyExcludes>
+                <classpathDependencyExclude>io.netty:*</classpathDependencyExclude>
+              </classpathDependencyExcludes>
+              <additionalClasspathDependencies>
+                <additionalClasspathDependency>
+                  <groupId>io.netty</groupId>
+                  <artifactId>netty-handler</artifactId>
+                  <version>${test.netty.version}</version>
+                </additionalClasspathDependency>
+                <additionalClasspathDependency>
+                  <groupId>io.netty</groupId>
+                  <artifactId>netty-codec</artifactId>
+                  <version>${test.netty.version}</version>
+                </additionalClasspathDependency>
+                <additionalClasspathDependency>
+                  <groupId>io.netty</groupId>
+                  <artifactId>netty-transport-classes-epoll</artifactId>
+                  <version>${test.netty.version}</version>
+                </additionalClasspathDependency>
+              </additionalClasspathDependencies>
+            </configuration>
           </plugin>
         </plugins>
       </build>

@@ -19,6 +19,10 @@
       <groupId>io.quorate</groupId>
       <artifactId>quorate-core</artifactId>
     </dependency>
+    <dependency>
+      <groupId>io.quorate</groupId>
+      <artifactId>quorate-topics</artifactId>
+    </dependency>
     <!-- Spreads the shards of ShardedStore over nodes. -->
     <dependency>
       <groupId>io.quorate</groupId>

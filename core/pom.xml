@@ -12,7 +12,7 @@
 
   <artifactId>quorate-core</artifactId>
   <name>Quorate core</name>
-  <description>The environment (clock, loops, transport, storage), the write-ahead log and the simulator</description>
+  <description>The environment (clock, loops, transport, storage) and the write-ahead log</description>
 
   <dependencies>
     <dependency>
@@ -58,7 +58,7 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
           <systemPropertyVariables>
-            <netty.expected>${netty.version}</netty.expected>
+            <netty.expected>${test.netty.version}</netty.expected>
           </systemPropertyVariables>
         </configuration>
       </plugin>
@@ -81,7 +81,7 @@
           </execution>
         </executions>
       </plugin>
-      <!-- The conformance suites. Their module needs this one, so its jar cannot be used here. -->
+      <!-- The simulator and the test kit depend on this module, so the tests compile their sources. -->
       <plugin>
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>build-helper-maven-plugin</artifactId>
@@ -108,55 +108,32 @@
             </goals>
             <configuration>
               <sources>
+                <source>simulator/src/main/java</source>
                 <source>testkit/src/main/java</source>
               </sources>
             </configuration>
           </execution>
         </executions>
       </plugin>
+      <plugin>
+        <artifactId>maven-compiler-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>default-testCompile</id>
+            <configuration>
+              <testExcludes>
+                <testExclude>module-info.java</testExclude>
+                <testExclude>io/quorate/core/pubsub/**</testExclude>
+              </testExcludes>
+              <!-- Keeps the compiler from finding the simulator's module-info.java on the source path. -->
+              <compilerArgs combine.children="append">
+                <arg>-sourcepath</arg>
+                <arg>${project.build.testSourceDirectory}</arg>
+              </compilerArgs>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
     </plugins>
   </build>
-
-  <profiles>
-    <!-- mvn -Pnetty-4.1 -pl core test: the same classes on the Netty that many applications bring. -->
-    <profile>
-      <id>netty-4.1</id>
-      <properties>
-        <old.netty.version>4.1.142.Final</old.netty.version>
-      </properties>
-      <build>
-        <plugins>
-          <plugin>
-            <artifactId>maven-surefire-plugin</artifactId>
-            <configuration>
-              <test>io/quorate/core/transport/**/*Test.java,PeerFinderTest,PeerProcessTest,EnvironmentTest,MembershipUdpTest</test>
-              <classpathDependencyExcludes>
-                <classpathDependencyExclude>io.netty:*</classpathDependencyExclude>
-              </classpathDependencyExcludes>
-              <additionalClasspathDependencies>
-                <additionalClasspathDependency>
-                  <groupId>io.netty</groupId>
-                  <artifactId>netty-handler</artifactId>
-                  <version>${old.netty.version}</version>
-                </additionalClasspathDependency>
-                <additionalClasspathDependency>
-                  <groupId>io.netty</groupId>
-                  <artifactId>netty-codec</artifactId>
-                  <version>${old.netty.version}</version>
-                </additionalClasspathDependency>
-                <additionalClasspathDependency>
-                  <groupId>io.netty</groupId>
-                  <artifactId>netty-transport-classes-epoll</artifactId>
-                  <version>${old.netty.version}</version>
-                </additionalClasspathDependency>
-              </additionalClasspathDependencies>
-              <systemPropertyVariables>
-                <netty.expected>${old.netty.version}</netty.expected>
-              </systemPropertyVariables>
-            </configuration>
-          </plugin>
-        </plugins>
-      </build>
-    </profile>
-  </profiles>
 </project>

@@ -46,6 +46,15 @@
       <artifactId>quorate-models</artifactId>
     </dependency>
     <dependency>
+      <groupId>io.quorate</groupId>
+      <artifactId>quorate-simulator</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.quorate</groupId>
+      <artifactId>quorate-swim</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <!-- The HTTP interface of the program node. -->
       <groupId>io.netty</groupId>
       <artifactId>netty-codec-http</artifactId>

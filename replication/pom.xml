@@ -12,7 +12,7 @@
 
   <artifactId>quorate-replication</artifactId>
   <name>Quorate replication</name>
-  <description>Quorum and eventually consistent stores, checkpoints, training</description>
+  <description>Quorum and eventually consistent stores, and checkpoints</description>
 
   <dependencies>
     <dependency>
@@ -22,14 +22,6 @@
     <dependency>
       <groupId>io.quorate</groupId>
       <artifactId>quorate-partitioning</artifactId>
-    </dependency>
-    <!--
-      Nothing here uses it. Programs on the class path may have it through this module alone, and
-      would no longer compile: it stays until the next major release.
-    -->
-    <dependency>
-      <groupId>io.quorate</groupId>
-      <artifactId>quorate-resilience</artifactId>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
@@ -71,7 +63,7 @@
     <profile>
       <id>campaigns</id>
       <properties>
-        <!-- These tests compute with large vectors. Little inlining keeps the optimizing compiler cheap. -->
+        <!-- Little inlining keeps the optimizing compiler cheap. -->
         <test.jvm.compiler>-XX:MaxInlineLevel=3 -XX:FreqInlineSize=60 -XX:InlineSmallCode=500 -XX:CompileThresholdScaling=5</test.jvm.compiler>
       </properties>
     </profile>

@@ -30,11 +30,11 @@ jobs:
         include:
           - parts: format verify lint demo
           # The job "reports" fails if a module with slow tests is missing here.
-          - { parts: build long, modules: "core,partitioning,resilience" }
+          - { parts: build long, modules: "core,core/simulator,core/topics,core/swim,partitioning,resilience,resilience/serving" }
           - { parts: build long, modules: consensus }
           - { parts: build long, modules: consensus/adapters/cli }
           - { parts: build long, modules: consensus/testkit }
-          - { parts: build long, modules: replication }
+          - { parts: build long, modules: "replication,replication/training" }
           - { parts: build long, modules: replication/models }
           - { parts: build long, modules: examples }
           - parts: build adapters

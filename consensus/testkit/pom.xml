@@ -26,6 +26,10 @@
       <groupId>io.quorate</groupId>
       <artifactId>quorate-consensus</artifactId>
     </dependency>
+    <dependency>
+      <groupId>io.quorate</groupId>
+      <artifactId>quorate-simulator</artifactId>
+    </dependency>
     <!-- The simulated operator runs the real commands. The application chooses its own logger. -->
     <dependency>
       <groupId>io.quorate</groupId>

@@ -23,7 +23,7 @@
     <!-- Either of ours may be missing: whoever uses one has it. -->
     <dependency>
       <groupId>io.quorate</groupId>
-      <artifactId>quorate-core</artifactId>
+      <artifactId>quorate-topics</artifactId>
       <optional>true</optional>
     </dependency>
     <dependency>

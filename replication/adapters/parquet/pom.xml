@@ -23,7 +23,7 @@
   <dependencies>
     <dependency>
       <groupId>io.quorate</groupId>
-      <artifactId>quorate-replication</artifactId>
+      <artifactId>quorate-training</artifactId>
     </dependency>
     <!-- The reference implementation of the format. -->
     <dependency>

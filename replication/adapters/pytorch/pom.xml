@@ -28,11 +28,11 @@
     </dependency>
     <dependency>
       <groupId>io.quorate</groupId>
-      <artifactId>quorate-replication</artifactId>
+      <artifactId>quorate-training</artifactId>
     </dependency>
     <dependency>
       <groupId>io.quorate</groupId>
-      <artifactId>quorate-resilience</artifactId>
+      <artifactId>quorate-model-server</artifactId>
     </dependency>
     <dependency>
       <groupId>io.quorate</groupId>

@@ -27,7 +27,7 @@
   <dependencies>
     <dependency>
       <groupId>io.quorate</groupId>
-      <artifactId>quorate-replication</artifactId>
+      <artifactId>quorate-training</artifactId>
     </dependency>
     <dependency>
       <!-- The cluster's own, on driver and executors alike. -->

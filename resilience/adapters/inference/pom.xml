@@ -22,7 +22,7 @@
   <dependencies>
     <dependency>
       <groupId>io.quorate</groupId>
-      <artifactId>quorate-resilience</artifactId>
+      <artifactId>quorate-model-server</artifactId>
     </dependency>
     <!-- Metrics in the format of Prometheus. -->
     <dependency>

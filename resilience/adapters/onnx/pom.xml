@@ -28,7 +28,7 @@
     </dependency>
     <dependency>
       <groupId>io.quorate</groupId>
-      <artifactId>quorate-resilience</artifactId>
+      <artifactId>quorate-model-server</artifactId>
     </dependency>
     <!-- Reads and writes the wire format of ONNX files; it has no dependencies. -->
     <dependency>

@@ -2,6 +2,7 @@
 @SuppressWarnings("module") // The module that the qualified export names is built later.
 module io.quorate.consensus {
   requires transitive io.quorate.core;
+  requires transitive io.quorate.topics;
   requires io.quorate.partitioning;
   requires org.slf4j;
 

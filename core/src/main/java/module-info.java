@@ -1,4 +1,4 @@
-/** The environment, transport, topics, membership, the write-ahead log and the simulator. */
+/** The environment, the transport, storage and the write-ahead log. */
 @SuppressWarnings("module") // The modules that the qualified export names are built later.
 module io.quorate.core {
   requires org.slf4j;
@@ -22,57 +22,71 @@ module io.quorate.core {
       io.quorate.cli,
       io.quorate.consensus,
       io.quorate.models,
-      io.quorate.replication;
+      io.quorate.replication,
+      io.quorate.topics,
+      io.quorate.training;
   exports io.quorate.core.callback to
       io.quorate.cli,
       io.quorate.consensus,
       io.quorate.kafka,
       io.quorate.models,
       io.quorate.replication,
-      io.quorate.spring;
+      io.quorate.simulator,
+      io.quorate.spring,
+      io.quorate.swim,
+      io.quorate.topics,
+      io.quorate.training;
   exports io.quorate.core.catalog;
   exports io.quorate.core.checksum to
       io.quorate.consensus,
       io.quorate.models,
-      io.quorate.replication;
+      io.quorate.replication,
+      io.quorate.simulator,
+      io.quorate.swim,
+      io.quorate.topics,
+      io.quorate.training;
   exports io.quorate.core.cluster;
   exports io.quorate.core.codec;
   exports io.quorate.core.flow to
       io.quorate.consensus,
-      io.quorate.replication;
+      io.quorate.replication,
+      io.quorate.topics,
+      io.quorate.training;
   exports io.quorate.core.identity to
       io.quorate.consensus,
       io.quorate.examples,
-      io.quorate.replication;
+      io.quorate.replication,
+      io.quorate.simulator;
   exports io.quorate.core.remote to
       io.quorate.consensus,
       io.quorate.models,
-      io.quorate.replication;
+      io.quorate.replication,
+      io.quorate.topics,
+      io.quorate.training;
   exports io.quorate.core.rights to
       io.quorate.cli,
       io.quorate.consensus,
-      io.quorate.spring;
+      io.quorate.spring,
+      io.quorate.topics;
+  exports io.quorate.core.transport.rpc to
+      io.quorate.simulator;
   exports io.quorate.core.transport.tcp to
       io.quorate.serve;
-  exports io.quorate.core.sim;
   exports io.quorate.core.lsm to
+      io.quorate.consensus,
       io.quorate.replication,
-      io.quorate.consensus;
+      io.quorate.topics;
   exports io.quorate.core.maintenance to
       io.quorate.consensus,
-      io.quorate.replication;
-  exports io.quorate.core.membership;
-  exports io.quorate.core.pubsub;
-  exports io.quorate.core.pubsub.bus to
-      io.quorate.consensus;
-  exports io.quorate.core.pubsub.host to
-      io.quorate.consensus;
+      io.quorate.replication,
+      io.quorate.training;
   exports io.quorate.core.status to
       io.quorate.cli,
       io.quorate.consensus,
       io.quorate.models,
       io.quorate.replication,
-      io.quorate.spring;
+      io.quorate.spring,
+      io.quorate.training;
   exports io.quorate.core.storage;
   exports io.quorate.core.transport;
   exports io.quorate.core.wal;

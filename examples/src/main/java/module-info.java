@@ -14,6 +14,7 @@ module io.quorate.examples {
   requires io.quorate.partitioning;
   requires io.quorate.replication;
   requires io.quorate.resilience;
+  requires io.quorate.simulator;
   requires java.management;
   requires java.net.http;
   requires jdk.httpserver;

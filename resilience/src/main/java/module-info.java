@@ -1,5 +1,5 @@
 /** Circuit breakers, retries, limits, health checks and load balancers. */
-@SuppressWarnings("module") // The module that the qualified export names is built later.
+@SuppressWarnings("module") // The modules that the qualified export names are built later.
 module io.quorate.resilience {
   requires org.slf4j;
   // Needed only for flight recorder events.
@@ -8,6 +8,6 @@ module io.quorate.resilience {
   exports io.quorate.resilience;
   exports io.quorate.resilience.balance;
   exports io.quorate.resilience.judge to
-      io.quorate.models;
-  exports io.quorate.resilience.serving;
+      io.quorate.models,
+      io.quorate.serving;
 }

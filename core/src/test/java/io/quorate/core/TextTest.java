@@ -4,9 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.membership.MembershipOptions;
-import io.quorate.core.transport.Address;
-import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class TextTest {
@@ -38,13 +35,5 @@ class TextTest {
     assertThatThrownBy(() -> Text.requireWellFormed("key", "ab" + HALF))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessage("key has half a surrogate pair at character 2: \"ab\\ud83d\"");
-  }
-
-  @Test
-  void metadata_of_a_member_that_cannot_be_sent_is_refused() {
-    MembershipOptions options = MembershipOptions.of("shop", new Address("127.0.0.1", 7_000));
-    assertThatThrownBy(() -> options.withMetadata(Map.of("owner", HALF)))
-        .isInstanceOf(IllegalArgumentException.class)
-        .hasMessageContaining("metadata owner");
   }
 }

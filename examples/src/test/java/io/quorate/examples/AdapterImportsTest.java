@@ -31,14 +31,11 @@ class AdapterImportsTest {
   /** A type of the library with its package, in an import, in code or in Javadoc. */
   private static final Pattern TYPE = Pattern.compile("\\b(io\\.quorate(?:\\.[a-z]\\w*)+)\\.[A-Z]");
 
-  private static final List<String> LIBRARIES =
-      List.of("partitioning", "resilience", "core", "consensus", "replication");
-
   /** The packages of the libraries, each with the modules that may use it. */
   private final Map<String, Predicate<String>> packages = new TreeMap<>();
 
   AdapterImportsTest() throws IOException {
-    for (String library : LIBRARIES) {
+    for (String library : LibraryModules.FOLDERS) {
       Path sources = ROOT.resolve(library).resolve("src/main/java");
       for (Path source : files(sources, ".java")) {
         if (!source.getParent().equals(sources)) {

@@ -41,8 +41,7 @@ final class Conventions {
   /** The packages that the modules export to applications. */
   static Set<String> apiPackages() throws IOException {
     Set<String> packages = new TreeSet<>();
-    for (String module :
-        List.of("core", "partitioning", "resilience", "consensus", "replication")) {
+    for (String module : LibraryModules.FOLDERS) {
       String text = Files.readString(Path.of("..", module, "src/main/java/module-info.java"));
       EXPORT.matcher(text).results().forEach(export -> packages.add(export.group(1)));
     }

@@ -2,6 +2,7 @@ package io.quorate.examples.readme;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.examples.LibraryModules;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,14 +23,10 @@ import org.junit.jupiter.api.Test;
 /** Compares the parts in the tables of {@code architecture.md} with the sources. */
 class ArchitecturePageTest {
   private static final List<String> MODULES =
-      List.of(
-          "core",
-          "partitioning",
-          "resilience",
-          "consensus",
-          "replication",
-          "replication/models",
-          "consensus/adapters/cli");
+      Stream.concat(
+              LibraryModules.FOLDERS.stream(),
+              Stream.of("replication/models", "consensus/adapters/cli"))
+          .toList();
 
   /** The first three cells of a part's row: its name in bold, its packages, and "may use". */
   private static final Pattern ROW =

@@ -3,12 +3,15 @@ package io.quorate.replication.cluster;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.callback.StepRetryRule;
+import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.maintenance.StoreDefinition;
 import io.quorate.replication.calls.StoreName;
 import java.util.Arrays;
 import java.util.Collections;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -26,6 +29,9 @@ import java.util.function.UnaryOperator;
  * @param numbers the options by name; a reader ignores names that it does not know
  */
 public record SharedOptions(String directory, SortedMap<String, Long> numbers) {
+  /** The option of a store that a restore has created, and no application has opened. */
+  public static final String RESTORED = "restored";
+
   private static final int VERSION = 1;
   private static final StepRetryRule INSISTING =
       StepRetryRule.pausing(200_000_000L, 30_000_000_000L);
@@ -42,6 +48,27 @@ public record SharedOptions(String directory, SortedMap<String, Long> numbers) {
   /** The name of the agreed value of a store. */
   public static String valueName(String kind, String store) {
     return new StoreName(store).service(kind + "-options");
+  }
+
+  /** Reads the options of a store. A store that has shared none gets its first directory. */
+  public static CompletableFuture<SharedOptions> read(
+      ClusterNode cluster, String valueName, Spec spec) {
+    return cluster
+        .agreed(valueName)
+        .read()
+        .thenApply(
+            found ->
+                found
+                    .map(version -> decode(version.value()))
+                    .orElseGet(() -> in(spec.directories().get(0))));
+  }
+
+  /** Reads the options of a store, and completes with its definition for a backup. */
+  public static CompletableFuture<Optional<StoreDefinition>> define(
+      ClusterNode cluster, String valueName, Spec spec) {
+    return read(cluster, valueName, spec)
+        .thenApply(shared -> shared.with(RESTORED, 1).encode())
+        .thenApply(options -> Optional.of(new StoreDefinition(spec, valueName, options)));
   }
 
   public SharedOptions with(String name, long value) {

@@ -17,7 +17,6 @@ import io.quorate.replication.cluster.SharedOptions;
 import io.quorate.replication.eventual.EventualOptions;
 import io.quorate.replication.eventual.EventualStore;
 import io.quorate.replication.local.LocalOptions;
-import io.quorate.replication.parameters.node.TableShape;
 import io.quorate.replication.quorum.QuorumOptions;
 import io.quorate.replication.quorum.QuorumStore;
 import java.nio.ByteBuffer;
@@ -30,9 +29,8 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * Opens quorum, eventual and checkpoint stores, and the tables of ended jobs, from their entries. A
- * store that only an earlier release has opened has no {@link SharedOptions}, and gets defaults
- * that delete nothing.
+ * Opens quorum, eventual and checkpoint stores from their entries. A store that only an earlier
+ * release has opened has no {@link SharedOptions}, and gets defaults that delete nothing.
  */
 public final class ReplicatedStoreProvider implements StoreProvider {
   private static final Codec<byte[]> BYTES = KeyActionHandler.UNKNOWN_CODEC;
@@ -41,29 +39,17 @@ public final class ReplicatedStoreProvider implements StoreProvider {
   /** Small, because all caches of a process share one limit. */
   private static final int CACHE_BYTES = 4 << 20;
 
-  /** The shared option of a store that a restore has created, and no application has opened. */
-  static final String RESTORED = "restored";
-
   /** Called by the service loader. */
   public ReplicatedStoreProvider() {}
 
   @Override
   public List<String> kinds() {
-    return List.of("quorum", "eventual", "merging", "checkpoints", "tables");
-  }
-
-  /** Rows that a leaving node gives to maintained tables would be missing from the open ones. */
-  @Override
-  public boolean joinsOpenStores(String kind) {
-    return !kind.equals("tables");
+    return List.of("quorum", "eventual", "merging", "checkpoints");
   }
 
   @Override
   public CompletableFuture<Optional<Supplier<Lifecycle>>> prepare(
       ComponentId id, Spec spec, ClusterNode cluster) {
-    if (id.kind().equals("tables")) {
-      return EndedJobTableOpener.prepare(cluster, id.name());
-    }
     String kind = prefixOf(id);
     String name = nameOf(id, spec);
     // A store without the record was opened without the cluster.
@@ -71,7 +57,7 @@ public final class ReplicatedStoreProvider implements StoreProvider {
     if (kind.equals("merging") || !hasRecord || spec.directories().isEmpty()) {
       return CompletableFuture.completedFuture(Optional.empty());
     }
-    return readOptions(id, spec, cluster)
+    return SharedOptions.read(cluster, optionsName(id, spec), spec)
         .thenCompose(
             shared -> {
               Entry entry = new Entry(cluster, name, spec, shared);
@@ -95,32 +81,13 @@ public final class ReplicatedStoreProvider implements StoreProvider {
   }
 
   private static String optionsName(ComponentId id, Spec spec) {
-    return id.kind().equals("tables")
-        ? TableShape.valueName(id.name())
-        : SharedOptions.valueName(prefixOf(id), nameOf(id, spec));
-  }
-
-  private static CompletableFuture<SharedOptions> readOptions(
-      ComponentId id, Spec spec, ClusterNode cluster) {
-    return cluster
-        .agreed(optionsName(id, spec))
-        .read()
-        .thenApply(
-            found ->
-                found
-                    .map(its -> SharedOptions.decode(its.value()))
-                    .orElseGet(() -> SharedOptions.in(spec.directories().get(0))));
+    return SharedOptions.valueName(prefixOf(id), nameOf(id, spec));
   }
 
   @Override
   public CompletableFuture<Optional<StoreDefinition>> define(
       ComponentId id, Spec spec, ClusterNode cluster) {
-    return readOptions(id, spec, cluster)
-        .thenApply(shared -> Optional.of(definition(id, spec, shared)));
-  }
-
-  private static StoreDefinition definition(ComponentId id, Spec spec, SharedOptions shared) {
-    return new StoreDefinition(spec, optionsName(id, spec), shared.with(RESTORED, 1).encode());
+    return SharedOptions.define(cluster, optionsName(id, spec), spec);
   }
 
   private record Entry(ClusterNode cluster, String name, Spec spec, SharedOptions shared) {
@@ -160,7 +127,10 @@ public final class ReplicatedStoreProvider implements StoreProvider {
         .thenApply(
             placement ->
                 Optional.of(entry)
-                    .filter(any -> placement.isPresent() || entry.shared.get(RESTORED, 0) == 1)
+                    .filter(
+                        any ->
+                            placement.isPresent()
+                                || entry.shared.get(SharedOptions.RESTORED, 0) == 1)
                     .filter(any -> entry.shared.get("ownRegister", 0) == 0)
                     .map(any -> () -> openQuorum(entry)));
   }
@@ -214,7 +184,7 @@ public final class ReplicatedStoreProvider implements StoreProvider {
             .filter(storage::exists)
             .allMatch(
                 path ->
-                    List.of("checkpoints", "tables").contains(id.kind())
+                    id.kind().equals("checkpoints")
                         ? storage.list(path).isEmpty()
                         : hasNoCells(storage, path));
   }

@@ -13,9 +13,6 @@ import io.quorate.core.callback.Scope;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.storage.StorageException;
-import io.quorate.replication.training.TrainingOptions;
-import io.quorate.replication.training.core.JobDescription;
-import io.quorate.replication.training.node.StateShardCodec;
 import java.io.ByteArrayOutputStream;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -963,15 +960,14 @@ class CheckpointArchiveTest {
       Map<String, ShardSource> shards = Map.of("w", ShardSource.of(new byte[1]));
       for (int step = 1; step <= 2; step++) {
         for (String job : List.of("first", "second")) {
-          String settings = job + " " + JobDescription.of(TrainingOptions.of(job, "v1", 1, 1));
+          String settings = job + " settings";
           simulation.await(
               trainer.save(step, Map.of("job", settings), shards, SaveProgress.NONE), PATIENCE);
         }
         simulation.await(trainer.whenArchived(), PATIENCE);
 
-        CheckpointInfo found =
-            simulation.await(StateShardCodec.newestOf(reader, "first"), PATIENCE).orElseThrow();
-        assertThat(StateShardCodec.jobOf(found)).contains("first");
+        CheckpointInfo found = simulation.await(reader.latestOf("first"), PATIENCE).orElseThrow();
+        assertThat(found.metadata()).containsEntry("job", "first settings");
         assertThat(found.step()).isEqualTo(step);
 
         filesOf(readerNode).writeChunk(found.id(), "w", 0, new byte[] {99});
@@ -982,9 +978,7 @@ class CheckpointArchiveTest {
 
       // The newest checkpoint belongs to no job.
       simulation.await(trainer.save(9, Map.of(), shards, SaveProgress.NONE), PATIENCE);
-      assertThat(
-              simulation.await(StateShardCodec.newestOf(trainer, "first"), PATIENCE).get().step())
-          .isEqualTo(2);
+      assertThat(simulation.await(trainer.latestOf("first"), PATIENCE).get().step()).isEqualTo(2);
     }
   }
 

@@ -11,7 +11,6 @@ import io.quorate.core.lsm.RunFile;
 import io.quorate.core.lsm.RunFolder;
 import io.quorate.core.lsm.RunReaderPool;
 import io.quorate.core.lsm.ValueFormat;
-import io.quorate.core.membership.View;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.OutputStream;

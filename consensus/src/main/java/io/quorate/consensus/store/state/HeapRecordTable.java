@@ -8,7 +8,6 @@ import io.quorate.core.lsm.ByteTree;
 import io.quorate.core.lsm.LsmTree;
 import io.quorate.core.lsm.RunFile;
 import io.quorate.core.lsm.RunFolder;
-import io.quorate.core.membership.View;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.OutputStream;

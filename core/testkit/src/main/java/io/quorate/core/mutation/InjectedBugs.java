@@ -1,19 +1,24 @@
 package io.quorate.core.mutation;
 
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.lang.reflect.Method;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Finds the injected bugs of a module whose text no longer matches the sources, without compiling
- * them. The working directory must be the folder of the module, beside those of the other modules.
+ * them. The working directory must be the folder of the module.
  *
  * <p>Each test class that uses a {@link MutantLab} lists its bugs in a method {@code static
  * List<Mutant> mutants()}.
  */
 public final class InjectedBugs {
+  private static final Path MAIN = Path.of("src/main/java");
   private static final Path TESTS = Path.of("src/test/java");
 
   private InjectedBugs() {}
@@ -59,9 +64,28 @@ public final class InjectedBugs {
     return found.size() == 1 ? Optional.empty() : Optional.of(MutatedSource.problem(mutant, found));
   }
 
-  /** The packages of a module begin with {@code io.quorate} and the name of its folder. */
+  /**
+   * The sources of the module that has the package of {@code mutant}. The third part of a package's
+   * name is a top-level folder, and the module is that folder or one of its subfolders.
+   */
   static Path sourcesOf(Mutant mutant) {
-    return Path.of("..", mutant.type().split("\\.", -1)[2], "src/main/java");
+    Path root = Path.of("").toAbsolutePath();
+    while (root.getParent() != null && !Files.isDirectory(root.resolve(".mvn"))) {
+      root = root.getParent();
+    }
+    Path top = root.resolve(mutant.type().split("\\.", -1)[2]);
+    Path folder = Path.of(mutant.type().replace('.', '/')).getParent();
+    try (Stream<Path> modules = Files.walk(top, 1)) {
+      return modules
+          .sorted()
+          .filter(module -> !module.endsWith("testkit"))
+          .map(module -> module.resolve(MAIN))
+          .filter(sources -> Files.isDirectory(sources.resolve(folder)))
+          .findFirst()
+          .orElse(top.resolve(MAIN));
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   private static List<Mutant> listedBy(String test) {

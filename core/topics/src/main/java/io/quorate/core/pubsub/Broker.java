@@ -1,0 +1,139 @@
+package io.quorate.core.pubsub;
+
+import io.quorate.core.Environment;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.pubsub.host.LocalBroker;
+import io.quorate.core.pubsub.host.RemoteBroker;
+import io.quorate.core.wal.WriteAheadLog;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Stores the topics of a {@link MessageBus}: executes commands on a local or remote {@link
+ * BrokerCore}, and passes on its effects. Thread-safe.
+ */
+public interface Broker extends AutoCloseable {
+  /**
+   * Opens a broker in this process. Its messages are lost when it closes.
+   *
+   * @param name distinguishes the brokers of a node; a {@linkplain io.quorate.core.Text#requireName
+   *     name} of at most 48 characters
+   */
+  static Broker openInMemory(Environment environment, String name) {
+    return LocalBroker.inMemory(environment, name);
+  }
+
+  /**
+   * The former name of {@link #openInMemory}.
+   *
+   * @deprecated use {@link #openInMemory}
+   */
+  @Deprecated
+  static Broker inProcess(Environment environment, String name) {
+    return openInMemory(environment, name);
+  }
+
+  /**
+   * Opens a broker in this process that logs every command to {@code wal}, on one disk, and answers
+   * only after the command is synced. Messages, positions of groups and sequence numbers of
+   * producers survive crashes and power failures, for topics of all kinds. Uses the logical logs
+   * {@code logId} and {@code logId + 1}.
+   *
+   * <p>After every {@code snapshotBytes} of commands, a snapshot replaces the earlier commands. If
+   * the log fails, the broker closes.
+   *
+   * @param name distinguishes the brokers of a node; a {@linkplain io.quorate.core.Text#requireName
+   *     name} of at most 40 characters
+   * @param snapshotBytes at least 1; 64 MiB is a good value, more makes opening slower
+   * @return the broker with its recovered state; completes on its event loop, or fails if the log
+   *     is damaged
+   */
+  static CompletableFuture<Broker> openDurable(
+      Environment environment, String name, WriteAheadLog wal, long logId, long snapshotBytes) {
+    return LocalBroker.durable(environment, name, wal, logId, snapshotBytes);
+  }
+
+  /**
+   * The former name of {@link #openDurable}.
+   *
+   * @deprecated use {@link #openDurable}
+   */
+  @Deprecated
+  static CompletableFuture<Broker> durable(
+      Environment environment, String name, WriteAheadLog wal, long logId, long snapshotBytes) {
+    return openDurable(environment, name, wal, logId, snapshotBytes);
+  }
+
+  /**
+   * The broker that {@code host} offers to others by {@link BrokerHost#open} under {@code name}.
+   * One for each name on a node; buses may share it. Outlives restarts of the host.
+   *
+   * @param timeout for a command to be answered, attempts and waiting included; at least 1 ms
+   * @throws IllegalStateException if this node has or hosts a broker of the name already
+   */
+  static Broker remote(Environment environment, NodeId host, String name, Duration timeout) {
+    return new RemoteBroker(environment, host, name, timeout);
+  }
+
+  /**
+   * Carries out {@code command}. Commands submitted by one thread one after the other are carried
+   * out in that order, as far as they are carried out.
+   *
+   * @return the outcomes, one for each thing asked for; or fails with {@link
+   *     io.quorate.core.RefusedException} or {@link io.quorate.core.IndeterminateException}, within
+   *     a bounded time
+   */
+  CompletableFuture<List<Outcome>> submit(BrokerCommand command);
+
+  /**
+   * As {@link #submit(BrokerCommand)}, for a caller that waits for up to {@code patience}. A broker
+   * that lets commands wait, for example for memory, refuses this one in time. The default ignores
+   * {@code patience}.
+   */
+  default CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration patience) {
+    return submit(command);
+  }
+
+  /**
+   * The status of the topics that match {@code pattern}, by name, after all earlier commands.
+   *
+   * @return fails as refused if this broker does not tell, or the answer is too large for its way
+   */
+  default CompletableFuture<List<TopicStatus>> topics(TopicPattern pattern) {
+    return CompletableFuture.failedFuture(
+        new RefusedException("this broker cannot list its topics"));
+  }
+
+  /**
+   * From now on passes the effects of {@code session} to {@code listener}, each once and in order.
+   * To be called before the session is opened.
+   */
+  void listen(String session, Listener listener);
+
+  /** Forgets the listener of {@code session}. */
+  void forget(String session);
+
+  /** Releases what it holds; commands are refused from now on. May be called twice. */
+  @Override
+  void close();
+
+  /** Hears what a session is to hear. Called by one thread at a time; it must not block. */
+  interface Listener {
+    /** The broker has said {@code effects}. */
+    void heard(List<BrokerEffect> effects);
+
+    /**
+     * The broker may have lost the session, and with it effects: the listener is to open a new one.
+     * Called as well when {@link BrokerEffect.Ended} was lost.
+     */
+    void lost(String reason);
+
+    /**
+     * Follows {@link #lost} if a retry cannot help: the broker has stopped, or its node was removed
+     * from its group. Subscribers should learn the reason. May be called repeatedly.
+     */
+    default void unavailable(String reason) {}
+  }
+}

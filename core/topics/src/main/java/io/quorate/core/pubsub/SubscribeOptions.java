@@ -1,0 +1,114 @@
+package io.quorate.core.pubsub;
+
+import io.quorate.core.Text;
+import io.quorate.core.pubsub.broker.BrokerLimits;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.Optional;
+
+/**
+ * Options of a subscription.
+ *
+ * @param group whose members share the partitions, and whose position the broker keeps, also while
+ *     there is no member; empty for a subscriber that gets all by itself, as long as it is there
+ * @param start where it begins, unless its group exists already
+ * @param credits deliveries that it may have and not have settled; no more come until it settles
+ *     some. 1 to 65,536
+ * @param acknowledgement selects automatic or manual acknowledgement
+ * @param retryDelay after which a message comes again when the subscriber has thrown; 0 to 1 day
+ * @param handlingLimit how long {@link Subscriber#onDelivery} may take for one message before
+ *     others of the group are given it, where the bus acknowledges and the topic's {@link
+ *     Redelivery#ackTimeout} is shorter: the bus asks the broker for more time as long as the
+ *     subscriber is at work. 0 to 365 days
+ */
+public record SubscribeOptions(
+    Optional<String> group,
+    StartPosition start,
+    int credits,
+    Acknowledgement acknowledgement,
+    Duration retryDelay,
+    Duration handlingLimit) {
+  private static final Duration HANDLING_LIMIT = Duration.ofHours(1);
+
+  /** Settlement of deliveries by the bus or by the subscriber. */
+  public enum Acknowledgement {
+    /** The bus, when {@link Subscriber#onDelivery} returns. */
+    AUTOMATIC,
+    /** The subscriber, then or later, on any thread. */
+    MANUAL
+  }
+
+  public SubscribeOptions {
+    Objects.requireNonNull(start, "start");
+    Objects.requireNonNull(acknowledgement, "acknowledgement");
+    Objects.requireNonNull(retryDelay, "retryDelay");
+    Objects.requireNonNull(handlingLimit, "handlingLimit");
+    group.ifPresent(name -> Text.requireName("group", name));
+    if (credits < 1 || credits > BrokerLimits.MAX_CREDITS) {
+      throw new IllegalArgumentException(
+          "credits must be 1 to " + BrokerLimits.MAX_CREDITS + ", was " + credits);
+    }
+    if (retryDelay.isNegative() || retryDelay.compareTo(Duration.ofDays(1)) > 0) {
+      throw new IllegalArgumentException("retryDelay must be 0 to 1 day, was " + retryDelay);
+    }
+    if (handlingLimit.isNegative() || handlingLimit.compareTo(Duration.ofDays(365)) > 0) {
+      throw new IllegalArgumentException(
+          "handlingLimit must be 0 to 365 days, was " + handlingLimit);
+    }
+  }
+
+  /** With a handling limit of one hour. */
+  public SubscribeOptions(
+      Optional<String> group,
+      StartPosition start,
+      int credits,
+      Acknowledgement acknowledgement,
+      Duration retryDelay) {
+    this(group, start, credits, acknowledgement, retryDelay, HANDLING_LIMIT);
+  }
+
+  /**
+   * No group, from now on, 256 credits, acknowledged by the bus, again after 1 s, an hour to handle
+   * a message.
+   */
+  public static SubscribeOptions defaults() {
+    return new SubscribeOptions(
+        Optional.empty(),
+        StartPosition.LATEST,
+        256,
+        Acknowledgement.AUTOMATIC,
+        Duration.ofSeconds(1));
+  }
+
+  /** As {@link #defaults}, as a member of {@code group}, which begins with all that is there. */
+  public static SubscribeOptions group(String group) {
+    return defaults().withGroup(group).withStart(StartPosition.EARLIEST);
+  }
+
+  public SubscribeOptions withGroup(String group) {
+    return new SubscribeOptions(
+        Optional.of(group), start, credits, acknowledgement, retryDelay, handlingLimit);
+  }
+
+  public SubscribeOptions withStart(StartPosition start) {
+    return new SubscribeOptions(group, start, credits, acknowledgement, retryDelay, handlingLimit);
+  }
+
+  public SubscribeOptions withCredits(int credits) {
+    return new SubscribeOptions(group, start, credits, acknowledgement, retryDelay, handlingLimit);
+  }
+
+  /** The subscriber settles each delivery itself. */
+  public SubscribeOptions acknowledgedByHand() {
+    return new SubscribeOptions(
+        group, start, credits, Acknowledgement.MANUAL, retryDelay, handlingLimit);
+  }
+
+  public SubscribeOptions withRetryDelay(Duration retryDelay) {
+    return new SubscribeOptions(group, start, credits, acknowledgement, retryDelay, handlingLimit);
+  }
+
+  public SubscribeOptions withHandlingLimit(Duration handlingLimit) {
+    return new SubscribeOptions(group, start, credits, acknowledgement, retryDelay, handlingLimit);
+  }
+}

@@ -1,0 +1,27 @@
+package io.quorate.core.pubsub;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.core.mutation.InjectedBugs;
+import io.quorate.core.mutation.Mutant;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** Reports injected bugs that no longer match the sources, without running their campaigns. */
+class InjectedBugsTest {
+  @Test
+  void the_text_of_every_injected_bug_occurs_exactly_once() {
+    List<Mutant> mutants = InjectedBugs.ofModule();
+
+    assertThat(mutants).isNotEmpty();
+    assertThat(InjectedBugs.stale(mutants)).isEmpty();
+    assertThat(InjectedBugs.unusedSeeds(mutants)).isEmpty();
+  }
+
+  @Test
+  void a_bug_whose_text_is_missing_is_reported() {
+    Mutant gone = new Mutant("gone", "io.quorate.core.Clock", "long noSuchMethod();", "");
+
+    assertThat(InjectedBugs.stale(List.of(gone))).hasSize(1);
+  }
+}

@@ -1,0 +1,2 @@
+/** Opens the embedding tables of ended jobs for a cluster. */
+package io.quorate.replication.parameters.maintenance;

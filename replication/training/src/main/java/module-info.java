@@ -1,0 +1,13 @@
+/** Distributed training, its data files, and embedding tables. */
+module io.quorate.training {
+  requires transitive io.quorate.replication;
+  requires transitive io.quorate.topics;
+  requires org.slf4j;
+
+  exports io.quorate.replication.data;
+  exports io.quorate.replication.parameters;
+  exports io.quorate.replication.training;
+
+  provides io.quorate.core.maintenance.StoreProvider with
+      io.quorate.replication.parameters.maintenance.TableStoreProvider;
+}
