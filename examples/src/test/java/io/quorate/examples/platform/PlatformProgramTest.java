@@ -106,7 +106,7 @@ class PlatformProgramTest {
 
   /** The first column of the table that the manual shows. */
   private static Set<String> shownRequirements() {
-    return ShownOutput.in("examples/manual/reference/example-programs.md", "requirement ")
+    return ShownOutput.in("examples/manual/understand/benchmarks/demo.md", "requirement ")
         .lines()
         .dropWhile(line -> !line.startsWith("requirement "))
         .skip(1)

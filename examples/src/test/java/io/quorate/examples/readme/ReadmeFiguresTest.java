@@ -23,7 +23,7 @@ class ReadmeFiguresTest {
 
   @Test
   void every_figure_equals_its_source() {
-    assertThat(rows()).hasSizeBetween(1, 14);
+    assertThat(rows()).hasSizeBetween(1, 10);
     for (List<String> row : rows()) {
       assertThat(quoted(row)).as(row.get(0)).isEqualTo(measured(row, line -> line));
     }
@@ -103,14 +103,8 @@ class ReadmeFiguresTest {
           figures(source.row("AdamW with `fused=True`"), "ratio", "lowest", "highest");
       case "Raft: fsynced puts of 100 B on the leader of three processes, with TLS" ->
           rates(source.row("puts, 100 B", "256"), "Quorate", "peer");
-      case "Raft: the same, with 2 ms added to each fsync" ->
-          rates(source.row("puts, 100 B, syncs of 2 ms", "256"), "Quorate", "peer");
-      case "sharded store: the same, routed by key" ->
-          rates(source.row("routed puts, 100 B", "256"), "shards", "one group");
       case "sharded store: puts of 100 B on three nodes" ->
           rates(source.row("puts, 100 B", "256"), "shards", "one group");
-      case "sharded store: puts on twelve nodes, for each CPU second of the busiest" ->
-          twelveAgainstThree(source.row("puts"));
       case "quorum store: YCSB A, fsynced" ->
           rates(source.with("hazelcast, ops/s").row("YCSB A, 1000 B"), "Quorate", "hazelcast");
       case "topics: messages of 100 B, three replicas, fsynced" ->
@@ -132,12 +126,6 @@ class ReadmeFiguresTest {
         source.row("1,077,258", "Quorate").figure("requests a second"),
         theirs.figure("requests a second"),
         theirs.figure("ratio of Quorate to it"));
-  }
-
-  /** The better of the two runs of three nodes counts. */
-  private static List<BigDecimal> twelveAgainstThree(Row row) {
-    BigDecimal three = row.figure("3 nodes").max(row.figure("3 nodes again"));
-    return List.of(row.figure("12 nodes"), three, row.figure("ratio"));
   }
 
   /** The throughput of two contenders, and their ratio with its range. */
