@@ -10,7 +10,6 @@ import java.net.URI;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
@@ -132,9 +131,7 @@ final class Snippet {
     }
     String module = block.readme().module();
     for (String name : MODULES.getOrDefault(module, List.of())) {
-      if (exists(module, "io.quorate." + module + name)) {
-        source.append("import io.quorate.").append(module).append(name).append(".*;\n");
-      }
+      source.append("import io.quorate.").append(module).append(name).append(".*;\n");
     }
     if (module.isEmpty()) {
       source.append("import io.quorate.resilience.Guard;\nimport io.quorate.resilience.Retry;\n");
@@ -143,11 +140,6 @@ final class Snippet {
       GUIDE.forEach(name -> source.append("import io.quorate.").append(name).append(".*;\n"));
     }
     source.append("import static org.assertj.core.api.Assertions.*;\n");
-  }
-
-  private static boolean exists(String module, String packageName) {
-    String sources = module + "/src/main/java/" + packageName.replace('.', '/');
-    return Files.isDirectory(Readme.ROOT.resolve(sources));
   }
 
   /**
