@@ -52,63 +52,13 @@ public record EnvironmentOptions(
     Objects.requireNonNull(context, "context");
   }
 
-  /** Creates the options of a node whose stores make callers wait under load. */
-  public EnvironmentOptions(
-      NodeId self,
-      String cluster,
-      Optional<Path> dataDirectory,
-      TransportOptions transport,
-      int loops,
-      Metrics metrics,
-      Optional<String> zone,
-      Optional<Path> rights,
-      Optional<Supplier<Executor>> context) {
-    this(self, cluster, dataDirectory, transport, loops, metrics, zone, rights, context, false);
-  }
-
-  /** Creates the options of a node whose callbacks have no context. */
-  public EnvironmentOptions(
-      NodeId self,
-      String cluster,
-      Optional<Path> dataDirectory,
-      TransportOptions transport,
-      int loops,
-      Metrics metrics,
-      Optional<String> zone,
-      Optional<Path> rights) {
-    this(self, cluster, dataDirectory, transport, loops, metrics, zone, rights, Optional.empty());
-  }
-
-  /** Creates the options of a node without a file of rights. */
-  public EnvironmentOptions(
-      NodeId self,
-      String cluster,
-      Optional<Path> dataDirectory,
-      TransportOptions transport,
-      int loops,
-      Metrics metrics,
-      Optional<String> zone) {
-    this(self, cluster, dataDirectory, transport, loops, metrics, zone, Optional.empty());
-  }
-
-  /** Creates the options of a node without a zone. */
-  public EnvironmentOptions(
-      NodeId self,
-      String cluster,
-      Optional<Path> dataDirectory,
-      TransportOptions transport,
-      int loops,
-      Metrics metrics) {
-    this(self, cluster, dataDirectory, transport, loops, metrics, Optional.empty());
-  }
-
   /**
    * The node {@code self} of {@code cluster}: no data directory, the default transport on loopback,
    * one event loop, and a {@link MetricsRegistry} of its own.
    */
   public static EnvironmentOptions of(NodeId self, String cluster) {
     return new EnvironmentOptions(
-        self, cluster, Optional.empty(), TransportOptions.defaults(), 1, new MetricsRegistry());
+        self, cluster, Optional.empty(), TransportOptions.defaults(), 1, new MetricsRegistry(), Optional.empty(), Optional.empty(), Optional.empty(), false);
   }
 
   /** Files below {@code dataDirectory}, which is made if need be and must be this node's alone. */

@@ -26,8 +26,8 @@ final class PrometheusText {
   }
 
   /**
-   * Writes {@code readings}. Counters have names that end in {@code _total}; one that was given
-   * another is written under both, the other without a type.
+   * Writes {@code readings}. A counter whose name does not end in {@code _total} gets that suffix,
+   * unless another meter has the resulting name.
    */
   void write(List<Reading> readings) throws IOException {
     TreeMap<String, List<Reading>> byName = new TreeMap<>();
@@ -36,16 +36,10 @@ final class PrometheusText {
     }
     for (Map.Entry<String, List<Reading>> each : byName.entrySet()) {
       String name = each.getKey();
-      String text = help.apply(name);
-      boolean renamed = each.getValue().get(0) instanceof Count && !name.endsWith(TOTAL);
-      if (!renamed) {
-        writeAll(name, text, typeOf(each.getValue().get(0)), each.getValue());
-        continue;
-      }
-      if (!byName.containsKey(name + TOTAL)) {
-        writeAll(name + TOTAL, text, "counter", each.getValue());
-      }
-      writeAll(name, "The former name of " + name + TOTAL + ".", "untyped", each.getValue());
+      Reading first = each.getValue().get(0);
+      boolean suffixed =
+          first instanceof Count && !name.endsWith(TOTAL) && !byName.containsKey(name + TOTAL);
+      writeAll(suffixed ? name + TOTAL : name, help.apply(name), typeOf(first), each.getValue());
     }
   }
 

@@ -114,7 +114,7 @@ class MetricsRegistryTest {
   }
 
   @Test
-  void a_counter_is_written_under_the_name_that_scrapers_expect_and_under_its_own() throws IOException {
+  void a_counter_is_written_only_under_the_name_that_scrapers_expect() throws IOException {
     registry.describe("sent", "What was \\ sent.\nAll.");
     registry.counter("sent", "to", "a").add(1);
     registry.counter("sent", "to", "b").add(2);
@@ -129,10 +129,6 @@ class MetricsRegistryTest {
             # TYPE sent_total counter
             sent_total{to="a"} 1
             sent_total{to="b"} 2
-            # HELP sent The former name of sent_total.
-            # TYPE sent untyped
-            sent{to="a"} 1
-            sent{to="b"} 2
             """);
   }
 

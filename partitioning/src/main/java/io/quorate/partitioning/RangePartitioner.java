@@ -4,7 +4,6 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -235,17 +234,6 @@ public abstract sealed class RangePartitioner<K, N>
         }
       }
     }
-  }
-
-  /**
-   * Like {@link #visit}, with the epoch as an argument of its own.
-   *
-   * @deprecated use {@link #visit}
-   */
-  @Deprecated
-  public static <K, N> void scan(Supplier<? extends RangePartitioner<K, N>> live, K from, K to,
-      BiConsumer<KeyRange<K, N>, Long> visitor) {
-    visit(live, from, to, slice -> visitor.accept(slice.range(), slice.epoch()));
   }
 
   private KeyRange<K, N> range(int index) {

@@ -266,20 +266,6 @@ class RangePartitionerTest {
   }
 
   @Test
-  @SuppressWarnings("deprecation")
-  void the_older_form_of_a_scan_gets_the_same_pieces() {
-    RangePartitioner<Long, String> placement = longs().split(10L, "b").after();
-    List<RangePartitioner.Slice<Long, String>> old = new ArrayList<>();
-    List<RangePartitioner.Slice<Long, String>> now = new ArrayList<>();
-
-    RangePartitioner.scan(() -> placement, 5L, 20L,
-        (range, epoch) -> old.add(new RangePartitioner.Slice<>(range, epoch)));
-    RangePartitioner.visit(() -> placement, 5L, 20L, now::add);
-
-    assertThat(old).isEqualTo(now).hasSize(2);
-  }
-
-  @Test
   void the_empty_key_and_very_long_keys_have_owners() {
     byte[] longKey = new byte[64 << 20];
     Arrays.fill(longKey, (byte) 7);

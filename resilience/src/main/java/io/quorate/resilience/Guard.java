@@ -133,17 +133,6 @@ public final class Guard implements Measured {
       long timeouts,
       long fallbacks,
       long retriesRefused) {
-    /** Without retries that were refused. */
-    public Stats(
-        long calls,
-        long failures,
-        long rejections,
-        long retries,
-        long hedges,
-        long timeouts,
-        long fallbacks) {
-      this(calls, failures, rejections, retries, hedges, timeouts, fallbacks, 0);
-    }
   }
 
   private final Pipeline pipeline;

@@ -52,24 +52,6 @@ public record Retry(
     Objects.requireNonNull(only, "only");
   }
 
-  /** A retry of all that the classifier counts as failures. */
-  public Retry(
-      int maxAttempts,
-      boolean idempotent,
-      Predicate<Throwable> mayHaveTakenEffect,
-      Backoff backoff,
-      Function<Throwable, OptionalLong> retryAfter,
-      Duration retryAfterCap) {
-    this(
-        maxAttempts,
-        idempotent,
-        mayHaveTakenEffect,
-        backoff,
-        retryAfter,
-        retryAfterCap,
-        Optional.empty());
-  }
-
   /** For calls that may be made twice: any failure is retried. */
   public static Retry idempotent(int maxAttempts) {
     return of(maxAttempts, true);
@@ -96,7 +78,7 @@ public record Retry(
         Retry::mayHaveBeenSent,
         Backoff.fullJitter(Duration.ofMillis(5), Duration.ofSeconds(1)),
         failure -> OptionalLong.empty(),
-        Duration.ofSeconds(10));
+        Duration.ofSeconds(10), Optional.empty());
   }
 
   public Retry withBackoff(Backoff backoff) {

@@ -87,17 +87,6 @@ public final class Throttle implements Limiter, Measured {
     return new Throttle(name, options, clock, seed, clock.getAsLong());
   }
 
-  /**
-   * A throttle on any clock, which reads {@code nowNanos} now.
-   *
-   * @deprecated use {@link #of(String, Options, LongSupplier, long)}, which can tell an old reading
-   *     of the clock from one that was set back
-   */
-  @Deprecated
-  public static Throttle of(String name, double k, Duration window, long seed, long nowNanos) {
-    return new Throttle(name, new Options(k, window), null, seed, nowNanos);
-  }
-
   /** A throttle on the machine's clock with the book's values. */
   public static Throttle named(String name) {
     return of(name, Options.defaults());

@@ -456,7 +456,7 @@ class GuardTest {
             "retry 2",
             "FAILURE after 5",
             "rejected limit reached: bulkhead none of 1");
-    assertThat(guard.stats()).isEqualTo(new Guard.Stats(2, 1, 1, 1, 0, 0, 0));
+    assertThat(guard.stats()).isEqualTo(new Guard.Stats(2, 1, 1, 1, 0, 0, 0, 0));
   }
 
   @Test

@@ -5,7 +5,6 @@ import io.quorate.consensus.store.Kept;
 import io.quorate.consensus.store.Versioned;
 import io.quorate.consensus.store.lease.ScopedResourceUse;
 import io.quorate.consensus.time.DurationClamp;
-import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
@@ -60,22 +59,6 @@ public final class DistributedLock {
     this.name = "lock/" + Objects.requireNonNull(name, "name");
     this.owner = Objects.requireNonNull(owner, "owner");
     this.ttl = ttl;
-  }
-
-  /**
-   * The lock called {@code name}.
-   *
-   * @param loop not used
-   * @deprecated use {@link #DistributedLock(ConsistentStore, String, String, Duration)}
-   */
-  @Deprecated(since = "0.2.0")
-  public DistributedLock(
-      ConsistentStore<String, String> store,
-      EventLoop loop,
-      String name,
-      String owner,
-      Duration ttl) {
-    this(store, name, owner, ttl);
   }
 
   /**

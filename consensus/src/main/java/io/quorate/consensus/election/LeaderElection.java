@@ -44,16 +44,6 @@ public final class LeaderElection implements ClusterNode.Election {
   }
 
   /**
-   * The former name of {@link #open(Raft, String, Collection)}.
-   *
-   * @deprecated use {@link #open(Raft, String, Collection)}
-   */
-  @Deprecated
-  public static LeaderElection join(Raft raft, String name, Collection<NodeId> members) {
-    return open(raft, name, members);
-  }
-
-  /**
    * As {@link #open(Raft, String, Collection)}, with leaderships that never overlap.
    *
    * @param lease how long a leader that is cut off keeps leading, and how long its successor waits;
@@ -69,17 +59,6 @@ public final class LeaderElection implements ClusterNode.Election {
   }
 
   /**
-   * The former name of {@link #open(Raft, String, Collection, Duration)}.
-   *
-   * @deprecated use {@link #open(Raft, String, Collection, Duration)}
-   */
-  @Deprecated
-  public static LeaderElection join(
-      Raft raft, String name, Collection<NodeId> members, Duration lease) {
-    return open(raft, name, members, lease);
-  }
-
-  /**
    * Joins the election called {@code name} among all processes that use {@code store}, in its group
    * or {@linkplain ConsistentStore#remote outside}. Leaderships never overlap.
    *
@@ -92,17 +71,6 @@ public final class LeaderElection implements ClusterNode.Election {
     }
     return new LeaderElection(
         new StoreCandidacy(store, Text.requireName("election", name), DurationClamp.countable(lease)).begin());
-  }
-
-  /**
-   * The former name of {@link #open(ConsistentStore, String, Duration)}.
-   *
-   * @deprecated use {@link #open(ConsistentStore, String, Duration)}
-   */
-  @Deprecated
-  public static LeaderElection among(
-      ConsistentStore<String, String> store, String name, Duration lease) {
-    return open(store, name, lease);
   }
 
   /**
@@ -157,16 +125,6 @@ public final class LeaderElection implements ClusterNode.Election {
   @Override
   public Registration listen(Consumer<? super OptionalLong> listener) {
     return seat.listen(Objects.requireNonNull(listener, "listener"));
-  }
-
-  /**
-   * As {@link #listen}, without a way to stop listening.
-   *
-   * @deprecated use {@link #listen}
-   */
-  @Deprecated
-  public void onChange(Consumer<OptionalLong> listener) {
-    listen(listener);
   }
 
   /** Lets another node lead. */

@@ -67,16 +67,6 @@ public final class Raft implements Lifecycle {
   }
 
   /**
-   * The former name of {@link #ready}.
-   *
-   * @deprecated use {@link #ready}
-   */
-  @Deprecated
-  public CompletableFuture<Void> opened() {
-    return ready();
-  }
-
-  /**
    * Begins to describe the group called {@code name}.
    *
    * @param name 1 to 64 of the characters {@code a-z A-Z 0-9 . _ -}, the first a letter or digit
@@ -198,17 +188,6 @@ public final class Raft implements Lifecycle {
       RaftNode<C, R, M> node = new RaftNode<>(host, driver, machine);
       GroupOperations.register(node, driver.inspection(), host.environment());
       return node;
-    }
-
-    /**
-     * The former name of {@link #open}.
-     *
-     * @deprecated use {@link #open}
-     */
-    @Deprecated
-    public <C, R, M extends StateMachine<C, R>> RaftNode<C, R, M> start(
-        M machine, Codec<C> commands, Codec<R> results) {
-      return open(machine, commands, results);
     }
   }
 }

@@ -73,16 +73,6 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
   }
 
   /**
-   * The former name of {@link #ready}.
-   *
-   * @deprecated use {@link #ready}
-   */
-  @Deprecated
-  public CompletableFuture<Void> started() {
-    return ready();
-  }
-
-  /**
    * Applies {@code command} on every node, exactly once. May be called on any node.
    *
    * @return the result, null if that is what the state machine returned; fails with {@link
@@ -133,16 +123,6 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
   public Registration listen(Consumer<? super RaftStatus> listener) {
     Objects.requireNonNull(listener, "listener");
     return LateRegistration.on(driver.scope(), () -> driver.publishedStatus().listen(listener));
-  }
-
-  /**
-   * As {@link #listen}, without a way to stop listening.
-   *
-   * @deprecated use {@link #listen}
-   */
-  @Deprecated
-  public void onChange(Consumer<RaftStatus> listener) {
-    listen(listener);
   }
 
   /**

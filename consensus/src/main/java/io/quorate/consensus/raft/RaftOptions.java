@@ -76,21 +76,6 @@ public record RaftOptions(
     }
   }
 
-  /** Creates options without a preferred zone for leaders. */
-  public RaftOptions(
-      boolean durable,
-      Duration electionTimeout,
-      Duration operationTimeout,
-      int maxCommandBytes,
-      long maxQueuedBytes,
-      long snapshotLogBytes,
-      Duration sessionTimeout,
-      boolean repair) {
-    this(
-        durable, electionTimeout, operationTimeout, maxCommandBytes, maxQueuedBytes,
-        snapshotLogBytes, sessionTimeout, repair, Optional.empty());
-  }
-
   /** Durable; 300 ms to an election, 5 s to a failure, commands of 1 MiB, 64 MiB of log. */
   public static RaftOptions defaults() {
     return new RaftOptions(
@@ -101,7 +86,7 @@ public record RaftOptions(
         32L * MIB,
         64L * MIB,
         Duration.ofHours(1),
-        false);
+        false, Optional.empty());
   }
 
   /** Keeps log and votes in memory only; see {@link #durable}. */

@@ -415,16 +415,6 @@ public final class ShardedStore<K, V> implements Lifecycle {
   }
 
   /**
-   * The same as {@link #scanPrefix}.
-   *
-   * @deprecated {@code ConsistentStore.scan} takes a starting key; use {@link #scanPrefix}
-   */
-  @Deprecated(since = "0.2")
-  public CompletableFuture<Scan<K, V>> scan(K prefix, int limit, Read mode) {
-    return scanPrefix(prefix, limit, mode);
-  }
-
-  /**
    * The items of one group whose keys begin with {@code prefix}, in the order of their bytes.
    *
    * @param prefix must contain the separator of {@link ShardOptions#groupedBy}, as {@code "ada/"}

@@ -26,24 +26,20 @@ public record WatchOptions<K>(
     }
   }
 
-  /** Creates options for an index in the present log. */
-  public WatchOptions(Optional<K> key, boolean prefix, OptionalLong fromIndex) {
-    this(key, prefix, fromIndex, OptionalLong.empty());
-  }
-
   /** Selects changes of every key. */
   public static <K> WatchOptions<K> all() {
-    return new WatchOptions<>(Optional.empty(), true, OptionalLong.empty());
+    return new WatchOptions<>(Optional.empty(), true, OptionalLong.empty(), OptionalLong.empty());
   }
 
   /** Selects changes of one key. */
   public static <K> WatchOptions<K> key(K key) {
-    return new WatchOptions<>(Optional.of(key), false, OptionalLong.empty());
+    return new WatchOptions<>(Optional.of(key), false, OptionalLong.empty(), OptionalLong.empty());
   }
 
   /** Selects changes of the keys whose bytes begin with those of {@code prefix}. */
   public static <K> WatchOptions<K> prefix(K prefix) {
-    return new WatchOptions<>(Optional.of(prefix), true, OptionalLong.empty());
+    return new WatchOptions<>(
+        Optional.of(prefix), true, OptionalLong.empty(), OptionalLong.empty());
   }
 
   /**

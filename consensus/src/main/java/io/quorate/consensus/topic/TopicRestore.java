@@ -181,7 +181,7 @@ final class TopicRestore {
       return compareMessages(load, core);
     }
     return command instanceof BrokerCommand.Schedule delayed
-        ? new Comparison(delayed.messages().size() - absentOf(delayed, core).size(), 0, 0)
+        ? new Comparison(delayed.messages().size() - absentOf(delayed, core).size(), 0, 0, 0)
         : Comparison.NONE;
   }
 

@@ -42,22 +42,12 @@ public record TopicsOptions(
     }
   }
 
-  /** Options with {@code onDisk} set to false. */
-  public TopicsOptions(
-      int batchBytes,
-      int maxBatchesUnderWay,
-      int maxCommandBytes,
-      long maxQueuedBytes,
-      Duration queueTimeout) {
-    this(batchBytes, maxBatchesUnderWay, maxCommandBytes, maxQueuedBytes, queueTimeout, false);
-  }
-
   /**
    * Batches of 128 KiB, 4 under way, commands of 1 MiB and a little, 64 MiB queued for at most 5 s.
    */
   public static TopicsOptions defaults() {
     return new TopicsOptions(
-        128 << 10, 4, (1 << 20) + (48 << 10), 64L << 20, Duration.ofSeconds(5));
+        128 << 10, 4, (1 << 20) + (48 << 10), 64L << 20, Duration.ofSeconds(5), false);
   }
 
   /** Both bounds of what is sent together. */

@@ -93,7 +93,7 @@ class RaftNodeTest {
       cluster.simulation.run(Duration.ofSeconds(2));
 
       assertThat(figure(node, "raft_leads")).isEqualTo(1);
-      assertThat(figure(node, "raft_elections_won")).isEqualTo(1);
+      assertThat(figure(node, "raft_elections_won_total")).isEqualTo(1);
       node.service().raft().close();
       cluster.simulation.run(Duration.ofSeconds(2));
       assertThat(((MetricsRegistry) node.environment().metrics()).readings())

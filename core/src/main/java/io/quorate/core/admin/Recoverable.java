@@ -94,21 +94,16 @@ public interface Recoverable {
    */
   record Comparison(long equal, long changed, long missing, long displaced) {
     /** The comparison of no items. */
-    public static final Comparison NONE = new Comparison(0, 0, 0);
-
-    /** Creates a comparison without displaced items. */
-    public Comparison(long equal, long changed, long missing) {
-      this(equal, changed, missing, 0);
-    }
+    public static final Comparison NONE = new Comparison(0, 0, 0, 0);
 
     /** The comparison of one item that is present. */
     public static Comparison ofPresent(boolean isEqual) {
-      return isEqual ? new Comparison(1, 0, 0) : new Comparison(0, 1, 0);
+      return isEqual ? new Comparison(1, 0, 0, 0) : new Comparison(0, 1, 0, 0);
     }
 
     /** The comparison of one item that is absent. */
     public static Comparison ofAbsent(boolean expires) {
-      return expires ? NONE : new Comparison(0, 0, 1);
+      return expires ? NONE : new Comparison(0, 0, 1, 0);
     }
 
     /** The sum of both comparisons. */

@@ -15,7 +15,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.SortedSet;
-import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
@@ -57,18 +56,14 @@ public interface ClusterNode {
    * @param lease at least 100 ms
    * @since 0.2.0
    */
-  default Election election(String name, Duration lease) {
-    throw new UnsupportedOperationException(getClass().getName() + " has a fixed lease");
-  }
+  Election election(String name, Duration lease);
 
   /**
    * The agreed record of a job. The catalog shows its phase, and dropping the job deletes it.
    *
    * @since 0.2.0
    */
-  default AgreedValue<JobRecord> job(ComponentId id) {
-    throw new UnsupportedOperationException(getClass().getName() + " has no catalog");
-  }
+  AgreedValue<JobRecord> job(ComponentId id);
 
   /**
    * Reads the nodes that may have opened {@code id}. No other member has acknowledged any of its
@@ -76,10 +71,7 @@ public interface ClusterNode {
    *
    * @since 0.2.0
    */
-  default CompletableFuture<SortedSet<NodeId>> holders(ComponentId id) {
-    return listedNodes()
-        .thenApply(nodes -> new TreeSet<>(nodes.stream().map(ListedNode::id).toList()));
-  }
+  CompletableFuture<SortedSet<NodeId>> holders(ComponentId id);
 
   /**
    * Makes {@code component} a part of this node. The component then follows the list, counts for

@@ -60,17 +60,6 @@ public final class Network implements AutoCloseable {
       Objects.requireNonNull(random, "random");
       Objects.requireNonNull(gate, "gate");
     }
-
-    /** Creates a node that admits all peers of a cluster with its name. */
-    public Node(
-        NodeId self,
-        String cluster,
-        int loops,
-        Clock clock,
-        Metrics metrics,
-        RandomGenerator random) {
-      this(self, cluster, loops, clock, metrics, random, new Gate() {});
-    }
   }
 
   /**

@@ -34,30 +34,13 @@ public record TransportOptions(
     Objects.requireNonNull(wire, "wire");
   }
 
-  /** Creates options for TCP. */
-  public TransportOptions(
-      Address listen,
-      Security security,
-      TransportLimits limits,
-      TransportTimeouts timeouts,
-      Optional<List<Address>> peers,
-      Optional<String> advertise) {
-    this(listen, security, limits, timeouts, peers, advertise, Optional.empty());
-  }
-
-  /** Peers are named one by one. */
-  public TransportOptions(
-      Address listen, Security security, TransportLimits limits, TransportTimeouts timeouts) {
-    this(listen, security, limits, timeouts, Optional.empty(), Optional.empty());
-  }
-
   /** Any free port of the loopback address, in plain text and never beyond this machine. */
   public static TransportOptions defaults() {
     return new TransportOptions(
         new Address("127.0.0.1", 0),
         new Security.LoopbackOnly(),
         TransportLimits.defaults(),
-        TransportTimeouts.defaults());
+        TransportTimeouts.defaults(), Optional.empty(), Optional.empty(), Optional.empty());
   }
 
   public TransportOptions withListen(Address listen) {

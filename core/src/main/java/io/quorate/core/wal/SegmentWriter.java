@@ -32,9 +32,9 @@ final class SegmentWriter implements Runnable {
     this.current = current;
     this.spare = spare.orElse(null);
     String directory = log.world.directory();
-    log.world.metrics().describe("wal_written_bytes", "Bytes written to the write-ahead log.");
+    log.world.metrics().describe("wal_written_bytes_total", "Bytes written to the write-ahead log.");
     log.world.metrics().describe("wal_sync_nanos", "Duration of each fsync of the log.");
-    this.writtenBytes = log.world.metrics().counter("wal_written_bytes", "log", directory);
+    this.writtenBytes = log.world.metrics().counter("wal_written_bytes_total", "log", directory);
     this.syncNanos = log.world.metrics().histogram("wal_sync_nanos", "log", directory);
   }
 

@@ -25,7 +25,8 @@ import java.util.concurrent.CompletableFuture;
  * Only opening the directory again tells what survived. A full disk stops nothing: entries are
  * refused until there is room, and what is there stays readable.
  *
- * <p>It reports {@code wal_written_bytes}, {@code wal_sync_nanos}, {@code wal_durable_position} and
+ * <p>It reports {@code wal_written_bytes_total}, {@code wal_sync_nanos},
+ * {@code wal_durable_position} and
  * {@code wal_size_bytes}, labelled by directory. Under the simulator small segments ({@link
  * WalOptions#withSegmentBytes}) save the most time, for each new one is filled with zeros.
  *

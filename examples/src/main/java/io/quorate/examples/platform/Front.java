@@ -102,12 +102,13 @@ final class Front implements AutoCloseable {
     balancers.put(home, nearestFirst.get(home));
     routers.put(
         home,
-        new RegionRouter<>(
-            nearestFirst,
-            ROUTES,
-            time.clock(),
-            time.seeds().getAsLong(),
-            new Routes(home, chronicle)));
+        RegionRouter.<NodeId>builder()
+            .regions(nearestFirst)
+            .options(ROUTES)
+            .clock(time.clock())
+            .seed(time.seeds().getAsLong())
+            .listener(new Routes(home, chronicle))
+            .build());
   }
 
   private LoadBalancer<NodeId> balancer(String home, String region) {

@@ -103,6 +103,9 @@ enum ModelEntryCodec implements Codec<ModelEntry> {
         Duration.ofNanos(in.varint()),
         in.varint(Integer.MAX_VALUE, "minCalls"),
         in.float64(),
-        Duration.ofNanos(in.varint()));
+        Duration.ofNanos(in.varint()),
+        10_000,
+        Duration.ofMinutes(10),
+        false);
   }
 }

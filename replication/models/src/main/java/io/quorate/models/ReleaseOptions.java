@@ -72,12 +72,6 @@ public record ReleaseOptions(
     }
   }
 
-  /** A plan with a probation of 10,000 calls and ten minutes, which allows no other signature. */
-  public ReleaseOptions(
-      List<Double> steps, Duration stepTime, int minCalls, double maxSlowdown, Duration patience) {
-    this(steps, stepTime, minCalls, maxSlowdown, patience, 10_000, Duration.ofMinutes(10), false);
-  }
-
   private static void requireSpan(String name, Duration span) {
     if (span.isNegative() || span.isZero() || span.compareTo(LONGEST) > 0) {
       throw new IllegalArgumentException(
@@ -88,7 +82,14 @@ public record ReleaseOptions(
   /** 5, 25 and 50 %, each for 10 s and 200 calls; twice the latency; ten minutes of patience. */
   public static ReleaseOptions defaults() {
     return new ReleaseOptions(
-        List.of(5.0, 25.0, 50.0), Duration.ofSeconds(10), 200, 2, Duration.ofMinutes(10));
+        List.of(5.0, 25.0, 50.0),
+        Duration.ofSeconds(10),
+        200,
+        2,
+        Duration.ofMinutes(10),
+        10_000,
+        Duration.ofMinutes(10),
+        false);
   }
 
   public ReleaseOptions withSteps(double... percents) {

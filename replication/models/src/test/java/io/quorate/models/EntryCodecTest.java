@@ -24,7 +24,15 @@ class EntryCodecTest {
   @Test
   void an_entry_has_its_golden_bytes() {
     ReleaseOptions plan =
-        new ReleaseOptions(List.of(2.0), Duration.ofNanos(3), 4, 2, Duration.ofNanos(5));
+        new ReleaseOptions(
+            List.of(2.0),
+            Duration.ofNanos(3),
+            4,
+            2,
+            Duration.ofNanos(5),
+            10_000,
+            Duration.ofMinutes(10),
+            false);
     ModelEntry entry =
         new ModelEntry(
             "m",

@@ -51,25 +51,10 @@ public record CheckpointOptions(
     }
   }
 
-  /** The default store: without a name. */
-  public CheckpointOptions(
-      String directory,
-      int keepLast,
-      int parallelism,
-      int maxSavesInFlight,
-      List<NodeId> peers,
-      int copies,
-      int chunkBytes,
-      Duration copyTimeout) {
-    this(
-        directory, keepLast, parallelism, maxSavesInFlight, peers, copies, chunkBytes, copyTimeout,
-        "");
-  }
-
   /** The last three, four shards at once, two saves at once, no copies on peers. */
   public static CheckpointOptions in(String directory) {
     return new CheckpointOptions(
-        directory, 3, 4, 2, List.of(), 1, 256 << 10, Duration.ofSeconds(10));
+        directory, 3, 4, 2, List.of(), 1, 256 << 10, Duration.ofSeconds(10), "");
   }
 
   /** These, with copies on {@code copies} of this node and {@code peers}. */

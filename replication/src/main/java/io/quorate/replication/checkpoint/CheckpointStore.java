@@ -136,9 +136,7 @@ public interface CheckpointStore extends Lifecycle {
    * store is closed first, or if one of these checkpoints cannot be uploaded, for example because
    * another writer used its id.
    */
-  default CompletableFuture<Void> whenArchived() {
-    return CompletableFuture.completedFuture(null);
-  }
+  CompletableFuture<Void> whenArchived();
 
   /**
    * The newest good checkpoint, here once the future completes; empty if there is none.
@@ -153,46 +151,30 @@ public interface CheckpointStore extends Lifecycle {
 
   /**
    * As {@link #latest}, for one job in a store that several jobs share. It asks peers only in a
-   * cluster. The default implementation only searches {@link #list}.
+   * cluster.
    *
    * @param job the first word of the metadata {@code job}, which is the name of a training job
    */
-  default CompletableFuture<Optional<CheckpointInfo>> latestOf(String job) {
-    required("job", job);
-    return list()
-        .thenApply(
-            all -> all.stream().filter(info -> Retention.jobOf(info).equals(job)).findFirst());
-  }
+  CompletableFuture<Optional<CheckpointInfo>> latestOf(String job);
 
   /**
    * Brings the checkpoint {@code id} to this node, verified, or replaces a damaged copy. Peers in
    * this node's zone are preferred. If none of them has it, the node first waits for those with
    * earlier names to fetch it, so that it crosses a long link about once. An intact copy on this
-   * node needs no peer. The default implementation only searches {@link #list}.
+   * node needs no peer.
    *
    * @return fails with {@link RefusedException} if no node that answers has an intact copy
    */
-  default CompletableFuture<CheckpointInfo> fetch(CheckpointId id) {
-    required("id", id);
-    return list()
-        .thenApply(
-            all ->
-                all.stream()
-                    .filter(info -> info.id().equals(id))
-                    .findFirst()
-                    .orElseThrow(() -> new RefusedException("there is no checkpoint " + id)));
-  }
+  CompletableFuture<CheckpointInfo> fetch(CheckpointId id);
 
   /**
    * Deletes this node's copy of {@code id}, if it has one. Is refused while the checkpoint is
-   * pinned or in use, and by the default implementation. Delete it on all nodes that have opened
+   * pinned or in use. Delete it on all nodes that have opened
    * the store, or the lost copy may be made again. If a job has two trainers, the second of their
    * calls also deletes the third copy of the job's checkpoint. That copy stays if a holder does not
    * answer, or if the first trainer has restarted since its call.
    */
-  default CompletableFuture<Void> delete(CheckpointId id) {
-    return CompletableFuture.failedFuture(new RefusedException("this store cannot delete " + id));
-  }
+  CompletableFuture<Void> delete(CheckpointId id);
 
   /**
    * Writes a shard to {@code out} on a blocking executor, verifying it meanwhile. If the future fails
@@ -215,21 +197,15 @@ public interface CheckpointStore extends Lifecycle {
 
   /**
    * Pins {@code id} in the name of {@code holder}, unless it is pinned already. A later {@link
-   * #pin(CheckpointId)} takes the pin over. The default does not record the holder.
+   * #pin(CheckpointId)} takes the pin over.
    */
-  default CompletableFuture<Void> pin(CheckpointId id, String holder) {
-    return pin(id);
-  }
+  CompletableFuture<Void> pin(CheckpointId id, String holder);
 
-  /** Removes the pin of {@code id} if {@code holder} has it. The default removes any pin. */
-  default CompletableFuture<Void> unpin(CheckpointId id, String holder) {
-    return unpin(id);
-  }
+  /** Removes the pin of {@code id} if {@code holder} has it. */
+  CompletableFuture<Void> unpin(CheckpointId id, String holder);
 
-  /** The checkpoints on this node that {@code holder} has pinned. The default finds none. */
-  default CompletableFuture<List<CheckpointId>> pinnedBy(String holder) {
-    return CompletableFuture.completedFuture(List.of());
-  }
+  /** The checkpoints on this node that {@code holder} has pinned. */
+  CompletableFuture<List<CheckpointId>> pinnedBy(String holder);
 
   /**
    * Deletes all but the newest {@code keepLast}, the pinned, those being read, and the newest that
@@ -240,22 +216,11 @@ public interface CheckpointStore extends Lifecycle {
 
   /** Completes once the directory has been read, and fails if it cannot be used. */
   @Override
-  default CompletableFuture<Void> ready() {
-    return list().thenRun(() -> {});
-  }
+  CompletableFuture<Void> ready();
 
   /** Closes this store, and completes once the running operations have ended. */
   @Override
-  default CompletableFuture<Void> shutdown() {
-    close();
-    return CompletableFuture.completedFuture(null);
-  }
-
-  /** {@inheritDoc} The default, for implementations outside this library, never completes. */
-  @Override
-  default CompletableFuture<Void> ended() {
-    return new CompletableFuture<>();
-  }
+  CompletableFuture<Void> shutdown();
 
   /**
    * Stops accepting and returns at once. What is in flight has a second to end, and fails then. May be

@@ -261,7 +261,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   public CompletableFuture<Void> ready() {
     return followsList
         ? ReplyFuture.of(environment, operations.hasData())
-        : CheckpointStore.super.ready();
+        : list().thenRun(() -> {});
   }
 
   private void requireWritable() {

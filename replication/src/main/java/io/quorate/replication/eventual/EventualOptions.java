@@ -44,16 +44,10 @@ public record EventualOptions(
     }
   }
 
-  /** The default store: without a name. */
-  public EventualOptions(
-      LocalOptions local, Duration maxDrift, Duration repairInterval, int maxValueBytes) {
-    this(local, maxDrift, repairInterval, maxValueBytes, "");
-  }
-
   /** A minute of drift, repair every second, values of 1 MiB. */
   public static EventualOptions in(String directory) {
     return new EventualOptions(
-        LocalOptions.in(directory), Duration.ofMinutes(1), Duration.ofSeconds(1), 1 << 20);
+        LocalOptions.in(directory), Duration.ofMinutes(1), Duration.ofSeconds(1), 1 << 20, "");
   }
 
   public EventualOptions withLocal(LocalOptions local) {

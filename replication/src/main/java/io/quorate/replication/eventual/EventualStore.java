@@ -85,10 +85,7 @@ public interface EventualStore<K, V> extends KeyValue<K, V>, Lifecycle {
    *     answers alone
    */
   @Override
-  default CompletableFuture<Versioned<V>> get(K key, ReadOptions options) {
-    EventualNode.requireOne(options.consistency());
-    return get(key);
-  }
+  CompletableFuture<Versioned<V>> get(K key, ReadOptions options);
 
   /**
    * Writes on this node; completes once that is durable, with the version.
@@ -104,10 +101,7 @@ public interface EventualStore<K, V> extends KeyValue<K, V>, Lifecycle {
    * @throws IllegalArgumentException unless the consistency is {@link Consistency#ONE}
    */
   @Override
-  default CompletableFuture<Tag> put(K key, V value, WriteOptions options) {
-    EventualNode.requireOne(options.consistency());
-    return put(key, value);
-  }
+  CompletableFuture<Tag> put(K key, V value, WriteOptions options);
 
   /**
    * Deletes on this node, and what other nodes have written before; completes with the deletion's
@@ -122,10 +116,7 @@ public interface EventualStore<K, V> extends KeyValue<K, V>, Lifecycle {
    * @throws IllegalArgumentException unless the consistency is {@link Consistency#ONE}
    */
   @Override
-  default CompletableFuture<Optional<Tag>> delete(K key, WriteOptions options) {
-    EventualNode.requireOne(options.consistency());
-    return delete(key);
-  }
+  CompletableFuture<Optional<Tag>> delete(K key, WriteOptions options);
 
   /**
    * Goes over to other members: writes go to them at once, and comparing goes on among those that
@@ -152,10 +143,7 @@ public interface EventualStore<K, V> extends KeyValue<K, V>, Lifecycle {
    *
    * @param members all nodes of the store, without those that are to go
    */
-  default CompletableFuture<Void> changeMembersEverywhere(Collection<NodeId> members) {
-    return CompletableFuture.failedFuture(
-        new UnsupportedOperationException("changing the members of all nodes"));
-  }
+  CompletableFuture<Void> changeMembersEverywhere(Collection<NodeId> members);
 
   /**
    * Completes once this node holds what the other members held when it started: at once on a node
@@ -166,9 +154,7 @@ public interface EventualStore<K, V> extends KeyValue<K, V>, Lifecycle {
    * with, as when it does not know this node as a member.
    */
   @Override
-  default CompletableFuture<Void> ready() {
-    return KeyValue.super.ready();
-  }
+  CompletableFuture<Void> ready();
 
   /** Compares this copy with every other member now; completes with the cells exchanged. */
   CompletableFuture<Integer> repair();
@@ -182,12 +168,6 @@ public interface EventualStore<K, V> extends KeyValue<K, V>, Lifecycle {
    */
   @Override
   CompletableFuture<Void> shutdown();
-
-  /** {@inheritDoc} The default, for implementations outside this library, never completes. */
-  @Override
-  default CompletableFuture<Void> ended() {
-    return new CompletableFuture<>();
-  }
 
   /** Begins {@link #shutdown} and returns at once. */
   @Override

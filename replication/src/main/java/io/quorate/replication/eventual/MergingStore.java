@@ -102,9 +102,7 @@ public interface MergingStore<K, V> extends Lifecycle {
    * @throws IllegalArgumentException unless the consistency is {@link
    *     io.quorate.replication.quorum.Consistency#ONE}: every member answers alone
    */
-  default CompletableFuture<V> update(K key, Change<V> change, WriteOptions options) {
-    return CompletableFuture.failedFuture(new UnsupportedOperationException("a time to live"));
-  }
+  CompletableFuture<V> update(K key, Change<V> change, WriteOptions options);
 
   /**
    * Deletes a key on this node, with all changes of other nodes that are older; completes once that is
@@ -113,9 +111,7 @@ public interface MergingStore<K, V> extends Lifecycle {
    *
    * <p>Fails with {@link io.quorate.core.RefusedException} while a member runs release 0.1.
    */
-  default CompletableFuture<Boolean> delete(K key) {
-    return CompletableFuture.failedFuture(new UnsupportedOperationException("deleting a key"));
-  }
+  CompletableFuture<Boolean> delete(K key);
 
   /**
    * Goes over to other members: writes go to them at once, and comparing goes on among those that
@@ -142,10 +138,7 @@ public interface MergingStore<K, V> extends Lifecycle {
    *
    * @param members all nodes of the store, without those that are to go
    */
-  default CompletableFuture<Void> changeMembersEverywhere(Collection<NodeId> members) {
-    return CompletableFuture.failedFuture(
-        new UnsupportedOperationException("changing the members of all nodes"));
-  }
+  CompletableFuture<Void> changeMembersEverywhere(Collection<NodeId> members);
 
   /**
    * Completes once this node holds what the other members held when it started: at once on a node
@@ -156,9 +149,7 @@ public interface MergingStore<K, V> extends Lifecycle {
    * with, as when it does not know this node as a member.
    */
   @Override
-  default CompletableFuture<Void> ready() {
-    return CompletableFuture.completedFuture(null);
-  }
+  CompletableFuture<Void> ready();
 
   /** Compares this copy with every other member now; completes with the cells exchanged. */
   CompletableFuture<Integer> repair();
@@ -170,24 +161,16 @@ public interface MergingStore<K, V> extends Lifecycle {
    * Tells {@code visitor} of every key that was changed, with what this node holds; otherwise as
    * {@link io.quorate.replication.quorum.KeyValue#forEach}.
    */
-  default CompletableFuture<Long> forEach(BiConsumer<? super K, ? super V> visitor) {
-    return CompletableFuture.failedFuture(new UnsupportedOperationException("telling all keys"));
-  }
+  CompletableFuture<Long> forEach(BiConsumer<? super K, ? super V> visitor);
 
   /** The number of keys on this node. */
-  default CompletableFuture<Long> count() {
-    return CompletableFuture.failedFuture(new UnsupportedOperationException("counting keys"));
-  }
+  CompletableFuture<Long> count();
 
   /** Writes all that this node holds to {@code out}, while the store is in use. */
-  default CompletableFuture<Long> backup(OutputStream out) {
-    return CompletableFuture.failedFuture(new UnsupportedOperationException("a backup"));
-  }
+  CompletableFuture<Long> backup(OutputStream out);
 
   /** Joins what {@link #backup} has made, also that of other nodes, with what is here. */
-  default CompletableFuture<Long> restore(InputStream in) {
-    return CompletableFuture.failedFuture(new UnsupportedOperationException("restoring a backup"));
-  }
+  CompletableFuture<Long> restore(InputStream in);
 
   /**
    * Stops accepting, lets what is under way end for a second at most, then lets go of the disk; tells
@@ -195,12 +178,6 @@ public interface MergingStore<K, V> extends Lifecycle {
    */
   @Override
   CompletableFuture<Void> shutdown();
-
-  /** {@inheritDoc} The default, for implementations outside this library, never completes. */
-  @Override
-  default CompletableFuture<Void> ended() {
-    return new CompletableFuture<>();
-  }
 
   /** Begins {@link #shutdown} and returns at once. */
   @Override

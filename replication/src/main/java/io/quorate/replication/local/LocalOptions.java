@@ -56,24 +56,10 @@ public record LocalOptions(
     }
   }
 
-  /** Options of a store whose keys are in memory. */
-  public LocalOptions(
-      String directory,
-      Durability durability,
-      boolean sorted,
-      int segmentBytes,
-      long cacheBytes,
-      long snapshotEveryBytes,
-      long mergeBytesPerSecond) {
-    this(
-        directory, durability, sorted, segmentBytes, cacheBytes, snapshotEveryBytes,
-        mergeBytesPerSecond, false);
-  }
-
   /** Forced, unsorted, segments of 64 MiB, 64 MiB of cache, merging at 16 MiB/s. */
   public static LocalOptions in(String directory) {
     return new LocalOptions(
-        directory, Durability.FORCED, false, 64 << 20, 64 << 20, 256 << 20, 16 << 20);
+        directory, Durability.FORCED, false, 64 << 20, 64 << 20, 256 << 20, 16 << 20, false);
   }
 
   public LocalOptions withDurability(Durability durability) {

@@ -79,19 +79,6 @@ public record QuorumOptions(
     }
   }
 
-  /** The default store: without a name. */
-  public QuorumOptions(
-      LocalOptions local,
-      int readReplicas,
-      int writeReplicas,
-      SortedMap<NodeId, String> zones,
-      Duration maxDrift,
-      Duration repairInterval,
-      Limits limits,
-      MoveOptions moves) {
-    this(local, readReplicas, writeReplicas, zones, maxDrift, repairInterval, limits, moves, "");
-  }
-
   /** Majorities, one zone, a minute of drift, repair every second. */
   public static QuorumOptions in(String directory) {
     return new QuorumOptions(
@@ -102,7 +89,7 @@ public record QuorumOptions(
         Duration.ofMinutes(1),
         Duration.ofSeconds(1),
         Limits.defaults(),
-        MoveOptions.defaults());
+        MoveOptions.defaults(), "");
   }
 
   public QuorumOptions withLocal(LocalOptions local) {

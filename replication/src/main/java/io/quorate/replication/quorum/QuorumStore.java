@@ -255,16 +255,8 @@ public interface QuorumStore<K, V> extends KeyValue<K, V>, Lifecycle {
   @Override
   CompletableFuture<Void> shutdown();
 
-  /** {@inheritDoc} The default, for implementations outside this library, never completes. */
   @Override
-  default CompletableFuture<Void> ended() {
-    return new CompletableFuture<>();
-  }
-
-  @Override
-  default CompletableFuture<Void> ready() {
-    return KeyValue.super.ready();
-  }
+  CompletableFuture<Void> ready();
 
   /** Begins {@link #shutdown} and returns at once. */
   @Override

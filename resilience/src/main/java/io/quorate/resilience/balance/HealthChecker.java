@@ -132,29 +132,6 @@ public final class HealthChecker<T> implements AutoCloseable {
   private Stats past = new Stats(0, 0, 0, 0, 0);
   private boolean closed;
 
-  /**
-   * A checker that watches nothing yet.
-   *
-   * @param clock monotonic nanoseconds
-   * @param seed of the jitter
-   * @deprecated use {@link #builder}, which has defaults and names its parts
-   */
-  @Deprecated
-  public HealthChecker(
-      Probe<T> probe,
-      Options options,
-      LongSupplier clock,
-      Timer timer,
-      long seed,
-      Listener<? super T> listener) {
-    this(
-        builder(probe)
-            .options(options)
-            .time(clock, timer)
-            .seed(seed)
-            .listener(Objects.requireNonNull(listener, "listener")));
-  }
-
   private HealthChecker(Builder<T> builder) {
     parts =
         new HealthWatch.Parts<>(

@@ -423,16 +423,6 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
     roster.health(target, healthy);
   }
 
-  /**
-   * The older name of {@link #setHealthy}.
-   *
-   * @deprecated use {@link #setHealthy}
-   */
-  @Deprecated
-  public void health(T target, boolean healthy) {
-    setHealthy(target, healthy);
-  }
-
   /** The state of one replica; empty if {@code target} is no member. */
   public Optional<State> state(T target) {
     return stats().replicas().stream()

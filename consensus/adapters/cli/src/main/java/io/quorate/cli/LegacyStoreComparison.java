@@ -50,7 +50,9 @@ record LegacyStoreComparison(
       // A merge never reverts a value.
       long reverted = part.kind().equals("merging") ? 0 : found.changed();
       newer.add(
-          part.title(), present.count(), new Comparison(found.equal(), reverted, found.missing()));
+          part.title(),
+          present.count(),
+          new Comparison(found.equal(), reverted, found.missing(), 0));
     }
   }
 

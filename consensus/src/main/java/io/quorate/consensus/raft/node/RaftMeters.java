@@ -33,8 +33,9 @@ public final class RaftMeters {
   /** Registers the metrics, after an earlier group of the same name has ended. */
   void open() {
     committed =
-        counter("raft_committed_entries", "Log entries that this node knows to be committed.");
-    elections = counter("raft_elections_won", "Times this node became leader.");
+        counter(
+            "raft_committed_entries_total", "Log entries that this node knows to be committed.");
+    elections = counter("raft_elections_won_total", "Times this node became leader.");
     counter(
         StateMachineInvoker.FAILED_COMMANDS,
         "Commands for which the state machine threw an exception.");

@@ -53,8 +53,9 @@ public final class RaftLogOpener {
     this.home = new Home(environment.storage());
     environment
         .metrics()
-        .describe("raft_repairs", "Damaged logs or snapshots that were set aside at the start.");
-    this.repairs = environment.metrics().counter("raft_repairs");
+        .describe(
+            "raft_repairs_total", "Damaged logs or snapshots that were set aside at the start.");
+    this.repairs = environment.metrics().counter("raft_repairs_total");
   }
 
   /**

@@ -140,17 +140,6 @@ public final class KafkaBus implements MessageBus {
   }
 
   /**
-   * The former name of {@link #open}.
-   *
-   * @deprecated use {@link #open}
-   */
-  @Deprecated
-  public static KafkaBus on(
-      Environment environment, KafkaClients clients, KafkaBusOptions options) {
-    return open(environment, clients, options);
-  }
-
-  /**
    * Options that Kafka supports: 4 partitions, retention of a week, no limit for the number of
    * messages.
    */
@@ -282,6 +271,16 @@ public final class KafkaBus implements MessageBus {
           topics.create(topic, wish);
           return null;
         });
+  }
+
+  @Override
+  public CompletableFuture<Void> change(String topic, TopicOptions wish) {
+    return CompletableFuture.failedFuture(new RefusedException("this bus cannot change topics"));
+  }
+
+  @Override
+  public CompletableFuture<Void> delete(String topic) {
+    return CompletableFuture.failedFuture(new RefusedException("this bus cannot delete topics"));
   }
 
   @Override

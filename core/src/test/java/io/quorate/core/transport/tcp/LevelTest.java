@@ -56,7 +56,14 @@ class LevelTest {
       background = new TransportBackgroundExecutor("level-" + id + "-background");
       transport =
           new TcpTransport(
-              new Network.Node(id, "test", 1, CLOCK, new MetricsRegistry(), new Random(1)),
+              new Network.Node(
+                  id,
+                  "test",
+                  1,
+                  CLOCK,
+                  new MetricsRegistry(),
+                  new Random(1),
+                  new Network.Gate() {}),
               TransportOptions.defaults().withListen(listen),
               loops,
               background,

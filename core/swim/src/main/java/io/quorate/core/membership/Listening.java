@@ -1,6 +1,7 @@
 package io.quorate.core.membership;
 
 import io.quorate.core.Metrics;
+import io.quorate.core.Registration;
 import io.quorate.core.callback.ProcessEnded;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -12,7 +13,7 @@ import org.slf4j.LoggerFactory;
  * One listener and the events that wait for it, in order. They wait here and not with the protocol,
  * which only ever adds to them.
  */
-final class Listening implements Membership.Subscription {
+final class Listening implements Registration {
   private static final Logger log = LoggerFactory.getLogger(Listening.class);
   /** Told in one go; then others that use the executor have their turn. */
   private static final int BATCH = 64;

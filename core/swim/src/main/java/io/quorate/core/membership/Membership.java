@@ -24,50 +24,20 @@ public interface Membership extends Lifecycle {
   }
 
   /**
-   * The former name of {@link #open}.
-   *
-   * @deprecated use {@link #open}
-   */
-  @Deprecated
-  static Membership join(Environment environment, MembershipOptions options) {
-    return open(environment, options);
-  }
-
-  /**
    * Completes once a seed has answered, or a member that remembers this node from before a crash;
    * at once for a node without seeds, and soon for one whose seeds resolve only to itself. Seeds
    * are asked again and again until then. Fails with {@link io.quorate.core.RefusedException} if a
    * live node elsewhere has this node's id.
    */
   @Override
-  default CompletableFuture<Void> ready() {
-    return joined();
-  }
-
-  /**
-   * The former name of {@link #ready}.
-   *
-   * @deprecated use {@link #ready}
-   */
-  @Deprecated
-  CompletableFuture<Void> joined();
+  CompletableFuture<Void> ready();
 
   /**
    * Completes when this node no longer takes part: normally after {@link #leave} or {@link #close};
    * with {@link io.quorate.core.RefusedException} if it gave way to another live node of its id.
    */
   @Override
-  default CompletableFuture<Void> ended() {
-    return stopped();
-  }
-
-  /**
-   * The former name of {@link #ended}.
-   *
-   * @deprecated use {@link #ended}
-   */
-  @Deprecated
-  CompletableFuture<Void> stopped();
+  CompletableFuture<Void> ended();
 
   /** The current view of this node, or its last one after it has stopped; costs nothing. */
   View view();
@@ -94,17 +64,7 @@ public interface Membership extends Lifecycle {
    *     Environment#blockingExecutor blocking executor}, so that it delays no other listener
    * @return ends the subscription when closed
    */
-  default Registration listen(Executor executor, MembershipListener listener) {
-    return subscribe(executor, listener)::close;
-  }
-
-  /**
-   * The former name of {@link #listen}.
-   *
-   * @deprecated use {@link #listen}
-   */
-  @Deprecated
-  Subscription subscribe(Executor executor, MembershipListener listener);
+  Registration listen(Executor executor, MembershipListener listener);
 
   /** Says good-bye, then stops; completes like {@link #ended}, within two seconds or so. */
   CompletableFuture<Void> leave();
@@ -112,11 +72,4 @@ public interface Membership extends Lifecycle {
   /** Stops at once without a word, as a crash would. May be called twice. */
   @Override
   void close();
-
-  /** A listener's connection to the events. */
-  interface Subscription extends AutoCloseable {
-    /** No event is begun after this has returned on the listener's executor. */
-    @Override
-    void close();
-  }
 }

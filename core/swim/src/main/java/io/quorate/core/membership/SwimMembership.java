@@ -67,8 +67,8 @@ final class SwimMembership implements Membership {
     this.announced = transport.advertised();
     this.codec = new DatagramCodec(options.cluster(), options.key());
     describe(environment.metrics());
-    this.dropped = environment.metrics().counter("membership_dropped_datagrams");
-    this.failedListeners = environment.metrics().counter("membership_failed_listeners");
+    this.dropped = environment.metrics().counter("membership_dropped_datagrams_total");
+    this.failedListeners = environment.metrics().counter("membership_failed_listeners_total");
     this.socket = environment.datagrams().bind(options.bind(), loop, this::receive);
     Address address =
         options
@@ -104,10 +104,10 @@ final class SwimMembership implements Membership {
 
   private static void describe(Metrics metrics) {
     metrics.describe(
-        "membership_dropped_datagrams",
+        "membership_dropped_datagrams_total",
         "Gossip messages that were damaged or meant for another cluster or node.");
     metrics.describe(
-        "membership_failed_listeners", "Events for which a listener threw an exception.");
+        "membership_failed_listeners_total", "Events for which a listener threw an exception.");
     metrics.describe("membership_present", "Members that are alive or suspected.");
   }
 
@@ -147,15 +147,13 @@ final class SwimMembership implements Membership {
         });
   }
 
-  @Deprecated
   @Override
-  public CompletableFuture<Void> joined() {
+  public CompletableFuture<Void> ready() {
     return ReplyFuture.of(environment, joined.copy());
   }
 
-  @Deprecated
   @Override
-  public CompletableFuture<Void> stopped() {
+  public CompletableFuture<Void> ended() {
     return ReplyFuture.ofEnd(environment, stopped);
   }
 
@@ -176,9 +174,8 @@ final class SwimMembership implements Membership {
     step(new SwimCore.SetMetadata(TransportAddressMetadata.in(metadata, announced)));
   }
 
-  @Deprecated
   @Override
-  public Subscription subscribe(Executor executor, MembershipListener listener) {
+  public Registration listen(Executor executor, MembershipListener listener) {
     Listening listening = new Listening(executor, listener, failedListeners);
     scope.execute(
         () -> {

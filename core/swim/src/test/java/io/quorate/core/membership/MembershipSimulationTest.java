@@ -230,7 +230,7 @@ class MembershipSimulationTest {
         new Listening(
             task -> {},
             event -> heard.add("never"),
-            metrics.counter("membership_failed_listeners"));
+            metrics.counter("membership_failed_listeners_total"));
     View view = nodes.get(0).service().view();
     MembershipEvent event =
         new MembershipEvent(Kind.UPDATED, view.present().get(0), view);
@@ -242,7 +242,7 @@ class MembershipSimulationTest {
     listening.tell(event);
 
     assertThat(listening.isClosed()).isTrue();
-    assertThat(metrics.value("membership_failed_listeners")).isEqualTo(1);
+    assertThat(metrics.value("membership_failed_listeners_total")).isEqualTo(1);
     assertThat(heard).isEmpty();
   }
 
@@ -270,7 +270,7 @@ class MembershipSimulationTest {
     assertThat(heard).containsExactly("JOINED n0", "JOINED n1", "UPDATED n1", "LEFT n1");
     assertThat(heardByFailing).isEqualTo(heard);
     MetricsRegistry metrics = (MetricsRegistry) nodes.get(0).environment().metrics();
-    assertThat(metrics.value("membership_failed_listeners")).isEqualTo(1);
+    assertThat(metrics.value("membership_failed_listeners_total")).isEqualTo(1);
   }
 
   @Test
@@ -288,7 +288,7 @@ class MembershipSimulationTest {
 
     assertThat(heard).containsExactly("JOINED n0");
     MetricsRegistry metrics = (MetricsRegistry) nodes.get(0).environment().metrics();
-    assertThat(metrics.value("membership_failed_listeners")).isEqualTo(1);
+    assertThat(metrics.value("membership_failed_listeners_total")).isEqualTo(1);
   }
 
   @Test
@@ -375,7 +375,7 @@ class MembershipSimulationTest {
     assertThat(nodes.get(0).service().view().present()).hasSize(2);
     // The garbage, and what the two strangers asked several times.
     MetricsRegistry metrics = (MetricsRegistry) nodes.get(0).environment().metrics();
-    assertThat(metrics.value("membership_dropped_datagrams")).isGreaterThan(4);
+    assertThat(metrics.value("membership_dropped_datagrams_total")).isGreaterThan(4);
   }
 
   @Test

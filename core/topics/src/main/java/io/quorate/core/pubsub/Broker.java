@@ -26,16 +26,6 @@ public interface Broker extends AutoCloseable {
   }
 
   /**
-   * The former name of {@link #openInMemory}.
-   *
-   * @deprecated use {@link #openInMemory}
-   */
-  @Deprecated
-  static Broker inProcess(Environment environment, String name) {
-    return openInMemory(environment, name);
-  }
-
-  /**
    * Opens a broker in this process that logs every command to {@code wal}, on one disk, and answers
    * only after the command is synced. Messages, positions of groups and sequence numbers of
    * producers survive crashes and power failures, for topics of all kinds. Uses the logical logs
@@ -53,17 +43,6 @@ public interface Broker extends AutoCloseable {
   static CompletableFuture<Broker> openDurable(
       Environment environment, String name, WriteAheadLog wal, long logId, long snapshotBytes) {
     return LocalBroker.durable(environment, name, wal, logId, snapshotBytes);
-  }
-
-  /**
-   * The former name of {@link #openDurable}.
-   *
-   * @deprecated use {@link #openDurable}
-   */
-  @Deprecated
-  static CompletableFuture<Broker> durable(
-      Environment environment, String name, WriteAheadLog wal, long logId, long snapshotBytes) {
-    return openDurable(environment, name, wal, logId, snapshotBytes);
   }
 
   /**

@@ -32,26 +32,13 @@ public interface MessageBus extends Lifecycle {
   }
 
   /**
-   * The former name of {@link #open}.
-   *
-   * @deprecated use {@link #open}
-   */
-  @Deprecated
-  static MessageBus on(Environment environment, Broker broker, BusOptions options) {
-    return open(environment, broker, options);
-  }
-
-  /**
    * Completes once this bus has reached its broker, however long that takes. Wait for it before the
-   * first {@link #create} or {@link #subscribe} of a process that may start before its peers. The
-   * default is complete at once.
+   * first {@link #create} or {@link #subscribe} of a process that may start before its peers.
    *
    * @return fails if the bus is closed first
    */
   @Override
-  default CompletableFuture<Void> ready() {
-    return CompletableFuture.completedFuture(null);
-  }
+  CompletableFuture<Void> ready();
 
   /**
    * Creates {@code topic}, or finds it with the same options.
@@ -69,9 +56,7 @@ public interface MessageBus extends Lifecycle {
    * @return fails as refused if there is no such topic, or as {@link #delete} does
    * @throws IllegalArgumentException if the name is malformed
    */
-  default CompletableFuture<Void> change(String topic, TopicOptions options) {
-    return CompletableFuture.failedFuture(new RefusedException("this bus cannot change topics"));
-  }
+  CompletableFuture<Void> change(String topic, TopicOptions options);
 
   /**
    * Deletes {@code topic} with its messages and groups. Subscriptions to it stay; if it is
@@ -81,9 +66,7 @@ public interface MessageBus extends Lifecycle {
    *     while a node that holds the topics is down or runs release 0.1, which cannot do this
    * @throws IllegalArgumentException if the name is malformed
    */
-  default CompletableFuture<Void> delete(String topic) {
-    return CompletableFuture.failedFuture(new RefusedException("this bus cannot delete topics"));
-  }
+  CompletableFuture<Void> delete(String topic);
 
   /**
    * Publishes {@code message}. Messages of one bus to one topic are stored in the order published.
@@ -113,9 +96,7 @@ public interface MessageBus extends Lifecycle {
    *     tell
    * @throws IllegalArgumentException if the pattern is malformed
    */
-  default CompletableFuture<List<TopicStatus>> topics(String pattern) {
-    return CompletableFuture.failedFuture(new RefusedException("this bus cannot list its topics"));
-  }
+  CompletableFuture<List<TopicStatus>> topics(String pattern);
 
   /**
    * Has {@code group} begin at {@code start} before its first member comes, so that the topic keeps
@@ -126,10 +107,7 @@ public interface MessageBus extends Lifecycle {
    *     and {@code start} is not {@link StartPosition#LATEST}
    * @throws IllegalArgumentException if a name is malformed
    */
-  default CompletableFuture<Void> createGroup(String topic, String group, StartPosition start) {
-    return CompletableFuture.failedFuture(
-        new RefusedException("this bus cannot create groups without a member"));
-  }
+  CompletableFuture<Void> createGroup(String topic, String group, StartPosition start);
 
   /**
    * Forgets the position of {@code group}, which has no members any more, so that a topic which
@@ -150,19 +128,6 @@ public interface MessageBus extends Lifecycle {
    * @throws IllegalArgumentException if the name is malformed or {@code deadline} not positive
    */
   CompletableFuture<Message> request(String topic, Message message, Duration deadline);
-
-  /** {@inheritDoc} The default, for implementations outside this library, never completes. */
-  @Override
-  default CompletableFuture<Void> ended() {
-    return new CompletableFuture<>();
-  }
-
-  /** {@inheritDoc} The default, for implementations outside this library, is complete at once. */
-  @Override
-  default CompletableFuture<Void> shutdown() {
-    close();
-    return CompletableFuture.completedFuture(null);
-  }
 
   /**
    * Ends all subscriptions in good order, as {@link Subscription#unsubscribe} does, and sends the

@@ -57,16 +57,6 @@ public record SubscribeOptions(
     }
   }
 
-  /** With a handling limit of one hour. */
-  public SubscribeOptions(
-      Optional<String> group,
-      StartPosition start,
-      int credits,
-      Acknowledgement acknowledgement,
-      Duration retryDelay) {
-    this(group, start, credits, acknowledgement, retryDelay, HANDLING_LIMIT);
-  }
-
   /**
    * No group, from now on, 256 credits, acknowledged by the bus, again after 1 s, an hour to handle
    * a message.
@@ -77,7 +67,7 @@ public record SubscribeOptions(
         StartPosition.LATEST,
         256,
         Acknowledgement.AUTOMATIC,
-        Duration.ofSeconds(1));
+        Duration.ofSeconds(1), HANDLING_LIMIT);
   }
 
   /** As {@link #defaults}, as a member of {@code group}, which begins with all that is there. */

@@ -20,8 +20,7 @@ import org.slf4j.LoggerFactory;
  * seconds.
  */
 final class GuardedPlacementRegister implements PlacementRegister {
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.replication.quorum.ContainedRegister");
+  private static final Logger log = LoggerFactory.getLogger(GuardedPlacementRegister.class);
   private static final long LIMIT_NANOS = 10_000_000_000L;
 
   private final Environment environment;

@@ -13,8 +13,7 @@ import org.slf4j.LoggerFactory;
 
 /** A register in memory. Safe for use by many threads. */
 public final class InProcessRegister implements PlacementRegister {
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.replication.quorum.InProcessRegister");
+  private static final Logger log = LoggerFactory.getLogger(InProcessRegister.class);
 
   private final AtomicReference<PlacementState> newest = new AtomicReference<>();
   private final List<Consumer<PlacementState>> listeners = new CopyOnWriteArrayList<>();

@@ -40,7 +40,7 @@ import org.slf4j.LoggerFactory;
  * settle the change. Belongs to the loop.
  */
 final class KeyMoveDriver implements AutoCloseable {
-  private static final Logger log = LoggerFactory.getLogger("io.quorate.replication.quorum.Mover");
+  private static final Logger log = LoggerFactory.getLogger(KeyMoveDriver.class);
   private static final String SERVICE = "quorum-moves";
   private static final Protocol<MoveMessage.Ask, MoveMessage.Report> PROTOCOL =
       Protocol.control(

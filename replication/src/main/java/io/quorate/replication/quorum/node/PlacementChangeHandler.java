@@ -42,8 +42,7 @@ import org.slf4j.LoggerFactory;
  */
 final class PlacementChangeHandler {
   private static final int MAX_OBSTACLES = 5;
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.replication.quorum.Changes");
+  private static final Logger log = LoggerFactory.getLogger(PlacementChangeHandler.class);
 
   private static final int ATTEMPTS = 10;
   private static final long RETRY_NANOS = 200_000_000L;

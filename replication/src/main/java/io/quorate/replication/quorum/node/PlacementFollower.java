@@ -16,8 +16,7 @@ import org.slf4j.LoggerFactory;
  * loop.
  */
 final class PlacementFollower implements AutoCloseable {
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.replication.quorum.PlacementFollower");
+  private static final Logger log = LoggerFactory.getLogger(PlacementFollower.class);
 
   /**
    * The interval between reads of the register. Its notifications and other nodes report changes

@@ -24,8 +24,7 @@ import org.slf4j.LoggerFactory;
  * Connects the components with which a node follows and changes the placement. Belongs to the loop.
  */
 final class PlacementSubsystem implements PlacementFollower.Steps, AutoCloseable {
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.replication.quorum.Placing");
+  private static final Logger log = LoggerFactory.getLogger(PlacementSubsystem.class);
 
   private final EventLoop loop;
   private final CellTable table;

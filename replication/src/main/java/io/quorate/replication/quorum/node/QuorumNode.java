@@ -60,8 +60,7 @@ import org.slf4j.LoggerFactory;
  * and schedules ticks. All state belongs to the event loop.
  */
 final class QuorumNode implements CoordinatorCore.Effects, Handler, BackgroundStoreOpener.Node {
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.replication.quorum.QuorumNode");
+  private static final Logger log = LoggerFactory.getLogger(QuorumNode.class);
   private static final long TICK_NANOS = 5_000_000;
 
   /** An operation is refused if its wait would exceed its time-out divided by this number. */

@@ -14,8 +14,7 @@ import org.slf4j.LoggerFactory;
  * answers a read. Owned by the event loop.
  */
 final class QuorumReadinessMonitor {
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.replication.quorum.Readiness");
+  private static final Logger log = LoggerFactory.getLogger(QuorumReadinessMonitor.class);
   private static final Key PROBE = new Key(new byte[] {0});
   private static final long RETRY_NANOS = 50_000_000;
   private static final long PROBE_NANOS = 1_000_000_000;

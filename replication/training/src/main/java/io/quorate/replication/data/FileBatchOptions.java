@@ -48,73 +48,6 @@ public record FileBatchOptions(
     ArgumentBounds.requireRange("interleave", interleave, 0, MAX_INTERLEAVE);
   }
 
-  /** Creates options with an explicit interleave. */
-  public FileBatchOptions(
-      int batchSize,
-      int shards,
-      long seed,
-      int window,
-      int maxWindows,
-      long maxBroken,
-      boolean wholeFiles,
-      long maxBytes,
-      int interleave) {
-    this(
-        batchSize,
-        shards,
-        seed,
-        window,
-        maxWindows,
-        maxBroken,
-        wholeFiles,
-        maxBytes,
-        interleave,
-        false);
-  }
-
-  /** Creates options that read at 128 places, or at fewer in a shuffled Parquet table. */
-  public FileBatchOptions(
-      int batchSize,
-      int shards,
-      long seed,
-      int window,
-      int maxWindows,
-      long maxBroken,
-      boolean wholeFiles,
-      long maxBytes) {
-    this(
-        batchSize,
-        shards,
-        seed,
-        window,
-        maxWindows,
-        maxBroken,
-        wholeFiles,
-        maxBytes,
-        DEFAULT_INTERLEAVE,
-        true);
-  }
-
-  /** Creates options with a quarter of the heap for examples. */
-  public FileBatchOptions(
-      int batchSize,
-      int shards,
-      long seed,
-      int window,
-      int maxWindows,
-      long maxBroken,
-      boolean wholeFiles) {
-    this(
-        batchSize,
-        shards,
-        seed,
-        window,
-        maxWindows,
-        maxBroken,
-        wholeFiles,
-        Runtime.getRuntime().maxMemory() / 4);
-  }
-
   /**
    * Options with room for two windows of 4,096 examples for each shard. If these would be more than
    * 262,144 examples in all, windows are smaller, but at least a batch. Examples take at most a
@@ -122,7 +55,17 @@ public record FileBatchOptions(
    */
   public static FileBatchOptions of(int batchSize, int shards, long seed) {
     int window = Math.max(batchSize, Math.min(4_096, MOST_EXAMPLES / 2 / Math.max(1, shards)));
-    return new FileBatchOptions(batchSize, shards, seed, window, Math.max(2, 2 * shards), 0, false);
+    return new FileBatchOptions(
+        batchSize,
+        shards,
+        seed,
+        window,
+        Math.max(2, 2 * shards),
+        0,
+        false,
+        Runtime.getRuntime().maxMemory() / 4,
+        DEFAULT_INTERLEAVE,
+        true);
   }
 
   public FileBatchOptions withWindow(int window) {

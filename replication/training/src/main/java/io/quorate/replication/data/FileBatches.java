@@ -144,22 +144,6 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
         options.withInterleave(InterleavePlanner.places(index, options)));
   }
 
-  /**
-   * The former name of the {@code open} that takes an index.
-   *
-   * @deprecated use {@link #open(Environment, DataFolder, ExampleFormat, FileBatchOptions,
-   *     ExampleIndex)}
-   */
-  @Deprecated
-  public static <E> FileBatches<E> of(
-      Environment environment,
-      DataFolder folder,
-      ExampleFormat<E> format,
-      FileBatchOptions options,
-      ExampleIndex index) {
-    return open(environment, folder, format, options, index);
-  }
-
   /** The number of examples in each file. */
   public ExampleIndex index() {
     return index;

@@ -38,21 +38,6 @@ public interface IndexedFormat<E> extends ExampleFormat<E> {
       Objects.requireNonNull(sorted, "sorted");
       ranges = ranges.map(TreeMap::new).map(Collections::unmodifiableMap);
     }
-
-    /** A summary without statistics. */
-    public Summary(long examples, long checksum, Map<String, String> kinds, SortedValues sorted) {
-      this(examples, checksum, kinds, sorted, Optional.empty());
-    }
-
-    /** A summary of a file whose order is unknown. */
-    public Summary(long examples, long checksum, Map<String, String> kinds) {
-      this(examples, checksum, kinds, SortedValues.NONE);
-    }
-
-    /** A summary without columns. */
-    public Summary(long examples, long checksum) {
-      this(examples, checksum, Map.of());
-    }
   }
 
   /**

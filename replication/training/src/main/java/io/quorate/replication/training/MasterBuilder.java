@@ -330,14 +330,4 @@ public final class MasterBuilder {
             journal);
     return TrainingMaster.start(environment, plan, listener);
   }
-
-  /**
-   * The former name of {@link #open}.
-   *
-   * @deprecated use {@link #open}
-   */
-  @Deprecated
-  public TrainingMaster start() {
-    return open();
-  }
 }

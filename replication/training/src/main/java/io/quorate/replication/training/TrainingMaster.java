@@ -58,45 +58,6 @@ public final class TrainingMaster implements Lifecycle {
     return new MasterBuilder(environment, options, optimizer);
   }
 
-  /**
-   * Starts to lead a job; goes on from the newest checkpoint if there is one. Returns at once; what
-   * becomes of it, {@link #report} tells. To be closed before {@code environment}: that stops it
-   * too, but leaves the report pending. The same as {@link #builder} with all that it takes.
-   *
-   * @param environment of this node; on one node there is one master or worker of a job
-   * @param options the same as the workers'
-   * @param optimizer the same as that of the checkpoint
-   * @param term grows with every new master of the job; at least 0
-   * @param initial the parameters at step 0, at least one; copied. With a checkpoint only their
-   *     number counts
-   * @param steps in all, those of earlier masters among them; at least 1
-   * @param checkpoints where the state is saved; without, a new master begins anew. Remains the
-   *     caller's to close, after this master
-   * @param listener is told how it goes
-   * @throws IllegalArgumentException if {@code term}, {@code initial} or {@code steps} is out of
-   *     its range
-   * @deprecated use {@link #builder}
-   */
-  @Deprecated
-  public static TrainingMaster start(
-      Environment environment,
-      TrainingOptions options,
-      Optimizer optimizer,
-      long term,
-      float[] initial,
-      long steps,
-      Optional<CheckpointStore> checkpoints,
-      TrainingListener listener) {
-    MasterBuilder plan =
-        builder(environment, options, optimizer)
-            .term(term)
-            .steps(steps)
-            .initial(initial)
-            .listener(listener);
-    checkpoints.ifPresent(plan::checkpoints);
-    return plan.open();
-  }
-
   static TrainingMaster start(Environment environment, MasterPlan plan, TrainingListener listener) {
     return MasterDriver.start(environment, plan, listener, VIEWS);
   }

@@ -18,9 +18,4 @@ public record TrainingReport(
   public TrainingReport {
     Objects.requireNonNull(saveFailure, "saveFailure");
   }
-
-  /** The report of a job whose last checkpoint was saved. */
-  public TrainingReport(long steps, float[] parameters, String digest) {
-    this(steps, parameters, digest, Optional.empty());
-  }
 }

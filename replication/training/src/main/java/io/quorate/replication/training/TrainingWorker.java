@@ -2,11 +2,8 @@ package io.quorate.replication.training;
 
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
-import io.quorate.core.NodeId;
 import io.quorate.replication.training.node.WorkerDriver;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Supplier;
 
 /**
  * A node that computes gradients for a job. It may start before the master, stop at any time, and
@@ -58,41 +55,6 @@ public final class TrainingWorker implements Lifecycle {
   }
 
   /**
-   * Starts to work. Returns at once. Closing {@code environment} stops it too, without a good-bye.
-   *
-   * @param environment of this node; on one node there is one master or worker of a job
-   * @param options the same as the master's, else it refuses this worker
-   * @param parameters how many there are; at least 1, and as many as the master has
-   * @param function computes gradients; called by {@code parallelism} threads at once
-   * @param batches the data; called by the same threads
-   * @param master who leads the job now, as far as is known here; asked again and again, one call
-   *     at a time, on a thread of its own. If it throws or returns null, that is as if nobody led
-   * @param parallelism shards computed at once, each in a lane with a thread of its own; 1 to 256
-   * @throws IllegalArgumentException if {@code parameters} or {@code parallelism} is out of its
-   *     range
-   * @throws IllegalStateException if this node has another master or worker of the job
-   * @deprecated use {@link #builder}
-   */
-  @Deprecated
-  public static <B> TrainingWorker start(
-      Environment environment,
-      TrainingOptions options,
-      int parameters,
-      GradientFunction<B> function,
-      BatchSource<B> batches,
-      Supplier<Optional<NodeId>> master,
-      int parallelism) {
-    return new TrainingWorker(
-        WorkerDriver.start(
-            environment,
-            options,
-            parameters,
-            new WorkerDriver.Lanes<>(batches, data -> WorkerDriver.Lane.of(function, data)),
-            master,
-            parallelism));
-  }
-
-  /**
    * Completes when the master says that the job is over, even if it failed, or after {@link
    * #close}, also that of the environment. Dependent actions may block. Fails with {@link
    * TrainingException} if the master refuses this worker. To cancel the future changes nothing.
@@ -115,16 +77,6 @@ public final class TrainingWorker implements Lifecycle {
   @Override
   public CompletableFuture<Void> shutdown() {
     return driver.close();
-  }
-
-  /**
-   * The former name of {@link #ended}.
-   *
-   * @deprecated use {@link #ended}
-   */
-  @Deprecated
-  public CompletableFuture<Void> finished() {
-    return ended();
   }
 
   /**

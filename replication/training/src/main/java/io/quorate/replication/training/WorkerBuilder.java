@@ -124,14 +124,4 @@ public final class WorkerBuilder<B> {
     return new TrainingWorker(
         WorkerDriver.start(environment, options, parameters, numbered, whoLeads, parallelism));
   }
-
-  /**
-   * The former name of {@link #open}.
-   *
-   * @deprecated use {@link #open}
-   */
-  @Deprecated
-  public TrainingWorker start() {
-    return open();
-  }
 }

@@ -42,17 +42,6 @@ public record InferenceOptions(
     check("clientTimeout", clientTimeout);
   }
 
-  /** Creates options for a server with metrics of its own. */
-  public InferenceOptions(
-      InetSocketAddress address,
-      Optional<SSLContext> tls,
-      int maxRequestBytes,
-      Duration timeout,
-      Duration clientTimeout,
-      boolean repository) {
-    this(address, tls, maxRequestBytes, timeout, clientTimeout, repository, Optional.empty());
-  }
-
   private static void check(String name, Duration value) {
     if (value.isNegative() || value.isZero() || value.compareTo(Duration.ofDays(1)) > 0) {
       throw new IllegalArgumentException(
@@ -64,7 +53,8 @@ public record InferenceOptions(
   public static InferenceOptions port(int port) {
     InetSocketAddress address = new InetSocketAddress(InetAddress.getLoopbackAddress(), port);
     Duration minute = Duration.ofMinutes(1);
-    return new InferenceOptions(address, Optional.empty(), 16 << 20, minute, minute, false);
+    return new InferenceOptions(
+        address, Optional.empty(), 16 << 20, minute, minute, false, Optional.empty());
   }
 
   public InferenceOptions withAddress(InetSocketAddress address) {

@@ -28,8 +28,7 @@ import org.slf4j.LoggerFactory;
  * the broker calls.
  */
 final class BusSession implements Broker.Listener {
-  /** Called as in 0.1, for who filters by it. */
-  private static final Logger log = LoggerFactory.getLogger("io.quorate.core.pubsub.BusSession");
+  private static final Logger log = LoggerFactory.getLogger(BusSession.class);
 
   private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
   private static final long MARGIN_NANOS = TimeUnit.MILLISECONDS.toNanos(50);

@@ -35,9 +35,7 @@ import org.slf4j.LoggerFactory;
  * no more deliveries than it has credits.
  */
 final class BusSubscription implements Subscription {
-  /** Has the name from release 0.1, for users who filter by it. */
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.core.pubsub.BusSubscription");
+  private static final Logger log = LoggerFactory.getLogger(BusSubscription.class);
 
   private static final int TURN = 64;
   private static final StartPosition FIRST = new StartPosition.FromSequence(0);

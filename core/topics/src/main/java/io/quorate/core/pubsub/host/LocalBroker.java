@@ -69,8 +69,7 @@ public final class LocalBroker implements Broker, ClientSessionAuthorizer.Inspec
   /** Commands that are journalled together. */
   private static final int MAX_BATCH = 1_024;
 
-  /** Has the name from release 0.1, for users who filter by it. */
-  private static final Logger log = LoggerFactory.getLogger("io.quorate.core.pubsub.LocalBroker");
+  private static final Logger log = LoggerFactory.getLogger(LocalBroker.class);
 
   private record Waiting(BrokerCommand command, CompletableFuture<List<Outcome>> future) {
     void fail(RuntimeException cause) {

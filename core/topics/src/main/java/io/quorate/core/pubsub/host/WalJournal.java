@@ -44,8 +44,7 @@ import org.slf4j.LoggerFactory;
  * Owned by the broker's event loop.
  */
 final class WalJournal implements BrokerJournal {
-  /** Called as in 0.1, for who filters by it. */
-  private static final Logger log = LoggerFactory.getLogger("io.quorate.core.pubsub.WalJournal");
+  private static final Logger log = LoggerFactory.getLogger(WalJournal.class);
 
   private static final int PIECE_BYTES = 128 << 10;
   private static final long READ_BYTES = 1 << 20;

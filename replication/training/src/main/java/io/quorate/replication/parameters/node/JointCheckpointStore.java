@@ -139,6 +139,27 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
   }
 
   @Override
+  public CompletableFuture<Void> ready() {
+    return store.ready();
+  }
+
+  /** Leaves the rows as they are, unlike {@link #latest}. */
+  @Override
+  public CompletableFuture<Optional<CheckpointInfo>> latestOf(String name) {
+    return store.latestOf(name).thenApply(newest -> newest.map(JointCheckpointStore::plain));
+  }
+
+  @Override
+  public CompletableFuture<CheckpointInfo> fetch(CheckpointId id) {
+    return store.fetch(id).thenApply(JointCheckpointStore::plain);
+  }
+
+  @Override
+  public CompletableFuture<Void> delete(CheckpointId id) {
+    return store.delete(id);
+  }
+
+  @Override
   public CompletableFuture<Void> read(CheckpointInfo checkpoint, String shard, OutputStream out) {
     return store.read(checkpoint, shard, out);
   }

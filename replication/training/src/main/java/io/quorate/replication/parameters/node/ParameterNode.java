@@ -62,8 +62,7 @@ import org.slf4j.LoggerFactory;
  * placement while the node leads. State is owned by the event loop.
  */
 public final class ParameterNode {
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.replication.parameters.ParameterStore");
+  private static final Logger log = LoggerFactory.getLogger(ParameterNode.class);
 
   /** The file names of cuts have room for 18 digits. */
   private static final long MAX_TERM = 999_999_999_999_999_999L;

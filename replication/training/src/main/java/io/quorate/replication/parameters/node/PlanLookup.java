@@ -21,8 +21,7 @@ import org.slf4j.LoggerFactory;
  * loop.
  */
 final class PlanLookup {
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.replication.parameters.PlanLookup");
+  private static final Logger log = LoggerFactory.getLogger(PlanLookup.class);
 
   /** The shortest interval between requests. */
   private static final long PAUSE_NANOS = 10_000_000;

@@ -37,8 +37,7 @@ import org.slf4j.LoggerFactory;
  * lookups first; reports to the leader, and follows its plan.
  */
 final class RowServerDriver implements ParameterMessenger.Role {
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.replication.parameters.RowHost");
+  private static final Logger log = LoggerFactory.getLogger(RowServerDriver.class);
   private static final long HELLO_NANOS = 100_000_000;
 
   /** Time after which rows whose thread is stuck in one task count as lost. */

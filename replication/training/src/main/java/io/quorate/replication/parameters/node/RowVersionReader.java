@@ -33,8 +33,7 @@ import org.slf4j.LoggerFactory;
  * up, and fetches their changes before it switches. Owned by the event loop.
  */
 public final class RowVersionReader {
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.replication.parameters.ParameterReader");
+  private static final Logger log = LoggerFactory.getLogger(RowVersionReader.class);
 
   private final Environment environment;
   private final ParameterJobSettings job;

@@ -31,8 +31,7 @@ import org.slf4j.LoggerFactory;
 
 /** Drives the placement of a job's rows in one term. Owned by its event loop. */
 final class SlotLeaderDriver implements ParameterMessenger.Role {
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.replication.parameters.Leader");
+  private static final Logger log = LoggerFactory.getLogger(SlotLeaderDriver.class);
   private static final long TICK_NANOS = 50_000_000;
   private static final long SAY_NANOS = 5_000_000_000L;
   private static final long ZONE_NANOS = 5_000_000_000L;

@@ -40,8 +40,7 @@ import org.slf4j.LoggerFactory;
  * without a leader, since a restore needs that.
  */
 final class TableLeaderStandby {
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.replication.parameters.ParameterStore");
+  private static final Logger log = LoggerFactory.getLogger(TableLeaderStandby.class);
   private static final long CHECK_NANOS = 500_000_000L;
   private static final long CAMPAIGN_NANOS = 5_000_000_000L;
 

@@ -58,8 +58,7 @@ import org.slf4j.LoggerFactory;
  * </pre>
  */
 final class CutFileStore {
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.replication.parameters.CutFiles");
+  private static final Logger log = LoggerFactory.getLogger(CutFileStore.class);
   private static final String PREFIX = "cut-";
   private static final String ASIDE = "aside-";
   private static final String UNFINISHED = ".part";

@@ -18,8 +18,7 @@ import org.slf4j.LoggerFactory;
  * rows' thread; another thread waits for the disk.
  */
 final class CutSaver {
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.replication.parameters.CutSaver");
+  private static final Logger log = LoggerFactory.getLogger(CutSaver.class);
 
   private final ParameterJobSettings job;
   private final CutFileStore files;

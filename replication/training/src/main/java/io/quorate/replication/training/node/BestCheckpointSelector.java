@@ -26,8 +26,7 @@ import org.slf4j.LoggerFactory;
  * store, so a waiting checkpoint needs no memory. Owned by the master's event loop.
  */
 final class BestCheckpointSelector {
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.replication.training.TrainingMaster");
+  private static final Logger log = LoggerFactory.getLogger(BestCheckpointSelector.class);
 
   private record Candidate(CheckpointInfo info, double loss) {}
 

@@ -45,8 +45,7 @@ import org.slf4j.LoggerFactory;
  * the background, and takes part in the attempt that grants it.
  */
 public final class JobDriver implements Lifecycle {
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.replication.training.TrainingJob");
+  private static final Logger log = LoggerFactory.getLogger(JobDriver.class);
 
   private final ClusterNode cluster;
   private final NodeId self;
@@ -504,7 +503,8 @@ public final class JobDriver implements Lifecycle {
                 model()
                     .thenApply(
                         model ->
-                            new TrainingReport(model.step(), model.parameters(), state.note())));
+                            new TrainingReport(
+                                model.step(), model.parameters(), state.note(), Optional.empty())));
   }
 
   /** Reads the last checkpoint of the finished job. */

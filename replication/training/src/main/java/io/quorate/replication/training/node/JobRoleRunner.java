@@ -30,8 +30,7 @@ import org.slf4j.LoggerFactory;
  * master's outcome. The state belongs to the job's loop.
  */
 final class JobRoleRunner {
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.replication.training.TrainingJob");
+  private static final Logger log = LoggerFactory.getLogger(JobRoleRunner.class);
 
   /** The pause before a master that could not begin resigns, or a dismissed worker starts again. */
   private static final long PAUSE_NANOS = 1_000_000_000L;

@@ -38,8 +38,7 @@ import org.slf4j.LoggerFactory;
  * saves, and notifies the listener. All state is owned by the event loop.
  */
 public final class MasterDriver {
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.replication.training.TrainingMaster");
+  private static final Logger log = LoggerFactory.getLogger(MasterDriver.class);
   private static final long TICK_NANOS = 5_000_000;
 
   /** The longest delay of the report by a last checkpoint that cannot be saved. */

@@ -56,8 +56,7 @@ final class MasterLink {
   /** The attempts for one piece of a transfer. */
   private static final int MAX_ATTEMPTS = 5;
 
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.replication.training.TrainingWorker");
+  private static final Logger log = LoggerFactory.getLogger(MasterLink.class);
 
   private final Scope scope;
 

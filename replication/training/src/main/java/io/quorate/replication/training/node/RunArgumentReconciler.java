@@ -26,8 +26,7 @@ import org.slf4j.LoggerFactory;
  * job's loop.
  */
 final class RunArgumentReconciler {
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.replication.training.TrainingJob");
+  private static final Logger log = LoggerFactory.getLogger(RunArgumentReconciler.class);
 
   /** The time for which a request to retry or to change the recorded run waits for a majority. */
   static final long REQUEST_NANOS = 30_000_000_000L;

@@ -25,8 +25,7 @@ import org.slf4j.LoggerFactory;
  * waits and older ones are skipped. Owned by the master's event loop.
  */
 final class StateSaver {
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.replication.training.StateSaver");
+  private static final Logger log = LoggerFactory.getLogger(StateSaver.class);
   private static final long RETRY_NANOS = 1_000_000_000L;
   private static final int MAX_DOUBLINGS = 6;
 

@@ -26,8 +26,7 @@ import org.slf4j.LoggerFactory;
  * loop; the listener is called on another thread.
  */
 final class TrainingProgressReporter {
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.replication.training.Announcer");
+  private static final Logger log = LoggerFactory.getLogger(TrainingProgressReporter.class);
 
   private static final long PATIENCE_NANOS = 1_000_000_000;
 

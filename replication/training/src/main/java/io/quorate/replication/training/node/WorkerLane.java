@@ -26,8 +26,7 @@ import org.slf4j.LoggerFactory;
  * repeats. After any failure it requests work again, with a delay.
  */
 final class WorkerLane<B> {
-  private static final Logger log =
-      LoggerFactory.getLogger("io.quorate.replication.training.WorkerLane");
+  private static final Logger log = LoggerFactory.getLogger(WorkerLane.class);
   private static final long PAUSE_NANOS = 50_000_000;
   private static final int MAX_REASON = 500;
   private static final int MAX_CAUSES = 20;
