@@ -18,7 +18,6 @@ import io.quorate.core.catalog.Phase;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.maintenance.StoreHolders;
 import io.quorate.core.status.ComponentKinds;
-import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
@@ -43,7 +42,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class CatalogAgent implements StoreHolders {
   private static final Logger log = LoggerFactory.getLogger(CatalogAgent.class);
-  private static final long IMPORT_NANOS = 10_000_000_000L;
 
   /** The time for the application to open the stores that it still uses. */
   private static final long OPENING_NANOS = 30_000_000_000L;
@@ -61,6 +59,7 @@ public final class CatalogAgent implements StoreHolders {
   private final RaftNode<?, ?, ?> group;
   private final CatalogStore store;
   private final ComponentFiles files;
+  private final NodeObserver observer;
   private final CatalogImport imports;
   private final CompletableFuture<Void> begun = new CompletableFuture<>();
 
@@ -86,7 +85,8 @@ public final class CatalogAgent implements StoreHolders {
     this.group = all.node();
     this.store = new CatalogStore(all);
     this.files = new ComponentFiles(raft, scope);
-    this.imports = new CatalogImport(store, observer, files, this::members);
+    this.observer = observer;
+    this.imports = new CatalogImport(store, files, this::members);
   }
 
   public CatalogStore store() {
@@ -122,7 +122,6 @@ public final class CatalogAgent implements StoreHolders {
             () -> {
               watch = store.watch(() -> scope.execute(this::refresh));
               scope.execute(this::refresh);
-              scope.later(RETRY_NANOS, this::importWhileMixed);
             });
   }
 
@@ -136,16 +135,6 @@ public final class CatalogAgent implements StoreHolders {
             scope.later(
                 OPENING_NANOS,
                 () -> scope.then(insist(imports::fromDirectories), (done, ended) -> {})));
-  }
-
-  private void importWhileMixed() {
-    scope.then(
-        imports.fromCluster(),
-        (mixed, failure) -> {
-          if (failure != null || mixed) {
-            scope.later(IMPORT_NANOS, this::importWhileMixed);
-          }
-        });
   }
 
   /**
@@ -193,8 +182,7 @@ public final class CatalogAgent implements StoreHolders {
             found ->
                 found.isEmpty() || found.get().holders().containsAll(list.wanted().nodes())
                     ? CompletableFuture.allOf()
-                    : imports
-                        .observer()
+                    : observer
                         .survey(list.all(), ComponentKinds.CLUSTER.kind())
                         .thenCompose(
                             survey ->
@@ -224,31 +212,9 @@ public final class CatalogAgent implements StoreHolders {
     return insist(() -> store.change(id, CatalogTransitions::activated));
   }
 
-  /** The nodes that may have opened {@code id}. Nodes of earlier releases do not declare that. */
+  /** The nodes that may have opened {@code id}; all members if it has no entry. */
   public CompletableFuture<SortedSet<NodeId>> holders(ComponentId id) {
-    return store
-        .unenrolled(members())
-        .thenCompose(
-            older ->
-                store
-                    .entry(id)
-                    .thenApply(
-                        found ->
-                            found
-                                .map(entry -> CatalogTransitions.held(entry, older).holders())
-                                .orElseGet(this::members)));
-  }
-
-  /**
-   * Completes with whether all {@code nodes} have been upgraded, and none that answers was
-   * downgraded since.
-   */
-  CompletableFuture<Boolean> areUpgraded(Collection<NodeId> nodes) {
-    return store
-        .unenrolled(nodes)
-        .thenCombine(
-            imports.observer().survey(nodes, ComponentKinds.CLUSTER.kind()),
-            (older, survey) -> older.isEmpty() && survey.withoutCatalog().isEmpty());
+    return store.entry(id).thenApply(found -> found.map(Entry::holders).orElseGet(this::members));
   }
 
   private void refresh() {

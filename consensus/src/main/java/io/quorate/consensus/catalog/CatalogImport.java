@@ -5,7 +5,6 @@ import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Phase;
-import io.quorate.core.status.ClusterSurvey;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
@@ -14,29 +13,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
 /**
- * Creates the entries of components that releases without a catalog have opened. It never deletes a
- * file. Thread-safe.
+ * Creates the entries of components that releases without a catalog have opened, after their
+ * cluster was stopped and started with this release. It never deletes a file. Thread-safe.
  */
 record CatalogImport(
-    CatalogStore store,
-    NodeObserver observer,
-    ComponentFiles files,
-    Supplier<SortedSet<NodeId>> members) {
-  /**
-   * Imports the records below {@code begun/}, and the reports of members that are not upgraded.
-   * Completes with whether there are such members.
-   */
-  CompletableFuture<Boolean> fromCluster() {
-    return store
-        .unenrolled(members.get())
-        .thenCompose(
-            older ->
-                fromRecords()
-                    .thenCompose(done -> observer.survey(older))
-                    .thenCompose(this::fromReports)
-                    .thenApply(done -> !older.isEmpty()));
-  }
-
+    CatalogStore store, ComponentFiles files, Supplier<SortedSet<NodeId>> members) {
+  /** Imports the records below {@code begun/}. */
   CompletableFuture<Void> fromRecords() {
     return store
         .begun()
@@ -60,39 +42,6 @@ record CatalogImport(
     return begun.stream()
         .filter(id -> !entries.containsKey(id) || entries.get(id).phase() != Phase.ACTIVE)
         .toList();
-  }
-
-  /** A component belongs to the cluster if it has an entry, or follows the list. */
-  private CompletableFuture<Void> fromReports(ClusterSurvey survey) {
-    return store
-        .list()
-        .thenCombine(
-            store.entries(),
-            (list, entries) ->
-                survey.components(
-                    part ->
-                        entries.containsKey(part.id())
-                            || list.followed().components().contains(part.title())))
-        .thenCompose(
-            components ->
-                FutureCombinators.each(
-                    components,
-                    parts -> {
-                      ComponentId id = parts.get(0).id();
-                      List<NodeId> openers =
-                          parts.stream().map(part -> NodeId.of(part.node())).toList();
-                      return store.update(
-                          id,
-                          (stored, begun) ->
-                              Optional.of(
-                                      CatalogTransitions.held(
-                                          stored.orElseGet(
-                                              () ->
-                                                  CatalogTransitions.imported(
-                                                      stored, id, members.get())),
-                                          openers))
-                                  .filter(entry -> !entry.phase().isDropped()));
-                    }));
   }
 
   /** Completes an imported entry with the directories that it has on this node. */

@@ -14,13 +14,11 @@ import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.JobRecord;
 import io.quorate.core.catalog.Phase;
 import io.quorate.core.catalog.Spec;
-import io.quorate.core.status.ComponentStatus;
 import io.quorate.core.status.PhraseFormatter;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
-import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
@@ -119,16 +117,11 @@ public final class CatalogRequestHandler {
   }
 
   private CompletableFuture<Void> requireDroppable(ComponentId id, boolean evenIfOpen) {
-    return store
-        .unenrolled(agent.members())
-        .thenAcceptBoth(
-            observer.survey(agent.members()),
-            (unenrolled, survey) -> {
-              SortedSet<String> older = new TreeSet<>(ComponentStatus.names(unenrolled));
-              older.addAll(survey.withoutCatalog());
-              if (!older.isEmpty()) {
-                throw new RefusedException("dropping " + id + " needs this release on " + older);
-              } else if (!evenIfOpen && !survey.users(id).isEmpty()) {
+    return observer
+        .survey(agent.members())
+        .thenAccept(
+            survey -> {
+              if (!evenIfOpen && !survey.users(id).isEmpty()) {
                 throw new RefusedException(
                     id
                         + " is open on "

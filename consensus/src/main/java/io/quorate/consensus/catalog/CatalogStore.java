@@ -37,8 +37,8 @@ import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
 /**
- * The catalog in the coordination group. Earlier releases replicate these keys without reading
- * them. Reads are linearizable, and writes succeed even on full disks. Thread-safe.
+ * The catalog in the coordination group. Reads are linearizable, and writes succeed even on full
+ * disks. Thread-safe.
  *
  * <pre>
  * catalog/entry/KIND/NAME          an entry, or its tombstone
@@ -311,7 +311,10 @@ public final class CatalogStore {
                     .toList());
   }
 
-  /** Records that {@code node} declares its components. */
+  /**
+   * Records that {@code node} declares its components. Serves 0.3.0 alone, which otherwise takes an
+   * added node for a holder of every store, and refuses {@code drop}.
+   */
   CompletableFuture<?> enrol(NodeId node) {
     return levels
         .get(node.value())
@@ -325,15 +328,6 @@ public final class CatalogStore {
                         .put(node.value(), 1L)
                         .commit()
                         .thenRun(() -> {}));
-  }
-
-  /** Those of {@code nodes} that have never run a release with a catalog. */
-  public CompletableFuture<List<NodeId>> unenrolled(Collection<NodeId> nodes) {
-    return scan(levels)
-        .thenApply(
-            scan ->
-                NodeListState.without(
-                    nodes, scan.items().stream().map(item -> NodeId.of(item.key())).toList()));
   }
 
   /** Stores a receipt that a component has given. */

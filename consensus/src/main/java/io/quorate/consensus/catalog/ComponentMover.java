@@ -17,7 +17,7 @@ import java.util.function.Predicate;
 
 /**
  * Moves one component to other nodes, and stores the component's receipts. Any node that has the
- * component open can do this, even under a leader of an earlier release.
+ * component open can do this.
  */
 public record ComponentMover(
     CatalogAgent catalog,
@@ -59,7 +59,7 @@ public record ComponentMover(
         .thenCompose(
             list ->
                 appointSuccessors(list)
-                    .thenCompose(appointed -> describe(list, targets(list, nodes, former), former))
+                    .thenApply(appointed -> describe(list, targets(list, nodes, former), former))
                     .thenCompose(component::converge)
                     .thenCompose(
                         handoff ->
@@ -87,15 +87,14 @@ public record ComponentMover(
         : CompletableFuture.allOf();
   }
 
-  private CompletableFuture<Reconfiguration> describe(
+  private static Reconfiguration describe(
       NodeListState list, List<ListedNode> nodes, List<NodeId> former) {
     boolean interim = nodes.stream().anyMatch(node -> list.leaving().contains(node.id()));
     boolean replaces =
         !interim
             && !list.leaving().isEmpty()
             && (list.has(NodeListVersion.SUCCESSORS) || !list.joining().isEmpty());
-    return (replaces ? catalog.areUpgraded(list.all()) : CompletableFuture.completedFuture(false))
-        .thenApply(inPlace -> new Reconfiguration(nodes, former, interim, inPlace));
+    return new Reconfiguration(nodes, former, interim, replaces);
   }
 
   private CompletableFuture<Void> store(Handoff handoff, Predicate<NodeId> leaves) {

@@ -26,9 +26,7 @@ record HolderSuccession(ComponentId id, NodeListState list, ClusterSurvey survey
 
   Catalog.Entry apply(Catalog.Entry entry) {
     // A holder that cannot open the store would block the change.
-    if (!entry.holdsData()
-        || !survey.older().isEmpty()
-        || !survey.up().stream().allMatch(this::canOpen)) {
+    if (!entry.holdsData() || !survey.up().stream().allMatch(this::canOpen)) {
       return entry;
     }
     long leaving = list.leaving().stream().filter(entry.holders()::contains).count();

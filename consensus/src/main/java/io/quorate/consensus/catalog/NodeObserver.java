@@ -78,10 +78,7 @@ public final class NodeObserver {
               }
               return failure == null
                   ? StatusReportCodec.node(report.toMap())
-                  : StatusReportCodec.missing(
-                      node.value(),
-                      answered ? NodeStatus.State.OLDER : NodeStatus.State.SILENT,
-                      FailureInspector.reason(failure));
+                  : StatusReportCodec.missing(node.value(), FailureInspector.reason(failure));
             });
   }
 
@@ -101,7 +98,7 @@ public final class NodeObserver {
 
   /**
    * Fails with the reason unless {@code node} answers that its replicas of {@code groups} work.
-   * Cheaper than a survey, and every release answers it.
+   * Cheaper than a survey.
    */
   public CompletableFuture<?> probe(NodeId node, List<String> groups) {
     return FutureCombinators.each(groups, group -> probe(node, group));

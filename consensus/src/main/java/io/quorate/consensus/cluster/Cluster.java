@@ -473,9 +473,8 @@ public final class Cluster implements ClusterNode, Lifecycle {
    * again.
    *
    * @return completes once all reachable members have deleted their files. Is refused if the
-   *     catalog has no such entry, a member runs an earlier release, or a reachable node has the
-   *     component open. A {@link #store} has no files and need not be closed: only its keys are
-   *     deleted
+   *     catalog has no such entry, or a reachable node has the component open. A {@link #store} has
+   *     no files and need not be closed: only its keys are deleted
    * @since 0.2.0
    */
   public CompletableFuture<Void> drop(ComponentId id, Duration timeout) {

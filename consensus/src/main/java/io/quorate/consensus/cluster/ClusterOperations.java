@@ -216,8 +216,6 @@ final class ClusterOperations implements Operable, ReadCheck {
                   arguments.texts("nodes").stream().map(NodeId::of).toList())
               .thenApply(done -> Report.EMPTY);
       case "define" -> maintainer.definitions().define(ComponentId.parse(arguments.text("entry")));
-      // The command line of 0.2.0 asks for guessed options, and refuses its restore without them.
-      case "define-by-default" -> CompletableFuture.completedFuture(Report.EMPTY);
       case "create" ->
           maintainer
               .definitions()

@@ -22,13 +22,8 @@ import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.NotListeningException;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.callback.StepRetryRule;
-import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.identity.Identity;
-import io.quorate.core.status.ComponentDetail;
-import io.quorate.core.status.NodeStatus;
-import io.quorate.core.status.ReportedComponent;
-import io.quorate.core.status.StatusReportCodec;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.TransportOptions;
 import java.time.Duration;
@@ -412,12 +407,12 @@ final class GroupBootstrap {
         .exceptionallyCompose(
             failure -> {
               Replica state = stateAfter(failure, askedNanos, timeoutNanos);
-              // Nodes of 4aa5a810 refuse the query, and describe their groups in reports.
+              // A starting node answers a request for its report before it answers the query.
               return state != Replica.SILENT
                   ? CompletableFuture.completedFuture(state)
                   : admin
                       .ask(node, "report", Report.EMPTY, Duration.ofNanos(timeoutNanos))
-                      .thenApply(report -> stateOf(group, StatusReportCodec.node(report.toMap())))
+                      .thenApply(report -> Replica.UNKNOWN)
                       .exceptionally(again -> stateAfter(again, askedNanos, timeoutNanos));
             });
   }
@@ -442,21 +437,6 @@ final class GroupBootstrap {
       case EMPTY -> founder && state.listening() ? Replica.LISTENING : Replica.EMPTY;
       case PRESENT -> Replica.HAS_LOG;
     };
-  }
-
-  private static Replica stateOf(String group, NodeStatus node) {
-    if (node.host().map(NodeStatus.Host::hasRights).orElse(true)) {
-      // The node is of a later release, and has become reachable since the query.
-      return Replica.UNKNOWN;
-    }
-    Optional<ComponentDetail.Replica> replica =
-        node.part(new ComponentId("group", group)).map(ReportedComponent::replica);
-    if (replica.isEmpty()) {
-      return Replica.NOT_OPEN;
-    } else if (replica.get().lastIndex() > 0) {
-      return Replica.HAS_LOG;
-    }
-    return replica.get().driver().isPresent() ? Replica.EMPTY : Replica.UNKNOWN;
   }
 
   private CompletableFuture<Void> found(RaftNode<?, ?, ?> group, Collection<NodeId> voters) {

@@ -34,8 +34,8 @@ import org.slf4j.LoggerFactory;
  * as keys and values. These stores are then repaired, moved and backed up like open ones. Owned by
  * the scope, unless stated otherwise.
  *
- * <p>A store stays closed while a reachable member could not open it, because that member runs an
- * earlier release or lacks the store's module. The store's moves would otherwise wait for it.
+ * <p>A store stays closed while a reachable member could not open it, because that member lacks the
+ * store's module. The store's moves would otherwise wait for it.
  *
  * <p>A maintained store has its keys on disk. About a minute after its last write, the heap keeps
  * only its filters, block indexes, Merkle trees and the ends of its logs.
@@ -238,10 +238,9 @@ final class StoreMaintainer {
   }
 
   private static boolean canOpen(NodeStatus node, ComponentId id) {
-    return node.state() != NodeStatus.State.OLDER
-        && (node.membership().isEmpty()
-            || node.hasOpened(id)
-            || node.closed().kinds().contains(id.kind()));
+    return node.membership().isEmpty()
+        || node.hasOpened(id)
+        || node.closed().kinds().contains(id.kind());
   }
 
   private CompletableFuture<Void> examine(Closed entry, StoreProvider provider, Spec spec) {

@@ -70,7 +70,7 @@ final class LimitKeys {
 
   /** Returns whether a {@link #claim} changes no key that another process may have changed. */
   static boolean allowsClaim(LimitUsage use) {
-    return !use.ownNames().isEmpty() && use.slotCount() < SLOTS && !use.hasFormerKeys();
+    return !use.ownNames().isEmpty() && use.slotCount() < SLOTS;
   }
 
   /**

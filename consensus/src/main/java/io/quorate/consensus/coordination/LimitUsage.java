@@ -38,7 +38,6 @@ final class LimitUsage {
   private long newestSlotVersion;
   private boolean slotIsOpen;
   private boolean othersWait;
-  private boolean hasFormerKeys;
 
   LimitUsage(Scan<String, Long> scan, String process) {
     this.index = scan.index();
@@ -77,14 +76,10 @@ final class LimitUsage {
     } else if (key.startsWith(LimitKeys.WAITING)) {
       othersWait |= !key.equals(LimitKeys.WAITING + process);
     } else if (!key.startsWith(LimitKeys.NEED)) {
+      // A stopped cluster of an earlier release may have left used permits under other keys.
       taken += value;
-      hasFormerKeys = true;
     } else if (!key.equals(LimitKeys.NEED + process)) {
       needs.add(value);
-      // The former format does not show whether callers wait.
-      boolean former = key.endsWith("-");
-      hasFormerKeys |= former;
-      othersWait |= former;
     }
   }
 
@@ -146,11 +141,6 @@ final class LimitUsage {
   /** Returns whether callers of another process wait for permits. */
   boolean othersWait() {
     return othersWait;
-  }
-
-  /** Returns whether a process that writes the former format has used the limit lately. */
-  boolean hasFormerKeys() {
-    return hasFormerKeys;
   }
 
   int slotCount() {

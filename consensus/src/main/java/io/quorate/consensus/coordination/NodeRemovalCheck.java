@@ -7,7 +7,6 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.ComponentId;
-import io.quorate.core.catalog.Spec;
 import io.quorate.core.status.ClusterSurvey;
 import io.quorate.core.status.HealthEvaluator;
 import java.util.ArrayList;
@@ -96,32 +95,16 @@ final class NodeRemovalCheck {
             stored ->
                 stored.entries().isEmpty()
                     ? CompletableFuture.completedFuture(Optional.empty())
-                    : catalog
-                        .unenrolled(staying)
-                        .thenCompose(this::survey)
+                    : survey(List.of())
                         .thenApply(
                             survey ->
                                 reachable.stream()
-                                    .flatMap(node -> missed(node, stored, survey).stream())
+                                    .flatMap(node -> missed(node, stored).stream())
                                     .findFirst()));
   }
 
-  private static Optional<MissedHandoffException> missed(
-      NodeId node, Catalog stored, ClusterSurvey survey) {
+  private static Optional<MissedHandoffException> missed(NodeId node, Catalog stored) {
     SortedMap<ComponentId, String> lost = new TreeMap<>();
-    // Nodes of 0f55ed9e store no receipts, and report only the node that has missed a handoff.
-    if (survey.withoutCatalog().stream()
-        .flatMap(older -> survey.node(older).host().stream())
-        .anyMatch(host -> host.missedHandoffs().contains(node.value()))) {
-      stored
-          .entries()
-          .forEach(
-              (id, entry) -> {
-                if (entry.spec().data() == Spec.Data.LOCAL) {
-                  lost.put(id, "the node was unreachable");
-                }
-              });
-    }
     Optional.ofNullable(stored.members().get(node)).ifPresent(member -> lost.putAll(member.lost()));
     lost.keySet()
         .removeIf(

@@ -233,10 +233,6 @@ final class SharedLimitCore {
     }
     Name name = own.get();
     limit = leading.filter(each -> Name.PRECEDENCE.compare(each, name) > 0).orElse(name).permits();
-    if (use.hasFormerKeys() && use.markedLimit() > 0) {
-      // Processes with the former format name their number only in the mark.
-      limit = Math.min(limit, use.markedLimit());
-    }
     return name;
   }
 

@@ -4,9 +4,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides whether the snapshots of a replica may refer to its files. Releases up to 8c4e70f cannot
- * read such snapshots, so the gate opens once all members have confirmed a later release. It never
- * closes again. Thread-safe.
+ * Decides whether the snapshots of a replica may refer to its files. A member without files cannot
+ * read such snapshots, so the gate opens once all members have confirmed that they keep files. It
+ * never closes again. Thread-safe.
  */
 final class FileSnapshotGate {
   private static final Logger log = LoggerFactory.getLogger(FileSnapshotGate.class);
@@ -46,7 +46,9 @@ final class FileSnapshotGate {
               if (failure == null) {
                 open();
               } else {
-                log.debug("a member has not confirmed its release, snapshots copy files", failure);
+                log.debug(
+                    "a member has not confirmed that it keeps files, snapshots copy files",
+                    failure);
               }
             });
   }

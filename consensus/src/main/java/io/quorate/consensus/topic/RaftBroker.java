@@ -81,10 +81,7 @@ final class RaftBroker implements Broker, WindowedBroker, ClientSessionAuthorize
     }
     if (command instanceof BrokerCommand.Change change) {
       return sizes
-          .requireRoom(
-              change.topic(),
-              change.options(),
-              () -> requireSupport(command).thenCompose(known -> submission.get()))
+          .requireRoom(change.topic(), change.options(), submission)
           .thenCompose(changed -> RetentionEnforcer.enforce(this, change.topic(), changed));
     }
     if (command instanceof BrokerCommand.Subscribe wish) {
@@ -96,31 +93,15 @@ final class RaftBroker implements Broker, WindowedBroker, ClientSessionAuthorize
     if (command instanceof BrokerCommand.Schedule) {
       return admission.admit(command, () -> schedule(command, patience));
     }
-    return TopicFeatureGate.isNew(command)
-        ? requireSupport(command).thenCompose(known -> submission.get())
-        : admission.admit(command, submission);
+    return admission.admit(command, submission);
   }
 
-  /** See {@link TopicFeatureGate#requireRestores}. */
-  CompletableFuture<Void> requireRestores() {
-    return releases.requireRestores();
-  }
-
-  /** Submits a command of a restore, without asking the members again. */
+  /** Submits a command of a restore, without waiting for memory. */
   CompletableFuture<List<Outcome>> load(BrokerCommand command) {
     if (command instanceof BrokerCommand.Schedule && !knowsTime) {
       return clock.tell().thenRun(() -> knowsTime = true).thenCompose(told -> submit(command));
     }
     return command instanceof BrokerCommand.Schedule ? submit(command) : submitNow(command);
-  }
-
-  private CompletableFuture<Void> requireSupport(BrokerCommand command) {
-    return node.read(machine -> machine.core().level(), Read.LOCAL)
-        .thenCompose(
-            level ->
-                releases.isImplied(command, level)
-                    ? CompletableFuture.completedFuture(null)
-                    : releases.requireAll(command));
   }
 
   private CompletableFuture<List<Outcome>> subscribe(
@@ -131,7 +112,7 @@ final class RaftBroker implements Broker, WindowedBroker, ClientSessionAuthorize
             .thenCompose(bytes -> submitNow(credits.fit(wish, bytes), patience));
   }
 
-  /** The first message for later needs members that know it, and the time. */
+  /** The first message for later needs the time in the log. */
   private CompletableFuture<List<Outcome>> schedule(BrokerCommand command, Duration patience) {
     if (knowsTime) {
       return submitNow(command, patience);
@@ -139,10 +120,7 @@ final class RaftBroker implements Broker, WindowedBroker, ClientSessionAuthorize
     // A replica that has just started has not applied its log yet.
     return node.read(machine -> machine.core().level(), Read.LINEARIZABLE)
         .thenCompose(
-            level ->
-                level > 1
-                    ? CompletableFuture.completedFuture(null)
-                    : requireSupport(command).thenCompose(known -> clock.tell()))
+            level -> level > 1 ? CompletableFuture.completedFuture(null) : clock.tell().thenRun(() -> {}))
         .thenCompose(
             told -> {
               knowsTime = true;
@@ -194,11 +172,6 @@ final class RaftBroker implements Broker, WindowedBroker, ClientSessionAuthorize
   @Override
   public boolean opensSessionsInOrder() {
     return true;
-  }
-
-  @Override
-  public boolean supportsReaders() {
-    return releases.supportReaders();
   }
 
   /** The sessions of clients on this node. */

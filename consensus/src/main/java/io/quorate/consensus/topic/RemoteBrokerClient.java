@@ -112,13 +112,12 @@ final class RemoteBrokerClient implements Broker, WindowedBroker {
     if (command instanceof BrokerCommand.OpenSession open) {
       return open(open, patience);
     }
-    // Members check which commands the releases of all others support.
     if (command instanceof BrokerCommand.Schedule schedule && !knowsTime) {
       long beganNanos = scope.nowNanos();
       return enableScheduling(schedule.topic(), patience)
           .thenCompose(enabled -> outbound.submit(command, left(patience, beganNanos)));
     }
-    if (TopicFeatureGate.isNew(command) && !(command instanceof BrokerCommand.Schedule)) {
+    if (runsOnMember(command)) {
       return members.submit(command, patience);
     }
     if (command instanceof BrokerCommand.Subscribe wish) {
@@ -133,6 +132,17 @@ final class RemoteBrokerClient implements Broker, WindowedBroker {
         ? sizes.requireRoom(
             create.topic(), create.options(), () -> outbound.submit(command, patience))
         : outbound.submit(command, patience);
+  }
+
+  /** Returns whether a member submits {@code command}, with that member's own checks. */
+  private static boolean runsOnMember(BrokerCommand command) {
+    return command instanceof BrokerCommand.Change
+        || command instanceof BrokerCommand.Delete
+        || command instanceof BrokerCommand.Trim
+        || command instanceof BrokerCommand.Seek
+        || command instanceof BrokerCommand.Load
+        || command instanceof BrokerCommand.Clock
+        || command instanceof BrokerCommand.ReadAhead;
   }
 
   /** A member must know the receiver of the session's effects before the group has the session. */

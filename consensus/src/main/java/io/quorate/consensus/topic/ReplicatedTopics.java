@@ -115,19 +115,13 @@ public final class ReplicatedTopics extends TopicsBus {
       Function<InternalReplica<?, ?>, BusOptions> busOptions) {
     Environment environment = raft.environment();
     Listeners listeners = new Listeners();
-    CompletableFuture<RaftNode<?, ?, ?>> opened = new CompletableFuture<>();
     Executor executor = environment.blockingExecutor(Text.nameOfPath(name) + "-messages");
     TopicMachine machine =
-        new TopicMachine(
-            listeners,
-            () -> opened.thenAccept(ReplicatedTopics::cutLog),
-            Optional.of(executor),
-            options.onDisk());
+        new TopicMachine(listeners, Optional.of(executor), options.onDisk());
     RaftNode<TopicCommand, TopicResult, TopicMachine> node =
         raft.group(name)
             .members(members)
             .open(machine, TopicCommand.CODEC, TopicResult.CODEC);
-    opened.complete(node);
     InternalReplica<TopicCommand, TopicResult> replica = machine.replica();
     Outbound outbound =
         Outbound.of(environment, name, options, replica::submit, replica::windowBytes);
@@ -139,7 +133,7 @@ public final class ReplicatedTopics extends TopicsBus {
         .gauge("topics_queued_bytes", outbound::queuedBytes, "group", name);
     GroupLagGauges lags = new GroupLagGauges(environment.metrics(), name);
     TopicFeatureGate releases =
-        new TopicFeatureGate(environment, node, machine::hasHadReaders, replica.files().isEmpty());
+        new TopicFeatureGate(environment, node, replica.files().isEmpty());
     machine.fileSnapshots().consult(releases);
     RaftBroker broker =
         new RaftBroker(
@@ -165,9 +159,8 @@ public final class ReplicatedTopics extends TopicsBus {
         SessionExpiry.LOOK_NANOS,
         broker,
         () -> {
-          // Learners may be many, so they probe only until the first read-only subscription.
-          if (node.status().configuration().voters().contains(environment.self())
-              || host.sessions().needGrants() && !machine.hasHadReaders()) {
+          // Learners may be many, so they do not probe.
+          if (node.status().configuration().voters().contains(environment.self())) {
             releases.probe();
           }
           host.sessions().expectReaders();
@@ -236,17 +229,6 @@ public final class ReplicatedTopics extends TopicsBus {
       RaftNode<TopicCommand, TopicResult, TopicMachine> node) {
     return node.read(TopicMachine::wantsSnapshot, Read.LOCAL)
         .thenCompose(wanted -> wanted ? node.snapshot() : CompletableFuture.completedFuture(null));
-  }
-
-  /** So that no release that does not know the latest command ever reads it. */
-  private static void cutLog(RaftNode<?, ?, ?> node) {
-    node.snapshot()
-        .whenComplete(
-            (done, failure) -> {
-              if (failure != null) {
-                log.info("log not compacted yet, so this node cannot be downgraded", failure);
-              }
-            });
   }
 
   /**

@@ -64,7 +64,7 @@ record TopicAdminClient(
     return broker.submit(command).thenAccept(outcomes -> requireDone(command, outcomes));
   }
 
-  /** As {@link #submit}, after {@link RaftBroker#requireRestores} has succeeded. */
+  /** As {@link #submit}, for a command of a restore. */
   CompletableFuture<Void> load(BrokerCommand command) {
     return command instanceof BrokerCommand.Create
         ? submit(command)

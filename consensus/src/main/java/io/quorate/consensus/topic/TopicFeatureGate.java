@@ -2,7 +2,6 @@ package io.quorate.consensus.topic;
 
 import io.quorate.consensus.raft.Configuration;
 import io.quorate.consensus.raft.RaftNode;
-import io.quorate.consensus.raft.admin.ManagedGroupRegistry;
 import io.quorate.core.Clock;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
@@ -10,7 +9,6 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
-import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.remote.PeerService;
 import io.quorate.core.remote.Protocol;
 import io.quorate.core.remote.Responder;
@@ -27,41 +25,21 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 /**
- * Keeps commands out of the log that a member does not support: the member would stop there, and
- * again after each restart. Members that support the commands of 0.2 announce this through a
- * separate service, which 0.1 does not have. For a member that is down, its last answer to this
- * process counts.
+ * Exchanges the feature level, the wall time and the kind of storage among the members of the
+ * topics. A command or snapshot format that a member does not support would stop that member, again
+ * after each restart. A new format therefore raises {@link #LEVEL}, and is used only after {@link
+ * #requireAll}. For a member that is down, its last answer to this process counts.
  */
 final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Support>, AutoCloseable {
-  /** Supports changing and deleting topics. */
-  private static final int CHANGES = 1;
+  /**
+   * The level of this release and of 0.3.0, which refuses to change, delete or restore topics until
+   * all members have answered with it. That use serves 0.3.0 alone.
+   */
+  private static final int LEVEL = 6;
 
-  /** Supports messages with a later delivery time. */
-  private static final int MESSAGES_FOR_LATER = 2;
-
-  /** Reads snapshots that refer to files; they came with the same release. */
-  private static final int FILE_SNAPSHOTS = MESSAGES_FOR_LATER;
-
-  /** Supports the trimming of topics. */
-  private static final int TRIMS = 3;
-
-  /** Supports the restore of backups, and the moving of groups. */
-  private static final int REPAIRS = 4;
-
-  /** Supports restores that keep the sequences of messages; 4aa5a810 does not. */
-  private static final int SEQUENCES = 5;
-
-  /** Supports extra credits for small messages; 0f55ed9e does not. */
-  private static final int READ_AHEAD = 6;
-
-  /** Supports read-only subscriptions; they came with the same release. */
-  private static final int READERS = READ_AHEAD;
-
-  private static final String CLUSTER_GROUP = "quorate-topics";
   private static final Duration SHORT_PATIENCE = Duration.ofSeconds(1);
 
   private static final Duration PATIENCE = Duration.ofSeconds(5);
@@ -74,19 +52,15 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
    * The answer to an empty request: the level in one byte, then the wall time in eight. A member
    * without files appends the byte 1.
    */
-  record Support(int level, OptionalLong wallMillis, boolean isInMemory) {
+  record Support(int level, long wallMillis, boolean isInMemory) {
     byte[] encode() {
-      ByteWriter out = new ByteWriter().int8(level).int64(wallMillis.orElseThrow());
+      ByteWriter out = new ByteWriter().int8(level).int64(wallMillis);
       return (isInMemory ? out.bool(true) : out).toByteArray();
     }
 
-    /** Earlier releases send the level alone, or nothing. */
     static Support decode(byte[] answer) {
       ByteReader in = new ByteReader(answer);
-      return new Support(
-          answer.length == 0 ? 0 : in.uint8(),
-          in.remaining() >= Long.BYTES ? OptionalLong.of(in.int64()) : OptionalLong.empty(),
-          in.remaining() > 0 && in.bool());
+      return new Support(in.uint8(), in.int64(), in.remaining() > 0 && in.bool());
     }
   }
 
@@ -106,25 +80,12 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
   /** The members whose last answer said that they keep no files. */
   private final Set<NodeId> inMemory = new ConcurrentSkipListSet<>();
 
-  /** True for the topics of a cluster. Every release that opens them supports level 2. */
-  private final BooleanSupplier isOfCluster;
-
-  private final BooleanSupplier hasHadReaders;
   private final boolean isInMemory;
 
-  TopicFeatureGate(
-      Environment environment,
-      RaftNode<?, ?, ?> node,
-      BooleanSupplier hasHadReaders,
-      boolean isInMemory) {
+  TopicFeatureGate(Environment environment, RaftNode<?, ?, ?> node, boolean isInMemory) {
     this.isInMemory = isInMemory;
-    this.hasHadReaders = hasHadReaders;
     this.self = environment.self();
     this.members = () -> node.status().configuration();
-    this.isOfCluster =
-        () ->
-            node.group().equals(CLUSTER_GROUP)
-                && ManagedGroupRegistry.of(environment).ownerOf(node).isPresent();
     this.clock = environment.clock();
     this.peers =
         PeerService.open(
@@ -137,8 +98,7 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
       // The member may have opened its topics after the last probe.
       probed.remove(from);
     }
-    return CompletableFuture.completedFuture(
-        new Support(READ_AHEAD, OptionalLong.of(clock.wallMillis()), isInMemory));
+    return CompletableFuture.completedFuture(new Support(LEVEL, clock.wallMillis(), isInMemory));
   }
 
   @Override
@@ -147,64 +107,17 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
     probed.remove(peer);
   }
 
-  /** Returns whether some release does not support {@code command}. */
-  static boolean isNew(BrokerCommand command) {
-    return levelOf(command) > 0;
-  }
-
-  /** Returns whether all members support {@code command} without being asked. */
-  boolean isImplied(BrokerCommand command, int stateLevel) {
-    return (stateLevel > 1 || isOfCluster.getAsBoolean()) && levelOf(command) <= MESSAGES_FOR_LATER;
-  }
-
-  private static int levelOf(BrokerCommand command) {
-    if (command instanceof BrokerCommand.ReadAhead) {
-      return READ_AHEAD;
-    }
-    if (command instanceof BrokerCommand.Load load && !load.sequences().isEmpty()) {
-      return SEQUENCES;
-    }
-    if (command instanceof BrokerCommand.Load || command instanceof BrokerCommand.Seek) {
-      return REPAIRS;
-    }
-    if (command instanceof BrokerCommand.Trim) {
-      return TRIMS;
-    }
-    if (command instanceof BrokerCommand.Schedule || command instanceof BrokerCommand.Clock) {
-      return MESSAGES_FOR_LATER;
-    }
-    return command instanceof BrokerCommand.Delete || command instanceof BrokerCommand.Change
-        ? CHANGES
-        : 0;
-  }
-
-  /**
-   * Returns whether a node can be downgraded again once its log is truncated after {@code command}.
-   */
-  static boolean mayGoBackAfter(BrokerCommand command) {
-    return levelOf(command) == CHANGES
-        || levelOf(command) == TRIMS
-        || command instanceof BrokerCommand.Seek;
-  }
-
   private SortedSet<NodeId> others() {
     SortedSet<NodeId> others = members.get().members();
     others.remove(self);
     return others;
   }
 
-  /** Returns whether all members are known to support read-only subscriptions. */
-  boolean supportReaders() {
-    return hasHadReaders.getAsBoolean()
-        || !members.get().voters().isEmpty()
-            && others().stream().allMatch(member -> levels.getOrDefault(member, 0) >= READERS);
-  }
-
   /** Completes if all members read snapshots that refer to files; fails if one may not. */
   CompletableFuture<Void> confirmFileSnapshots() {
     return members.get().voters().isEmpty()
         ? CompletableFuture.failedFuture(new RefusedException("the members are not known yet"))
-        : requireAll(FILE_SNAPSHOTS, true)
+        : requireAll(LEVEL, "snapshots refer to files")
             .thenRun(
                 () -> {
                   if (others().stream().anyMatch(inMemory::contains)) {
@@ -213,10 +126,7 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
                 });
   }
 
-  /**
-   * Learns the levels in advance: a subscription cannot wait for the answers, and a member may be
-   * down later.
-   */
+  /** Collects the answers in advance, since a member may be down later. */
   void probe() {
     for (NodeId member : others()) {
       if (probed.add(member)) {
@@ -233,20 +143,12 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
     }
   }
 
-  /** Completes if all members support {@code command}; fails with a refusal if one may not. */
-  CompletableFuture<Void> requireAll(BrokerCommand command) {
-    return requireAll(levelOf(command), true);
-  }
-
   /**
-   * Completes unless a member is known not to support restores. An emergency cannot wait for a
-   * silent member: if its release is older, it stops at the restore until it is upgraded.
+   * Completes if all members support {@code level}; fails with a refusal if one may not.
+   *
+   * @param feature begins the sentence of the refusal
    */
-  CompletableFuture<Void> requireRestores() {
-    return requireAll(SEQUENCES, false);
-  }
-
-  private CompletableFuture<Void> requireAll(int level, boolean silentToo) {
+  CompletableFuture<Void> requireAll(int level, String feature) {
     List<CompletableFuture<Void>> answers = new ArrayList<>();
     for (NodeId member : others()) {
       boolean confirmed = levels.getOrDefault(member, 0) >= level;
@@ -255,21 +157,17 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
               .ask(member, new byte[0], confirmed ? SHORT_PATIENCE : PATIENCE)
               .thenAccept(
                   result -> {
-                    if (note(member, result) || silentToo) {
-                      requireLevel(level, member, result);
-                    }
+                    note(member, result);
+                    requireLevel(level, feature, member, result);
                   }));
     }
     return FutureCombinators.all(answers);
   }
 
-  /** Returns whether {@code result} shows the level of {@code member}. */
-  private boolean note(NodeId member, Result<Support> result) {
+  private void note(NodeId member, Result<Support> result) {
     if (result instanceof Result.NotOpen) {
       levels.remove(member);
-      return true;
-    }
-    if (result instanceof Result.Answered<Support> answered) {
+    } else if (result instanceof Result.Answered<Support> answered) {
       if (answered.value().isInMemory()) {
         inMemory.add(member);
       } else {
@@ -277,23 +175,14 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
       }
       levels.put(member, answered.value().level());
     }
-    return result.answer().isPresent();
   }
 
-  private void requireLevel(int level, NodeId member, Result<Support> result) {
+  private void requireLevel(int level, String feature, NodeId member, Result<Support> result) {
     if (levels.getOrDefault(member, 0) < level) {
       Throwable failure = result instanceof Result.Unanswered<?> its ? its.failure() : null;
       String why = failure == null ? "it runs an older release" : failure.getMessage();
-      String what =
-          switch (level) {
-            case CHANGES -> "topics are changed and deleted";
-            case MESSAGES_FOR_LATER -> "messages for later are accepted";
-            case REPAIRS, SEQUENCES -> "topics are restored and groups are moved";
-            case READ_AHEAD -> "subscribers read ahead";
-            default -> "lower size limits take effect at once";
-          };
       throw new RefusedException(
-          what + " once all members support it; " + member + " has not confirmed it: " + why,
+          feature + " once all members support it; " + member + " has not confirmed it: " + why,
           failure);
     }
   }
@@ -348,8 +237,9 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
    * wall clock may be set before all answers are there, which must not move the others.
    */
   private OptionalLong leadMillis(Result<Support> result) {
-    OptionalLong its = result.answer().map(Support::wallMillis).orElse(OptionalLong.empty());
-    return its.isPresent() ? OptionalLong.of(its.getAsLong() - monotonicMillis()) : its;
+    return result.answer().stream()
+        .mapToLong(support -> support.wallMillis() - monotonicMillis())
+        .findFirst();
   }
 
   @Override

@@ -72,7 +72,6 @@ final class TopicMachine implements InternalStateMachine<TopicCommand, TopicResu
   private static final long SMALL_HEAP_BYTES = 8_000;
 
   private final Listeners listeners;
-  private final Runnable afterNews;
   private final Optional<Executor> executor;
   private final FileSnapshotGate fileSnapshots = new FileSnapshotGate();
   private BrokerCore core = new BrokerCore();
@@ -106,9 +105,6 @@ final class TopicMachine implements InternalStateMachine<TopicCommand, TopicResu
   /** Null until the topics are open. */
   private volatile ClientSessionAuthorizer clients;
 
-  /** As {@link BrokerCore#hasHadReaders}, for other threads. */
-  private volatile boolean hasHadReaders;
-
   /** Accounts for the messages that are in the heap and cannot be moved to disk. */
   private MemoryBudget.Account messages;
 
@@ -117,20 +113,17 @@ final class TopicMachine implements InternalStateMachine<TopicCommand, TopicResu
 
   /** A replica with all messages in the heap, applied on an event loop. */
   TopicMachine(Listeners listeners) {
-    this(listeners, () -> {}, Optional.empty(), false);
+    this(listeners, Optional.empty(), false);
   }
 
   /**
-   * @param afterNews is called when a command was applied that release 0.1 does not know: once the
-   *     log is cut behind it, a node can go back to that
    * @param executor applies the commands once older messages leave the heap, since it may wait for
    *     the disk; if it is empty, all stay
    * @param onDisk whether snapshots refer to files without asking the other members
    */
   TopicMachine(
-      Listeners listeners, Runnable afterNews, Optional<Executor> executor, boolean onDisk) {
+      Listeners listeners, Optional<Executor> executor, boolean onDisk) {
     this.listeners = listeners;
-    this.afterNews = afterNews;
     this.executor = executor;
     if (onDisk) {
       fileSnapshots.open();
@@ -186,11 +179,6 @@ final class TopicMachine implements InternalStateMachine<TopicCommand, TopicResu
 
   FileSnapshotGate fileSnapshots() {
     return fileSnapshots;
-  }
-
-  /** Any thread. */
-  boolean hasHadReaders() {
-    return hasHadReaders;
   }
 
   @Override
@@ -307,7 +295,6 @@ final class TopicMachine implements InternalStateMachine<TopicCommand, TopicResu
     if (usesFiles) {
       fileSnapshots.filesAreUsed();
     }
-    hasHadReaders = core.hasHadReaders();
     return new TopicResult.Applied(outcomes);
   }
 
@@ -362,9 +349,6 @@ final class TopicMachine implements InternalStateMachine<TopicCommand, TopicResu
     BrokerCore.Step step = core.step(at.timeMillis(), command);
     listeners.tell(step.effects(), this::withWallTime);
     effects.applied(at.index(), at.timeMillis(), command, step.effects());
-    if (TopicFeatureGate.mayGoBackAfter(command)) {
-      afterNews.run();
-    }
     return step.outcomes();
   }
 
@@ -481,7 +465,6 @@ final class TopicMachine implements InternalStateMachine<TopicCommand, TopicResu
     List<String> before = core.sessions();
     core.restore(in);
     streams = present;
-    hasHadReaders = core.hasHadReaders();
     effects.clear();
     countMessages();
     listeners.jumped(before, core.sessions());

@@ -59,6 +59,7 @@ final class TopicOperations implements Operable {
     return CompletableFuture.completedFuture(
         Report.of("group", adminClient.node().group())
             .with("backup", true)
+            // Serves 0.3.0 alone, whose command line refuses a restore without this field.
             .with("selects", true)
             .with("missingGrants", adminClient.broker().sessions().suggestions()));
   }
@@ -70,10 +71,6 @@ final class TopicOperations implements Operable {
           .node()
           .read(machine -> describe(machine.core()), Read.LINEARIZABLE)
           .thenApply(topics -> Report.of("topics", topics));
-    } else if (action.equals("positions")) {
-      return adminClient
-          .status("**")
-          .thenApply(topics -> Report.of("positions", TopicBackup.positions(topics)));
     }
     return CompletableFuture.completedFuture(
         switch (action) {

@@ -27,15 +27,11 @@ record TopicRecovery(TopicAdminClient pages) implements Recoverable {
 
   @Override
   public CompletableFuture<Snapshot> secure(Report arguments) {
-    return pages.node().read(machine -> secure(machine.core(), arguments), Read.LINEARIZABLE);
+    return pages.node().read(machine -> secure(machine.core()), Read.LINEARIZABLE);
   }
 
-  /** The command of 0f55ed9e has asked for the positions earlier, and passes them. */
-  private Snapshot secure(BrokerCore core, Report arguments) {
-    Report positions =
-        arguments.has("positions")
-            ? arguments.report("positions")
-            : TopicBackup.positions(core.topics(TopicPattern.of("**")));
+  private Snapshot secure(BrokerCore core) {
+    Report positions = TopicBackup.positions(core.topics(TopicPattern.of("**")));
     long budgetBytes = MemoryBudget.of(pages.environment()).limitBytes() / PARTS_OF_BUDGET;
     BrokerCore.Hold hold = core.hold(Math.min(MAX_HELD_BYTES, budgetBytes));
     return Snapshot.of(
@@ -71,9 +67,7 @@ record TopicRecovery(TopicAdminClient pages) implements Recoverable {
   @Override
   public CompletableFuture<?> clear(Report arguments) {
     return pages
-        .broker()
-        .requireRestores()
-        .thenCompose(supported -> pages.status("**"))
+        .status("**")
         .thenApply(all -> inOrderOfDeletion(all, selected(all, arguments)))
         .thenCompose(
             names -> pages.each(names, name -> pages.load(new BrokerCommand.Delete(name))));

@@ -58,8 +58,7 @@ final class TopicRestore {
 
   /** Completes with the number of messages. */
   CompletableFuture<Long> read(InputStream in) {
-    CompletableFuture<Void> loaded =
-        adminClient.broker().requireRestores().thenCompose(supported -> forEach(in, this::restore));
+    CompletableFuture<Void> loaded = FutureCombinators.begun(() -> forEach(in, this::restore));
     return FutureCombinators.endingOnFailure(loaded, this::narrow)
         .thenCompose(done -> narrow())
         .thenApply(done -> messages);

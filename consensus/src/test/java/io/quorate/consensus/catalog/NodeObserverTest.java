@@ -19,30 +19,22 @@ class NodeObserverTest {
   private static final NodeId PEER = NodeId.of("b");
 
   @Test
-  void an_older_node_that_refuses_the_query_for_its_state_counts_as_working() {
-    assertThat(passesProbe(1, request -> request.refuse("unknown kind"))).isTrue();
+  void a_node_whose_state_is_unknown_fails_the_probe() {
+    assertThat(passesProbe(request -> {})).as("silent").isFalse();
+    assertThat(passesProbe(request -> request.fail("broken"))).as("failing").isFalse();
+    assertThat(passesProbe(request -> request.refuse("closed"))).as("refusing").isFalse();
   }
 
-  @Test
-  void a_node_whose_state_is_unknown_for_another_reason_fails_the_probe() {
-    assertThat(passesProbe(1, request -> {})).as("silent").isFalse();
-    assertThat(passesProbe(1, request -> request.fail("broken"))).as("failing").isFalse();
-    assertThat(passesProbe(2, request -> request.refuse("closed"))).as("refusing").isFalse();
-  }
-
-  /** Probes a node of {@code level} that names its members, and passes other queries on. */
-  private static boolean passesProbe(int level, Consumer<Request> others) {
+  /** Probes a node that names its members, and passes other queries on. */
+  private static boolean passesProbe(Consumer<Request> others) {
     try (Simulation sim = Simulation.seeded(1)) {
       SimNode<Environment> peer = sim.node(PEER, node -> node);
-      peer.kill();
-      peer.speaks(1, level);
-      peer.restart();
       Handler handler =
           new Handler() {
             @Override
             public void onRequest(Request request) {
               if (request.payload()[1] == ClientService.HOSTS) {
-                request.respond(new byte[] {1, 1, 'b'});
+                request.respond(new byte[] {1, 1, 'b', 0, 0});
               } else {
                 others.accept(request);
               }

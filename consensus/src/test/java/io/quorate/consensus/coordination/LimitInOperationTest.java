@@ -198,14 +198,4 @@ class LimitInOperationTest {
     assertThat(counted).isEqualTo(1_000);
     assertThat(await(keys(DAY).get("mark")).orElseThrow().value()).isEqualTo(1_000L);
   }
-
-  @Test
-  void a_lower_number_in_the_former_format_applies_to_all() {
-    SharedLimit limit = limit(0, 300, SECOND);
-    simulation.run(SECOND);
-
-    await(keys(SECOND).transaction().put("mark", 50L, DAY).put("z-5f3a-0", 1L, DAY).commit());
-
-    assertThat(rateOf(limit)).isBetween(35L, 50L);
-  }
 }

@@ -26,11 +26,6 @@ class LimitKeysTest {
   }
 
   @Test
-  void a_claim_is_not_allowed_beside_a_process_of_the_former_format() {
-    assertThat(LimitKeys.allowsClaim(usage(0, OWN_NAME, "z-5f3a-0"))).isFalse();
-  }
-
-  @Test
   void a_claim_depends_on_the_version_of_the_first_of_two_own_names() {
     List<Scan.Item<String, Long>> names =
         List.of(new Scan.Item<>(OWN_NAME, 0L, 5), new Scan.Item<>("named/2/20/self", 0L, 6));

@@ -69,7 +69,7 @@ class StoreServiceTest {
   }
 
   @Test
-  void a_page_that_is_not_whole_begins_as_earlier_releases_expect_and_goes_on_with_records() {
+  void a_page_that_is_not_whole_has_at_least_one_record() {
     StoreMachine machine = new StoreMachine(1 << 20, Optional.empty());
     machine.joined(StoreMachineTest.replica());
     machine.apply(
@@ -86,8 +86,6 @@ class StoreServiceTest {
 
     assertThat(hex(machine.answer(first))).isEqualTo("01" + "01" + "01" + "0161" + "0176" + "0100");
     assertThat(hex(machine.answer(all))).isEqualTo("00" + "01" + "01" + "0161" + "0176" + "0100");
-    // A member of an earlier release says no more than this.
-    assertThat(StoreQueryCodec.readPage(new byte[] {0, 1}).isRefused()).isTrue();
   }
 
   private static String hex(byte[] bytes) {

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.raft.Raft;
-import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.Role;
 import io.quorate.core.Environment;
@@ -36,9 +35,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
@@ -120,66 +117,6 @@ class ReplicatedTopicsTest {
     }
 
     receipts.forEach(receipt -> simulation.await(receipt, LIMIT));
-  }
-
-  @Test
-  void what_a_member_of_an_older_release_does_not_know_never_enters_the_log() {
-    nodes.add(simulation.node(ids.get(0), env -> open(env, RaftOptions.defaults())));
-    nodes.add(simulation.node(ids.get(1), env -> open(env, RaftOptions.defaults())));
-    SimNode<RaftNode<?, ?, ?>> old = simulation.node(ids.get(2), env -> openOlder(env, () -> {}));
-    await(topics(0).create("t", TopicOptions.of(TopicKind.DURABLE)));
-
-    CompletableFuture<Void> deleted = topics(0).delete("t");
-    CompletableFuture<Void> changed =
-        topics(1).change("t", TopicOptions.of(TopicKind.DURABLE).withMaxMessageBytes(7));
-    simulation.runUntil(() -> deleted.isDone() && changed.isDone(), LIMIT);
-
-    for (CompletableFuture<Void> each : List.of(deleted, changed)) {
-      assertThat(each.handle((done, failure) -> failure).join())
-          .isInstanceOf(RefusedException.class)
-          .hasMessageContaining("n2 has not confirmed it");
-    }
-    assertThat(await(topics(1).topics("t"))).hasSize(1);
-    assertThat(old.service().failure()).isEmpty();
-  }
-
-  @Test
-  void a_node_can_go_back_to_an_older_release_soon_after_a_topic_was_deleted() {
-    nodes.add(simulation.node(ids.get(0), env -> open(env, RaftOptions.defaults())));
-    nodes.add(simulation.node(ids.get(1), env -> open(env, RaftOptions.defaults())));
-    AtomicInteger starts = new AtomicInteger();
-    AtomicInteger unknown = new AtomicInteger();
-    SimNode<Object> third =
-        simulation.node(
-            ids.get(2),
-            env ->
-                starts.incrementAndGet() == 1
-                    ? open(env, RaftOptions.defaults())
-                    : openOlder(env, unknown::incrementAndGet));
-    await(topics(0).create("t", TopicOptions.of(TopicKind.DURABLE)));
-    await(topics(0).delete("t"));
-    await(topics(0).create("u", TopicOptions.of(TopicKind.DURABLE)));
-    simulation.run(Duration.ofSeconds(2));
-
-    third.kill();
-    third.restart();
-
-    RaftNode<?, ?, ?> older = (RaftNode<?, ?, ?>) third.service();
-    long last = topics(0).node().status().commitIndex();
-    simulation.runUntil(() -> older.status().appliedIndex() >= last, LIMIT);
-    assertThat(unknown).hasValue(0);
-  }
-
-  /** A member that has no service that tells what it knows. */
-  private RaftNode<?, ?, ?> openOlder(Environment environment, Runnable onUnknown) {
-    connect(environment);
-    return Raft.open(environment)
-        .group("topics")
-        .members(ids)
-        .open(
-            new TopicMachine(new Listeners(), onUnknown, Optional.empty(), false),
-            TopicCommand.CODEC,
-            TopicResult.CODEC);
   }
 
   private static List<String> numbers(int from, int to) {
@@ -266,21 +203,6 @@ class ReplicatedTopicsTest {
     assertThat(inbox.texts()).containsExactly("night");
     simulation.run(Duration.ofSeconds(30));
     assertThat(inbox.texts()).containsExactly("night", "late");
-  }
-
-  @Test
-  void the_first_message_for_later_is_refused_while_a_member_does_not_know_it() {
-    nodes.add(simulation.node(ids.get(0), env -> open(env, RaftOptions.defaults())));
-    nodes.add(simulation.node(ids.get(1), env -> open(env, RaftOptions.defaults())));
-    SimNode<RaftNode<?, ?, ?>> old = simulation.node(ids.get(2), env -> openOlder(env, () -> {}));
-    await(topics(0).create("t", TopicOptions.of(TopicKind.DURABLE)));
-    Message later = Message.of("later").withDeliverAt(Instant.ofEpochSecond(4_000_000_000L));
-
-    assertThat(failureOf(topics(0).publish("t", later)))
-        .isInstanceOf(RefusedException.class)
-        .hasMessageContaining("n2 has not confirmed it");
-    await(topics(0).publish("t", Message.of("now")));
-    assertThat(old.service().failure()).isEmpty();
   }
 
   @Test

@@ -359,21 +359,6 @@ class SpareHolderTest {
   }
 
   @Test
-  void no_standby_joins_while_a_trainer_runs_an_older_release() {
-    shop.node("n5").stop();
-    shop.node("n5").speaks(1, 2);
-    shop.restart("n5");
-    trainAndRest(1);
-    assertThat(spares()).isEmpty();
-
-    shop.node("n5").stop();
-    shop.node("n5").speaks(1, 3);
-    shop.restart("n5");
-    shop.run(65);
-    assertThat(spares()).hasSize(1);
-  }
-
-  @Test
   void without_room_doctor_warns_and_a_lost_model_is_named_at_once() {
     job.parameters = 200_000;
     VOTERS.forEach(node -> shop.node(node).disk().freeBytes(7 << 20));

@@ -2,7 +2,6 @@ package io.quorate.core.admin;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.remote.Result;
 import io.quorate.core.status.ClusterSurvey;
 import io.quorate.core.status.NodeStatus;
 import io.quorate.core.status.StatusReportCodec;
@@ -41,19 +40,12 @@ final class NodeReportCollector {
           .thenApply(NodeId::of)
           .thenCompose(ask)
           .thenApply(report -> StatusReportCodec.node(report.toMap()))
-          .exceptionally(failure -> missing(node, FailureInspector.cause(failure)))
+          .exceptionally(
+              failure ->
+                  StatusReportCodec.missing(
+                      node, FailureInspector.reason(FailureInspector.cause(failure))))
           .whenComplete((report, never) -> answered(node, report));
     }
-  }
-
-  /** Nodes of releases up to e35e56a9 lack the service, and are reported as older. */
-  private static NodeStatus missing(String node, Throwable cause) {
-    return StatusReportCodec.missing(
-        node,
-        Result.ofFailure(cause) instanceof Result.NotOpen
-            ? NodeStatus.State.OLDER
-            : NodeStatus.State.SILENT,
-        FailureInspector.reason(cause));
   }
 
   private synchronized void answered(String node, NodeStatus report) {

@@ -10,8 +10,7 @@ import java.util.List;
  * @param former the nodes that may have data from before this step; empty if they are unknown
  * @param interim true while {@code nodes} has both a successor and its predecessor. The next step
  *     removes the predecessor, so a component may wait for it and move its data only once
- * @param inPlace true if a successor should take exactly its predecessor's share of the data. False
- *     while a node runs a release that cannot read such a placement
+ * @param inPlace true if a successor should take exactly its predecessor's share of the data
  * @since 0.2.0
  */
 public record Reconfiguration(

@@ -30,7 +30,6 @@ record CheckedTransport(
             handler instanceof ClientFacingHandler
                 ? handler
                 : new Restricted(handler, rights, service));
-    handshakes.opened(service, endpoint);
     return new CheckedEndpoint(endpoint, handshakes, new Scope(loop, clock, service), handler);
   }
 

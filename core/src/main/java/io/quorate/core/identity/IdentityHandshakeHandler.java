@@ -32,9 +32,6 @@ import org.slf4j.LoggerFactory;
 final class IdentityHandshakeHandler implements Handler {
   static final String SERVICE = "quorate.handshake";
 
-  /** A service that answers every request, on clusters of releases without this handshake too. */
-  private static final String OLDER_SERVICE = "quorate.founders";
-
   private static final Logger log = LoggerFactory.getLogger(IdentityHandshakeHandler.class);
   private static final int VERSION = 1;
   private static final Duration TIMEOUT = Duration.ofSeconds(5);
@@ -45,21 +42,11 @@ final class IdentityHandshakeHandler implements Handler {
   private final Endpoint endpoint;
   private final Map<NodeId, CompletableFuture<Void>> peers = new ConcurrentHashMap<>();
 
-  /** Null until that service is open. */
-  private volatile Endpoint older;
-
   IdentityHandshakeHandler(Environment environment, Transport transport, String cluster) {
     this.identity = Identity.of(environment);
     this.rights = PeerAuthorizer.of(environment);
     this.cluster = cluster;
     this.endpoint = transport.open(SERVICE, environment.eventLoop(SERVICE), this);
-  }
-
-  /** Notes the unchecked endpoint of a service. */
-  void opened(String service, Endpoint unchecked) {
-    if (service.equals(OLDER_SERVICE)) {
-      older = unchecked;
-    }
   }
 
   /** Completes once {@code peer} is admitted; otherwise fails with a {@link RefusedException}. */
@@ -70,8 +57,7 @@ final class IdentityHandshakeHandler implements Handler {
       return known;
     }
     FutureCombinators.onOutcome(
-        FutureCombinators.begun(() -> ask(peer))
-            .exceptionallyCompose(failure -> askOlder(peer, failure)),
+        FutureCombinators.begun(() -> ask(peer)),
         next,
         (refusal, failure) -> {
           String reason = failure == null ? refusal : FailureInspector.reason(failure);
@@ -91,23 +77,6 @@ final class IdentityHandshakeHandler implements Handler {
     return endpoint
         .request(peer, hello(), TIMEOUT)
         .thenApply(answer -> refusal(peer, answer, false));
-  }
-
-  /** A peer that refuses the handshake before and after it has answered runs an older release. */
-  private CompletableFuture<String> askOlder(NodeId peer, Throwable failure) {
-    if (older == null || !isRefusal(failure)) {
-      return CompletableFuture.failedFuture(failure);
-    }
-    return older
-        .request(peer, new byte[0], TIMEOUT)
-        .thenCompose(
-            alive ->
-                ask(peer)
-                    .exceptionally(again -> isRefusal(again) ? "" : FailureInspector.text(again)));
-  }
-
-  private static boolean isRefusal(Throwable failure) {
-    return FailureInspector.cause(failure) instanceof RefusedException;
   }
 
   private byte[] hello() {

@@ -11,11 +11,11 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * Finds out whether a peer has a level that the transport does not report. The transport reports
- * level 1 for an older peer, but also while it has no connection. An application's own transport
- * may report no other level at all.
+ * the lowest level for an older peer, but also while it has no connection. An application's own
+ * transport may report no other level at all.
  *
  * <p>The probe is the single byte 255, sent to the service in question. The answer is that byte and
- * the peer's newest level. Nodes of level 1 refuse the probe as malformed.
+ * the peer's newest level.
  */
 public final class LevelProbe {
   private static final byte MARK = -1;
@@ -31,7 +31,8 @@ public final class LevelProbe {
 
   /**
    * Answers {@code request} and returns true if it is a probe. The handler of a {@link PeerChannel}
-   * must call this first if it has requests above level 1.
+   * must call this first if it has requests above the lowest level. The other handlers that call it
+   * serve 0.3.0 alone, which probes for levels 2 and 3 on an application's own transport.
    */
   public static boolean answer(Request request) {
     boolean isProbe = request.payload().length == 1 && request.payload()[0] == MARK;

@@ -150,7 +150,7 @@ public final class RealEnvironment implements Environment {
         new LoopWatchdog(threadPrefix + "watchdog", loops, new Duties(), clock, options.metrics());
     lineage.ifPresent(driver -> driver.start(this));
     options.transport().peers().ifPresent(peers -> PeerFinder.start(this, peers, storage));
-    // From the start, so that a node without this service is known to run an older release.
+    // From the start, so that a node without components does not count as unreachable.
     Report files = Report.of("directory", options.dataDirectory().map(RealEnvironment::absolute));
     Admin.of(this).register("node", "files", () -> CompletableFuture.completedFuture(files));
     rightsFile.ifPresent(file -> file.follow(this));

@@ -42,7 +42,7 @@ public final class ClusterSurvey {
     for (List<ReportedComponent> parts : components.values()) {
       parts.sort(Comparator.comparing(part -> !part.node().equals(contact)));
       if (parts.get(0).kind().equals("group")) {
-        groups.put(parts.get(0).name(), new ReportedRaftGroup(parts, this::isOlder));
+        groups.put(parts.get(0).name(), new ReportedRaftGroup(parts));
       }
     }
   }
@@ -149,8 +149,7 @@ public final class ClusterSurvey {
 
   /** As {@link NodeStatus#hasOpened}, without a search through all components of the node. */
   boolean hasOpened(NodeStatus node, ComponentId id) {
-    return node.state() == NodeStatus.State.OLDER
-        || parts(id).stream().anyMatch(part -> part.node().equals(node.name()))
+    return parts(id).stream().anyMatch(part -> part.node().equals(node.name()))
         || opened.getOrDefault(node.name(), Set.of()).contains(id);
   }
 
@@ -216,20 +215,12 @@ public final class ClusterSurvey {
     return node(node).isUp();
   }
 
-  public boolean isOlder(String node) {
-    return node(node).state() == NodeStatus.State.OLDER;
-  }
-
   public boolean isSilent(String node) {
     return node(node).state() == NodeStatus.State.SILENT;
   }
 
   public List<String> silent() {
     return nodes.keySet().stream().filter(this::isSilent).toList();
-  }
-
-  public List<String> older() {
-    return nodes.keySet().stream().filter(this::isOlder).toList();
   }
 
   /** The parts of each component whose first part passes {@code test}. */
@@ -321,18 +312,5 @@ public final class ClusterSurvey {
         .map(ComponentDetail.Directory::path)
         .findFirst()
         .orElse("DIRECTORY");
-  }
-
-  /** The reachable nodes that run a release without a catalog. */
-  public List<String> withoutCatalog() {
-    return nodes.values().stream()
-        .filter(
-            node ->
-                node.state() == NodeStatus.State.OLDER
-                    || node.membership()
-                        .filter(its -> its.standing() == ComponentDetail.Standing.UNKNOWN)
-                        .isPresent())
-        .map(NodeStatus::name)
-        .toList();
   }
 }

@@ -34,7 +34,7 @@ public record ComponentCoverageGap(
         if (!own.get().status().isReady()) {
           unready.add(member);
         }
-      } else if (!survey.isOlder(member)) {
+      } else {
         (survey.isUp(member) ? unopened : silent).add(member);
       }
     }

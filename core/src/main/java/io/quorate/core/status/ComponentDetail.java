@@ -186,7 +186,7 @@ public sealed interface ComponentDetail {
     LEAVING,
     REMOVED,
     CLOSING,
-    /** The node runs a release that does not report its standing. */
+    /** The report names no standing that this release knows. */
     UNKNOWN
   }
 

@@ -247,8 +247,7 @@ final class GroupRules {
         shard++) {
       String name = store.name() + "." + shard;
       if (now.group(name).filter(ReportedRaftGroup::hasLog).isEmpty()
-          && before.group(name).filter(ReportedRaftGroup::hasLog).isEmpty()
-          && now.older().isEmpty()) {
+          && before.group(name).filter(ReportedRaftGroup::hasLog).isEmpty()) {
         add(
             name,
             new HealthFinding(

@@ -26,10 +26,8 @@ public record NodeStatus(
   /** The outcome of a request for a node's report. */
   public enum State {
     UP,
-    /** The node is unreachable. */
-    SILENT,
-    /** The node answers, but runs e35e56a9 or an earlier release, which makes no reports. */
-    OLDER
+    /** The node is unreachable, or has not opened its service for operators. */
+    SILENT
   }
 
   /**
@@ -38,9 +36,7 @@ public record NodeStatus(
    * @param cluster the agreed id of the node's cluster
    * @param diskOverdueMillis the delay of the oldest unfinished write or sync
    * @param foreign the cluster of each node that this node has lately refused
-   * @param missedHandoffs the removed nodes that may still have the only copy of some writes
    * @param unrestricted true if peers on other machines need no grants
-   * @param hasRights false for 4aa5a810, which has neither access control nor cluster ids
    */
   public record Host(
       Optional<String> address,
@@ -52,9 +48,7 @@ public record NodeStatus(
       Optional<Long> usableBytes,
       long diskOverdueMillis,
       SortedMap<String, String> foreign,
-      List<String> missedHandoffs,
-      boolean unrestricted,
-      boolean hasRights) {}
+      boolean unrestricted) {}
 
   public boolean isUp() {
     return state == State.UP;
@@ -90,7 +84,7 @@ public record NodeStatus(
     return part(ComponentKinds.CLUSTER).flatMap(part -> part.detail(ComponentDetail.Cluster.class));
   }
 
-  /** The entries that the application has not opened; none for an earlier release. */
+  /** The entries that the application has not opened; none without a cluster. */
   public ComponentDetail.Closed closed() {
     return membership().map(ComponentDetail.Cluster::closed).orElse(ComponentDetail.Closed.NONE);
   }
@@ -102,12 +96,9 @@ public record NodeStatus(
         || id.kind().equals("group") && maintained.contains(ComponentKinds.storeOfShard(id));
   }
 
-  /**
-   * Returns whether the node has opened {@code id}. An older node is assumed to open everything.
-   */
+  /** Returns whether the node has opened {@code id}. */
   public boolean hasOpened(ComponentId id) {
-    return state == State.OLDER
-        || part(id).isPresent()
+    return part(id).isPresent()
         || membership().filter(cluster -> cluster.opened().contains(id)).isPresent();
   }
 }

@@ -3,7 +3,6 @@ package io.quorate.core.status;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Predicate;
 
 /** A Raft group, as its replicas have reported it. */
 public final class ReportedRaftGroup {
@@ -15,15 +14,11 @@ public final class ReportedRaftGroup {
 
   private final List<ReportedComponent> replicas;
 
-  /** Identifies nodes that answer but send no reports; they are assumed to work. */
-  private final Predicate<String> isOlder;
-
   /** The replica that knows the members best. */
   private final ReportedComponent newest;
 
-  public ReportedRaftGroup(List<ReportedComponent> replicas, Predicate<String> isOlder) {
+  public ReportedRaftGroup(List<ReportedComponent> replicas) {
     this.replicas = replicas;
-    this.isOlder = isOlder;
     this.newest = replicas.stream().max(BY_LOG).orElseThrow();
   }
 
@@ -63,11 +58,8 @@ public final class ReportedRaftGroup {
         .max(Comparator.comparingLong(part -> part.replica().term()));
   }
 
-  /** The name of the leader, which may run an older release. */
   public Optional<String> leaderName() {
-    return leader()
-        .map(ReportedComponent::node)
-        .or(() -> newest.replica().leader().filter(isOlder));
+    return leader().map(ReportedComponent::node);
   }
 
   public long commitIndex() {
@@ -91,12 +83,11 @@ public final class ReportedRaftGroup {
 
   /** Returns whether the vote of {@code node} counts now. */
   public boolean counts(String node) {
-    return isOlder.test(node)
-        || on(node)
-            .filter(part -> !hangs(part))
-            .flatMap(part -> part.replica().driver())
-            .filter(ComponentDetail.Driver::votes)
-            .isPresent();
+    return on(node)
+        .filter(part -> !hangs(part))
+        .flatMap(part -> part.replica().driver())
+        .filter(ComponentDetail.Driver::votes)
+        .isPresent();
   }
 
   /** Returns whether a replica has waited for its disk for longer than a write may take. */

@@ -255,9 +255,13 @@ public final class StatusReportCodec {
   }
 
   /** The status of a node that has sent no report. */
-  public static NodeStatus missing(String node, NodeStatus.State state, String reason) {
+  public static NodeStatus missing(String node, String reason) {
     return node(
-        new ReportFields().put("node", node).put("state", state).put("reason", reason).map());
+        new ReportFields()
+            .put("node", node)
+            .put("state", NodeStatus.State.SILENT)
+            .put("reason", reason)
+            .map());
   }
 
   /** Reads the report of a node. */
@@ -299,9 +303,7 @@ public final class StatusReportCodec {
         in.child("disk").number("usableBytes"),
         in.child("disk").number("overdueMillis").orElse(0L),
         foreign,
-        in.texts("missedHandOvers"),
-        unrestricted,
-        in.map().containsKey("grants"));
+        unrestricted);
   }
 
   /** Empty if a required field is missing, or a value is out of range. */

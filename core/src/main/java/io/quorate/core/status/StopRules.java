@@ -170,14 +170,6 @@ record StopRules(String node) {
     if (!late.isEmpty()) {
       reasons.add("The reports of " + PhraseFormatter.names(late) + " are incomplete; try again.");
     }
-    List<String> silent = survey.silent().stream().filter(other -> !other.equals(node)).toList();
-    if (survey.isOlder(node) && !silent.isEmpty()) {
-      reasons.add(
-          node
-              + " runs an older release, and may share data with "
-              + PhraseFormatter.names(silent)
-              + ".");
-    }
   }
 
   private List<String> groupsAtRisk(ClusterSurvey survey) {
@@ -261,7 +253,7 @@ record StopRules(String node) {
             .orElse(store.members());
     List<String> down =
         partners.stream()
-            .filter(partner -> !partner.equals(node) && !survey.isOlder(partner))
+            .filter(partner -> !partner.equals(node))
             .filter(
                 partner ->
                     survey.node(partner).hasHungDisk()

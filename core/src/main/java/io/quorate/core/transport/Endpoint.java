@@ -59,8 +59,8 @@ public interface Endpoint extends AutoCloseable {
   /**
    * The protocol version in which {@code peer} is to be written to now: the newest that both nodes
    * speak. While there is no connection, the oldest. What goes to several peers is written in the
-   * lowest of theirs, so that nodes of two releases can be mixed. This release speaks 1 and 2;
-   * earlier releases speak 1.
+   * lowest of theirs, so that nodes of two releases can be mixed. This release speaks 3, as
+   * 0.3.0 does. The default, 1, means that the transport does not know the level.
    */
   default int level(NodeId peer) {
     return 1;

@@ -43,13 +43,22 @@ class PeerServiceTest {
           TEXT, TEXT, request -> new RequestKind("new", Traffic.CONTROL, SECOND).withLevel(2));
 
   private final Simulation sim = Simulation.seeded(1);
-  private final Environment a = sim.environment(A);
-  private final Environment b = sim.environment(B);
+  private final Environment a = speakingAllLevels(A);
+  private final Environment b = speakingAllLevels(B);
   private final PeerService<String, String> onA = open(a, "echo", ECHO);
 
   PeerServiceTest() {
     a.transport().setPeer(B, SimNode.addressOf(B));
     b.transport().setPeer(A, SimNode.addressOf(A));
+  }
+
+  /** Starts a node that also accepts lower levels, so that these tests can mix two of them. */
+  private Environment speakingAllLevels(NodeId id) {
+    SimNode<Environment> node = sim.node(id, environment -> environment);
+    node.kill();
+    node.speaks(1, EndpointCarrier.NEWEST_LEVEL);
+    node.restart();
+    return node.environment();
   }
 
   @AfterEach

@@ -1,7 +1,6 @@
 package io.quorate.examples.wire;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.cluster.ClusterOptions;
@@ -31,7 +30,6 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -40,8 +38,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 class OwnTransportClusterTest {
   private static final String FOUNDERS = "a=127.0.0.1:1,b=127.0.0.1:2,c=127.0.0.1:3";
 
-  @TempDir private Path directory;
-  private boolean hasHandshake = true;
   private final InMemoryNetwork network = new InMemoryNetwork();
   private final List<AutoCloseable> opened = new ArrayList<>();
 
@@ -71,14 +67,6 @@ class OwnTransportClusterTest {
   @Test
   void an_environment_with_default_methods_does_the_same() throws Exception {
     check(options -> Cluster.open(environment(options, true), options));
-  }
-
-  @Test
-  void peers_without_the_handshake_are_admitted_as_older_releases() {
-    hasHandshake = false;
-    assertThatThrownBy(() -> check(options -> Cluster.open(environment(options, false), options)))
-        .isInstanceOf(AssertionError.class)
-        .hasMessageContaining("admitted");
   }
 
   @ParameterizedTest
@@ -186,8 +174,7 @@ class OwnTransportClusterTest {
             Transport.class,
             (self, method, arguments) -> {
               if (method.getName().equals("open")) {
-                boolean hidden = !hasHandshake && arguments[0].equals("quorate.handshake");
-                arguments[0] = (hidden ? given.self() : "own") + "." + arguments[0];
+                arguments[0] = "own." + arguments[0];
               }
               return method.isDefault()
                   ? InvocationHandler.invokeDefault(self, method, arguments)

@@ -3,12 +3,9 @@ package io.quorate.models;
 import io.quorate.core.admin.Report;
 import io.quorate.core.status.HealthFinding;
 import io.quorate.core.status.StatusReportCodec;
-import io.quorate.models.core.CanaryJudge;
 import io.quorate.models.core.ModelEntry;
 import io.quorate.models.core.RegistryReplicaState;
 import io.quorate.models.core.ReleaseCore;
-import io.quorate.models.core.TrialTally;
-import io.quorate.models.core.TrialTally.Count;
 import io.quorate.models.core.VersionRollout;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -134,32 +131,6 @@ final class RegistryReport {
             driver
                 .flatMap(ReleaseDriver::fleet)
                 .map(fleet -> ofClients(entry, fleet))
-                .orElse(Report.EMPTY))
-        .with(
-            state.trials().stream()
-                .filter(trial -> !entry.isMain(trial.id().version()))
-                .findAny()
-                .map(RegistryReport::of)
                 .orElse(Report.EMPTY));
-  }
-
-  /** The fields that a driver of {@code 0f55ed9e} reads while a cluster is upgraded. */
-  private static Report of(RegistryReplicaState.OfTrial trial) {
-    TrialTally tally = trial.tally();
-    return Report.of(
-            "candidateFailure",
-            Optional.of(trial.reason()).filter(reason -> trial.stage().isFailure()))
-        .with("mainCalls", calls(tally, Count.STABLE_FAILED_ALONE))
-        .with("candidateCalls", calls(tally, Count.FAILED_ALONE))
-        .with("worse", CanaryJudge.objection(tally, CanaryJudge.ODDS).isPresent());
-  }
-
-  /** Latencies are judged in pairs, so both versions report the same one. */
-  private static Report calls(TrialTally tally, Count failedAlone) {
-    long failures = tally.get(failedAlone) + tally.get(Count.FAILED_BOTH);
-    long answers = tally.get(Count.PAIRS) - failures;
-    return Report.of("answers", answers)
-        .with("failures", failures)
-        .with("logLatency", answers * Math.round(1_000 * Math.log(5e6)));
   }
 }

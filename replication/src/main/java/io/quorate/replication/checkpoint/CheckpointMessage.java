@@ -55,10 +55,7 @@ sealed interface CheckpointMessage {
   record Delete(CheckpointInfo info) implements CheckpointMessage {}
 
   /** Answered by one byte: whether no application has ever opened the store on the node. */
-  record IsSpare() implements CheckpointMessage {
-    /** The protocol level that has this message and {@link HasDeleted}. */
-    static final int LEVEL = 3;
-  }
+  record IsSpare() implements CheckpointMessage {}
 
   /** Answered by one byte: whether the id is among the node's {@link RecentDeletions}. */
   record HasDeleted(CheckpointId id) implements CheckpointMessage {}

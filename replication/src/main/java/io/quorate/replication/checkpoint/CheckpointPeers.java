@@ -13,7 +13,6 @@ import io.quorate.core.codec.MalformedException;
 import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.remote.RangeCopy;
 import io.quorate.core.remote.RequestTimeouts;
-import io.quorate.core.remote.Result;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Handler;
@@ -226,38 +225,19 @@ final class CheckpointPeers implements Handler, AutoCloseable {
 
   /**
    * Asks whether no application has ever opened the store on {@code peer}. Fails if the peer does
-   * not answer. A node of an older release is never a spare.
+   * not answer.
    */
   CompletableFuture<Boolean> isSpare(NodeId peer) {
-    return askUnlessOlder(peer, new CheckpointMessage.IsSpare());
+    return askWhether(peer, new CheckpointMessage.IsSpare());
   }
 
   /** Asks whether {@code id} is among the {@link RecentDeletions} of {@code peer}. */
   CompletableFuture<Boolean> hasDeleted(NodeId peer, CheckpointId id) {
-    return askUnlessOlder(peer, new CheckpointMessage.HasDeleted(id));
+    return askWhether(peer, new CheckpointMessage.HasDeleted(id));
   }
 
-  /** Completes with false for a node of an older release. */
-  private CompletableFuture<Boolean> askUnlessOlder(NodeId peer, CheckpointMessage question) {
-    return requireLevel(peer)
-        .thenCompose(known -> ask(peer, question, options.copyTimeout()))
-        .thenApply(ByteReader::bool)
-        .exceptionallyCompose(
-            failure -> isOlder(failure) ? CompletableFuture.completedFuture(false) : CompletableFuture.failedFuture(failure));
-  }
-
-  /** Completes with whether {@code peer} is known to run a release that has no spare holders. */
-  CompletableFuture<Boolean> runsOlderRelease(NodeId peer) {
-    return requireLevel(peer).handle((known, failure) -> failure != null && isOlder(failure));
-  }
-
-  private static boolean isOlder(Throwable failure) {
-    return Result.ofFailure(FailureInspector.cause(failure)) instanceof Result.NotOpen<?> refusal
-        && refusal.isOlder();
-  }
-
-  private CompletableFuture<Void> requireLevel(NodeId peer) {
-    return channel.requireLevel(peer, CheckpointMessage.IsSpare.LEVEL, options.copyTimeout());
+  private CompletableFuture<Boolean> askWhether(NodeId peer, CheckpointMessage question) {
+    return ask(peer, question, options.copyTimeout()).thenApply(ByteReader::bool);
   }
 
   /** Sends {@code message} to {@code peer}; completes with whether it was carried out. */

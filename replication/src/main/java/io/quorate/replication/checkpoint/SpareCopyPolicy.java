@@ -179,16 +179,7 @@ final class SpareCopyPolicy {
                     : peers.delete(holder, info));
   }
 
-  /**
-   * Waits for a later round while a holder runs an older release, whose jobs would count this node.
-   */
   private CompletableFuture<Boolean> join() {
-    List<NodeId> members = placement.listed();
-    return FutureCombinators.values(otherHolders().stream().map(peers::runsOlderRelease).toList())
-        .thenCompose(
-            older ->
-                older.contains(true)
-                    ? CompletableFuture.completedFuture(false)
-                    : roles.joinHolders(MAX_HOLDERS, members));
+    return roles.joinHolders(MAX_HOLDERS, placement.listed());
   }
 }

@@ -515,12 +515,6 @@ final class EventualNode implements MemberListExchange.Steps, BackgroundStoreOpe
                     }));
   }
 
-  /** Fails if a member runs a release that cannot read deletions of mergeable values. */
-  CompletableFuture<Void> requireDeletions() {
-    return agreed.requireDeletions(
-        others, peer -> repair.staleNanos(peer).isPresent());
-  }
-
   /** Completes with the number of keys, once all members that can take them have them. */
   CompletableFuture<Long> restore(InputStream in, KeyValueRestore.Target target) {
     return new KeyValueRestore(calls, clock(), target)

@@ -139,7 +139,7 @@ public interface EventualStore<K, V> extends KeyValue<K, V>, Lifecycle {
    * members as before.
    *
    * <p>Fails with {@link io.quorate.core.RefusedException}, and nothing has changed, if a member is
-   * up and has not opened the store, or runs release 0.1: then call {@link #changeMembers} on each.
+   * up and has not opened the store.
    *
    * @param members all nodes of the store, without those that are to go
    */

@@ -165,11 +165,7 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
     return begin(
         timeout,
         0,
-        result ->
-            whenUnderstood(
-                timeToLive.isPresent(),
-                result,
-                () -> inTurn(key, result, end -> change(key, change, timeToLive, result, end))));
+        result -> inTurn(key, result, end -> change(key, change, timeToLive, result, end)));
   }
 
   @Override
@@ -178,9 +174,7 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
     return begin(
         EventualNode.TIMEOUT,
         0,
-        result ->
-            whenUnderstood(
-                true, result, () -> inTurn(its, result, end -> writeTombstone(its, result, end))));
+        result -> inTurn(its, result, end -> writeTombstone(its, result, end)));
   }
 
   /** Writes a value that is not merged with the versions that this node has seen. */
@@ -189,11 +183,7 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
         EventualNode.TIMEOUT,
         value.length,
         result ->
-            whenUnderstood(
-                true,
-                result,
-                () ->
-                    inTurn(
+            inTurn(
                         key,
                         result,
                         end -> {
@@ -211,7 +201,7 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
                                 write(key, cell, result, cell.tag());
                               });
                           end.run();
-                        })));
+                }));
   }
 
   private void writeTombstone(Key key, CompletableFuture<Boolean> result, Runnable end) {
@@ -220,15 +210,6 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
     Cell cell = Cell.tombstone(node.deletionTag(key));
     FutureCombinators.orFail(result, () -> write(key, cell, result, isThere));
     end.run();
-  }
-
-  /** Does {@code work} once no member is known to be of a release that cannot read the outcome. */
-  private void whenUnderstood(boolean isNew, CompletableFuture<?> result, Runnable work) {
-    if (isNew) {
-      FutureCombinators.onSuccess(node.requireDeletions(), result, known -> work.run());
-    } else {
-      work.run();
-    }
   }
 
   private void inTurn(Key key, CompletableFuture<?> result, PerKeyTaskQueue.Turn turn) {

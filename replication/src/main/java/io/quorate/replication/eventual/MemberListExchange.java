@@ -16,14 +16,12 @@ import io.quorate.replication.Tag;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.clock.TagClock;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongConsumer;
-import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -46,7 +44,10 @@ import org.slf4j.LoggerFactory;
 final class MemberListExchange implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(MemberListExchange.class);
   private static final int VERSION = 1;
+
+  /** Serves 0.3.0 alone, which refuses deletions of mergeable values without this flag. */
   private static final int DELETIONS = 1;
+
   private static final WireFormat<Statement> FORMAT =
       WireFormat.versioned(
           VERSION, "list of members", (out, its) -> its.write(out), Statement::read);
@@ -64,9 +65,6 @@ final class MemberListExchange implements AutoCloseable {
 
   /** Former members that may not know {@link #newest}. */
   private final TreeSet<NodeId> departed = new TreeSet<>();
-
-  /** Members that support deletions of mergeable values. */
-  private final TreeSet<NodeId> reading = new TreeSet<>();
 
   /** Peers that were asked for their time since the last round, in reply to their own request. */
   private final TreeSet<NodeId> askedBack = new TreeSet<>();
@@ -152,8 +150,7 @@ final class MemberListExchange implements AutoCloseable {
     if (result.answer().isEmpty()) {
       clock.notHeard(peer);
       if (result instanceof Result.NotOpen) {
-        // The peer asks by itself once its store is open; release 0.1 only uses the members set by
-        // users.
+        // The peer asks by itself once its store is open.
         departed.remove(peer);
       }
     }
@@ -225,13 +222,7 @@ final class MemberListExchange implements AutoCloseable {
                 .thenAccept(
                     result -> {
                       if (result instanceof Result.NotOpen && needed.contains(peer)) {
-                        String older =
-                            ", or runs release 0.1: in that case, call changeMembers on every node";
-                        throw new RefusedException(
-                            "node "
-                                + peer
-                                + " has not opened this store"
-                                + (peers.level(peer) > 1 ? "" : older));
+                        throw new RefusedException("node " + peer + " has not opened this store");
                       }
                     }));
   }
@@ -257,40 +248,7 @@ final class MemberListExchange implements AutoCloseable {
             });
   }
 
-  /**
-   * Fails if one of {@code others} runs a release that cannot read deletions of mergeable values.
-   * Unreachable members are ignored.
-   *
-   * @param hasStore whether a member has opened this store, for members without this service
-   */
-  CompletableFuture<Void> requireDeletions(Collection<NodeId> others, Predicate<NodeId> hasStore) {
-    List<CompletableFuture<Void>> answers = new ArrayList<>();
-    for (NodeId peer : others) {
-      if (!reading.contains(peer)) {
-        answers.add(ask(peer).thenAccept(result -> requireReading(peer, result, hasStore)));
-      }
-    }
-    return FutureCombinators.all(answers);
-  }
-
-  private void requireReading(NodeId peer, Result<?> result, Predicate<NodeId> hasStore) {
-    boolean isOlder =
-        result.answer().isPresent()
-            ? !reading.contains(peer)
-            : result instanceof Result.NotOpen && hasStore.test(peer);
-    if (isOlder) {
-      throw new RefusedException(
-          "node "
-              + peer
-              + " runs an older release, which cannot read deletions and expiries of"
-              + " mergeable values: upgrade it first");
-    }
-  }
-
   private void take(NodeId peer, Statement its, LongConsumer onWallMillis) {
-    if ((its.abilities() & DELETIONS) != 0) {
-      reading.add(peer);
-    }
     its.wallMillis().ifPresent(onWallMillis);
     if (its.listing().tag().compareTo(newest.tag()) > 0 && !closed) {
       adopt(its.listing());

@@ -97,8 +97,6 @@ public interface MergingStore<K, V> extends Lifecycle {
    * As {@link #update(Object, Change)}, with a time-out and a time to live: the key is absent once that
    * has passed. Later changes keep it, and may extend it; of two that meet the later expiry stays.
    *
-   * <p>Fails with {@link io.quorate.core.RefusedException} while a member runs release 0.1.
-   *
    * @throws IllegalArgumentException unless the consistency is {@link
    *     io.quorate.replication.quorum.Consistency#ONE}: every member answers alone
    */
@@ -108,8 +106,6 @@ public interface MergingStore<K, V> extends Lifecycle {
    * Deletes a key on this node, with all changes of other nodes that are older; completes once that is
    * durable, with whether this node held a value. A change that is made later begins with the empty
    * value. Where a deletion meets a later change of a node that did not know of it, that value stays.
-   *
-   * <p>Fails with {@link io.quorate.core.RefusedException} while a member runs release 0.1.
    */
   CompletableFuture<Boolean> delete(K key);
 
@@ -134,7 +130,7 @@ public interface MergingStore<K, V> extends Lifecycle {
    * members as before.
    *
    * <p>Fails with {@link io.quorate.core.RefusedException}, and nothing has changed, if a member is
-   * up and has not opened the store, or runs release 0.1: then call {@link #changeMembers} on each.
+   * up and has not opened the store.
    *
    * @param members all nodes of the store, without those that are to go
    */

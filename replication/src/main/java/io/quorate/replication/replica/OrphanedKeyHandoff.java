@@ -135,10 +135,8 @@ final class OrphanedKeyHandoff implements AutoCloseable {
               if (result instanceof Result.Unreachable<?> silent) {
                 return "replica " + peer + " does not answer: " + silent.failure().getMessage();
               }
-              // A replica of level 2 has both services, unless it is opening or closing the store.
-              return result instanceof Result.NotOpen || replica.channel.level(peer) > 1
-                  ? "replica " + peer + " has not opened the store"
-                  : "replica " + peer + " runs an older release, which takes no such keys";
+              // A replica has both services, unless it is opening or closing the store.
+              return "replica " + peer + " has not opened the store";
             });
   }
 

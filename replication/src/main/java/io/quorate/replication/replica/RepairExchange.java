@@ -209,13 +209,13 @@ final class RepairExchange {
 
   private CompletableFuture<Void> list() {
     List<Integer> batch = take(leaves, leavesPerRequest);
-    RepairMessage.Leaves question = new RepairMessage.Leaves(scope, batch, all.listsSizes);
+    RepairMessage.Leaves question = new RepairMessage.Leaves(scope, batch, true);
     lists++;
     CompletableFuture<Void> compared =
         ask(all.summaries, encode(question), all.listBytes)
             .handle(
                 (answer, failure) ->
-                    failure == null ? compareLeaves(batch, answer) : listAgain(question, failure))
+                    failure == null ? compareLeaves(batch, answer) : split(batch, failure))
             .thenCompose(next -> next);
     then(
         compared,
@@ -224,26 +224,6 @@ final class RepairExchange {
           proceed();
         });
     return DONE;
-  }
-
-  /** Only an older release refuses even the sizes of no leaves. It is then asked without sizes. */
-  private CompletableFuture<Void> listAgain(RepairMessage.Leaves question, Throwable failure) {
-    List<Integer> batch = question.leaves();
-    if (!question.withSizes() || !(FailureInspector.cause(failure) instanceof RefusedException)) {
-      return split(batch, failure);
-    }
-    return ask(all.summaries, encode(new RepairMessage.Leaves(scope, List.of(), true)), 0)
-        .handle(
-            (answer, again) -> again != null && FailureInspector.cause(again) instanceof RefusedException)
-        .thenCompose(
-            isOlder -> {
-              if (!isOlder) {
-                return split(batch, failure);
-              }
-              all.listsSizes = false;
-              leaves.addAll(batch);
-              return DONE;
-            });
   }
 
   /** With very many keys, or long ones, the answer may be more than a message carries. */
@@ -361,7 +341,7 @@ final class RepairExchange {
     int roomBytes = all.cells.pieceBytes();
     int keyBytes = 0;
     while (!wanted.isEmpty() && batch.size() < KEYS_PER_REQUEST && keyBytes < FETCH_BYTES) {
-      roomBytes -= all.bytesOf(wanted.peek());
+      roomBytes -= wanted.peek().bytes();
       if (roomBytes < 0 && !batch.isEmpty()) {
         break;
       }
@@ -387,26 +367,24 @@ final class RepairExchange {
       return DONE;
     }
     byte[] question = encode(new RepairMessage.Fetch(scope, List.copyOf(batch.keySet())));
-    int expectedBytes = batch.values().stream().mapToInt(all::bytesOf).sum();
-    int paidBytes = all.knowsSizes() ? expectedBytes : 0;
+    int expectedBytes = batch.values().stream().mapToInt(RepairMessage.Version::bytes).sum();
     fetches++;
     then(
         ask(all.cells, question, expectedBytes)
             .thenCompose(
                 answer ->
                     CompletableFuture.allOf(
-                        store(batch, answer), spend(Math.max(0, answer.length - paidBytes)))),
+                        store(batch, answer), spend(Math.max(0, answer.length - expectedBytes)))),
         done -> {
           fetches--;
           proceed();
         });
-    return spend(question.length + paidBytes);
+    return spend(question.length + expectedBytes);
   }
 
   private CompletableFuture<Void> store(Map<Key, RepairMessage.Version> batch, byte[] answer) {
     List<RepairMessage.Held> cells = decode(answer, RepairMessage.Cells.class).cells();
     received += cells.size();
-    all.fetched(cells.size(), answer.length);
     tools.arbiter.arrived(set, this, answer.length);
     cells.forEach(cell -> batch.remove(cell.key()));
     // The answer may have been full; what is not in an empty one has been forgotten there.

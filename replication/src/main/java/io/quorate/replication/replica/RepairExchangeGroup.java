@@ -42,9 +42,6 @@ final class RepairExchangeGroup {
   /** The size of the last list of versions. */
   int listBytes = FIRST_GUESS_BYTES;
 
-  /** False once the peer has turned out to run a release that lists no sizes. */
-  boolean listsSizes = true;
-
   /** True if this node fetches nothing, so that it needs no room on its disk. */
   boolean onlyOffers;
 
@@ -54,8 +51,6 @@ final class RepairExchangeGroup {
   private RepairExchange.Result sum;
   private boolean needsPushes = true;
   private int running;
-  private long fetchedCells;
-  private long fetchedBytes;
 
   /** The components that all exchanges of one replica share. */
   static final class Tools {
@@ -180,24 +175,6 @@ final class RepairExchangeGroup {
 
   long nowNanos() {
     return tools.environment.clock().monotonicNanos();
-  }
-
-  void fetched(int count, int bytes) {
-    fetchedCells += count;
-    fetchedBytes += bytes;
-  }
-
-  /** Returns whether {@link #bytesOf} is more than a first guess. */
-  boolean knowsSizes() {
-    return listsSizes || fetchedCells > 0;
-  }
-
-  /** The listed size of a cell. For an older peer, the mean so far, or a cautious first guess. */
-  int bytesOf(RepairMessage.Version version) {
-    if (version.bytes() > 0) {
-      return version.bytes();
-    }
-    return fetchedCells > 0 ? (int) Math.max(1, fetchedBytes / fetchedCells) : FIRST_GUESS_BYTES;
   }
 
   void fail(Throwable failure) {

@@ -1,12 +1,8 @@
 package io.quorate.replication.eventual;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.sim.SimNode;
-import io.quorate.core.sim.Simulation;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.replication.Tag;
@@ -120,40 +116,6 @@ class MergingDeletionTest {
       other.await(other.store(0).restore(new ByteArrayInputStream(backup.toByteArray())));
 
       assertThat(other.await(other.store(0).get("k")).value()).isEqualTo(1);
-    }
-  }
-
-  @Test
-  void a_deletion_is_refused_while_a_member_cannot_read_it() {
-    try (Simulation simulation = Simulation.seeded(6)) {
-      var ids = EventualCluster.ofTexts(6, 2, 2).ids;
-      SimNode<?> older =
-          simulation.node(
-              ids.get(1),
-              environment ->
-                  environment
-                      .transport()
-                      .open("merging-members", environment.eventLoop("old"), new OlderRelease()));
-      var node =
-          simulation.node(
-              ids.get(0),
-              environment -> {
-                environment.transport().setPeer(older.id(), SimNode.addressOf(older.id()));
-                return MergingStore.open(
-                    environment,
-                    ids,
-                    Codec.STRING,
-                    GCounter.CODEC,
-                    GCounter.ZERO,
-                    GCounter::merge,
-                    EventualCluster.OPTIONS);
-              });
-      var store = simulation.await(node.service(), EventualCluster.PATIENCE);
-      simulation.run(Duration.ofSeconds(1));
-
-      assertThatThrownBy(() -> simulation.await(store.delete("k"), EventualCluster.PATIENCE))
-          .hasCauseInstanceOf(RefusedException.class)
-          .hasMessageContaining("n2 runs an older release");
     }
   }
 

@@ -5,12 +5,10 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.status.ClusterSurvey;
 import io.quorate.core.status.ComponentKinds;
 import io.quorate.core.status.NodeStatus;
 import io.quorate.core.status.ReportedComponent;
-import io.quorate.core.status.ReportedRaftGroup;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -37,8 +35,6 @@ import java.util.concurrent.CompletableFuture;
  *   <li>Hold the checkpoints that were added meanwhile, and the tables that they name.
  *   <li>Read the messages, and then all other secured data.
  * </ol>
- *
- * <p>Nodes up to 0f55ed9e secure nothing, so their components are read at once.
  */
 final class BackupRun implements AutoCloseable {
   private static final Duration PROGRESS = Duration.ofSeconds(10);
@@ -53,9 +49,6 @@ final class BackupRun implements AutoCloseable {
   private final ArchiveTally tally;
   private final ArchiveFormat.Trailer trailer = ArchiveFormat.Trailer.empty();
   private final List<BackupTransfer> transfers = new ArrayList<>();
-
-  /** The positions of the topics on nodes that cannot secure them, by title. */
-  private final Map<String, Report> positions = new TreeMap<>();
 
   private ArchiveFormat.Writer archive;
 
@@ -100,13 +93,13 @@ final class BackupRun implements AutoCloseable {
                 omissions()));
     saveDefinitions();
     forEach(ArchiveLayer.CHECKPOINTS, (part, parts) -> secureIfAble(part));
-    forEach(ArchiveLayer.TOPICS, (part, parts) -> securePositions(part));
+    forEach(ArchiveLayer.TOPICS, (part, parts) -> secure(part, Report.EMPTY));
     forEach(ArchiveLayer.CAPTURED, (part, parts) -> capture(part));
     forEach(ArchiveLayer.SCANNED, (part, parts) -> secureIfAble(part));
     forEach(ArchiveLayer.SCANNED, (part, parts) -> saveSecuredOrPresent(part));
     forEach(ArchiveLayer.CHECKPOINTS, (part, parts) -> secureLaterCheckpoints(part));
     forEach(ArchiveLayer.TABLES, (part, parts) -> secureTables(parts));
-    forEach(ArchiveLayer.TOPICS, (part, parts) -> saveMessages(part));
+    forEach(ArchiveLayer.TOPICS, (part, parts) -> saveSecured(part));
     for (ArchiveLayer layer :
         List.of(ArchiveLayer.CAPTURED, ArchiveLayer.CHECKPOINTS, ArchiveLayer.TABLES)) {
       forEach(layer, (part, parts) -> saveSecured(part));
@@ -141,9 +134,7 @@ final class BackupRun implements AutoCloseable {
     }
   }
 
-  /**
-   * Continues after a failure: earlier releases refuse the action, and the data is still useful.
-   */
+  /** Continues after a failure, since the data is useful even without the definition. */
   private void saveDefinition(ReportedComponent store, CompletableFuture<Report> asked)
       throws IOException {
     Report answer;
@@ -232,17 +223,9 @@ final class BackupRun implements AutoCloseable {
     BackupTransfer transfer = new BackupTransfer(session, part, await(part, begun));
     transfers.add(transfer);
     if (ArchiveLayer.CAPTURED.includes(part)) {
-      trailer.indexes().merge(part.title(), indexOf(transfer), Math::max);
+      trailer.indexes().merge(part.title(), transfer.description().number("index"), Math::max);
     }
     return transfer;
-  }
-
-  /** Nodes up to 0f55ed9e do not describe their data, so their last report is used instead. */
-  private long indexOf(BackupTransfer transfer) {
-    return inventory.groupsOf(transfer.part()).stream()
-        .flatMap(group -> survey.group(group).stream())
-        .mapToLong(ReportedRaftGroup::commitIndex)
-        .reduce(transfer.description().number("index"), Math::max);
   }
 
   private boolean secureIfAble(ReportedComponent part) {
@@ -276,41 +259,21 @@ final class BackupRun implements AutoCloseable {
         : Optional.empty();
   }
 
-  private void securePositions(ReportedComponent part) throws IOException {
-    if (!part.status().selects()) {
-      // 4aa5a810 saves the positions with the messages.
-      savePresent(part, Report.EMPTY);
-    } else if (!secureIfAble(part)) {
-      positions.put(part.title(), session.act(part, "positions", Report.EMPTY));
-    }
-  }
-
-  private void saveMessages(ReportedComponent part) throws IOException {
-    if (positions.containsKey(part.title())) {
-      savePresent(part, positions.get(part.title()));
-    }
-    saveSecured(part);
-  }
-
   private void capture(ReportedComponent part) throws IOException {
     if (part.kind().equals("sharded")) {
       captureShards(part);
     } else if (!secureIfAble(part)) {
-      savePresent(part, Report.EMPTY);
+      savePresent(part);
     }
   }
 
-  private void captureShards(ReportedComponent store) throws IOException {
+  private void captureShards(ReportedComponent store) {
     ClusterSurvey known = survey;
     for (int attempt = 0; ; attempt++) {
       try {
         captureShards(store, new ClusterInventory(known));
         return;
       } catch (OperationException e) {
-        // Older nodes secure nothing, so their sections may be in the archive already.
-        if (!known.parts(store.id()).stream().allMatch(part -> part.status().recoverable())) {
-          throw e;
-        }
         transfersOf(store.title()).forEach(BackupTransfer::close);
         transfers.removeAll(transfersOf(store.title()));
         known = afterReopening(store, known, attempt).orElseThrow(() -> e);
@@ -319,7 +282,7 @@ final class BackupRun implements AutoCloseable {
   }
 
   /** Pauses the commits across shards until each leader has captured its shards. */
-  private void captureShards(ReportedComponent store, ClusterInventory now) throws IOException {
+  private void captureShards(ReportedComponent store, ClusterInventory now) {
     SortedMap<String, List<String>> shards = shardsByLeader(store, now);
     if (shards.isEmpty()) {
       out.say(store.title() + " is not formed, and has no data.");
@@ -330,33 +293,21 @@ final class BackupRun implements AutoCloseable {
             .map(node -> now.survey().node(node).part(store.id()).orElse(store.on(node)))
             .toList();
     Report paused = session.act(store, "pause", Report.EMPTY);
-    List<BackupTransfer> running = new ArrayList<>();
     try {
       List<CompletableFuture<Report>> begun =
           leaders.stream()
               .map(part -> begin(part, Report.of("groups", shards.get(part.node()))))
               .toList();
       for (int i = 0; i < leaders.size(); i++) {
-        BackupTransfer transfer = open(leaders.get(i), begun.get(i));
-        if (!transfer.part().status().recoverable()) {
-          running.add(transfer);
-        }
+        open(leaders.get(i), begun.get(i));
       }
-      session.await(FutureCombinators.each(running, BackupTransfer::prefetch));
     } finally {
       session.act(store, "resume", paused);
-    }
-    for (BackupTransfer transfer : running) {
-      save(transfer);
     }
   }
 
   private SortedMap<String, List<String>> shardsByLeader(
       ReportedComponent store, ClusterInventory now) {
-    if (!survey.older().isEmpty()) {
-      throw new RefusedException(
-          "a backup of " + store.name() + " needs this release on " + survey.older());
-    }
     SortedMap<String, List<String>> shards = new TreeMap<>();
     for (String group : now.groupsOf(store)) {
       shards.computeIfAbsent(now.leaderOf(group).node(), first -> new ArrayList<>()).add(group);
@@ -373,7 +324,7 @@ final class BackupRun implements AutoCloseable {
     if (part.status().recoverable()) {
       secure(part, transfersOf(part.title()).get(0).description());
     } else {
-      savePresent(part, Report.EMPTY);
+      savePresent(part);
     }
   }
 
@@ -403,12 +354,13 @@ final class BackupRun implements AutoCloseable {
     if (part.status().recoverable()) {
       saveSecured(part);
     } else {
-      savePresent(part, Report.EMPTY);
+      savePresent(part);
     }
   }
 
-  private void savePresent(ReportedComponent part, Report arguments) throws IOException {
-    save(open(part, begin(part, arguments)));
+  /** Reads a component of the application that cannot secure its data. */
+  private void savePresent(ReportedComponent part) throws IOException {
+    save(open(part, begin(part, Report.EMPTY)));
   }
 
   private void saveSecured(ReportedComponent part) throws IOException {
@@ -464,8 +416,7 @@ final class BackupRun implements AutoCloseable {
   }
 
   private List<String> omissions() {
-    List<String> unheard = new ArrayList<>(survey.silent());
-    unheard.addAll(survey.older());
+    List<String> unheard = survey.silent();
     List<String> sentences = new ArrayList<>();
     if (!unheard.isEmpty()) {
       sentences.add(
@@ -478,15 +429,6 @@ final class BackupRun implements AutoCloseable {
           "Not saved, for lack of a backup function: "
               + String.join(", ", inventory.withoutBackup())
               + ".");
-    }
-    for (List<ReportedComponent> parts : survey.ofKind("topics")) {
-      ReportedComponent part = survey.best(parts);
-      if (!part.status().recoverable()) {
-        sentences.add(
-            part.node()
-                + " runs an older release, so messages that expired during the backup may be"
-                + " missing.");
-      }
     }
     return sentences;
   }

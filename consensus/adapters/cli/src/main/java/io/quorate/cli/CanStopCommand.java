@@ -57,7 +57,7 @@ final class CanStopCommand extends CliCommand {
     try {
       return session().reportOf(node, Report.of("handoff", true));
     } catch (OperationException e) {
-      return StatusReportCodec.missing(node, NodeStatus.State.SILENT, e.getMessage());
+      return StatusReportCodec.missing(node, e.getMessage());
     }
   }
 

@@ -8,7 +8,6 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.FutureCombinators;
-import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.status.ClusterSurvey;
@@ -155,7 +154,7 @@ final class ClusterSession implements AutoCloseable {
     }
   }
 
-  /** Lets {@code via} fetch the report of {@code node}. Earlier releases send their own. */
+  /** Lets {@code via} fetch the report of {@code node}. */
   CompletableFuture<Report> relay(String via, String node) {
     return send(via, "report", Report.of("of", node), TIMEOUT);
   }
@@ -210,9 +209,6 @@ final class ClusterSession implements AutoCloseable {
           return learn(survey);
         }
         last = new RefusedException(contact + " has not opened any store or topic yet");
-      } catch (NoServiceException e) {
-        // Releases up to e35e56a9 lack the service for operators.
-        last = new RefusedException(contact + " runs an older release; name a newer node", e);
       } catch (OperationException e) {
         last = new RefusedException(contact + " does not answer: " + e.getMessage(), e);
       }
@@ -241,7 +237,6 @@ final class ClusterSession implements AutoCloseable {
   /** The cluster on a node that has a catalog, and is in contact with the leader if any is. */
   static ReportedComponent catalogHolder(ClusterSurvey survey) {
     return survey.parts(ComponentKinds.CLUSTER).stream()
-        .filter(part -> !survey.withoutCatalog().contains(part.node()))
         .min(
             Comparator.comparingInt(
                 part ->
@@ -249,9 +244,7 @@ final class ClusterSession implements AutoCloseable {
                         .group(ComponentKinds.COORDINATION_GROUP.name())
                         .map(group -> group.rank(part.node()))
                         .orElse(0)))
-        .orElseThrow(
-            () ->
-                new RefusedException("no node has a catalog; it needs a Cluster of this release"));
+        .orElseThrow(() -> new RefusedException("no node has a catalog; it needs a Cluster"));
   }
 
   /** Reads the catalog linearizably. */

@@ -115,7 +115,7 @@ final class ConnectionOptions {
 
   /**
    * Connects under a name of this run, so that other commands can use the same certificate. Empty
-   * if that fails, or a node runs {@code 4aa5a810} or earlier and would refuse such a name.
+   * if that fails.
    */
   private Optional<ClusterSession> asOneOfSeveral(
       NodeId operator, TlsOptions tls, String name, List<Address> addresses) {
@@ -126,9 +126,8 @@ final class ConnectionOptions {
     ClusterSession session = null;
     try {
       session = open(EnvironmentOptions.of(NodeId.of(run), name).withTls(tls), addresses);
-      if (session.survey().up().stream().allMatch(node -> node.host().orElseThrow().hasRights())) {
-        return Optional.of(session);
-      }
+      session.survey();
+      return Optional.of(session);
     } catch (RefusedException e) {
       // The attempt under the certificate's own name reports the cause.
     }

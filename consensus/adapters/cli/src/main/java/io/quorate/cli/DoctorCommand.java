@@ -60,9 +60,6 @@ final class DoctorCommand extends CliCommand {
       out.line("");
     }
     assessment.warnings().forEach(warning -> out.say("Warning: " + warning));
-    if (!now.older().isEmpty()) {
-      out.say("Not examined, for an older release: " + UnitFormat.names(now.older()) + ".");
-    }
     out.say(
         (findings.isEmpty() ? "No problems" : UnitFormat.count(findings.size(), "problem"))
             + " on "

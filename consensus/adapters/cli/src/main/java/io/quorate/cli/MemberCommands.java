@@ -41,9 +41,6 @@ final class MemberCommands {
         description = "The time to wait for the change. Default: 30m.")
     private Duration patience = Duration.ofMinutes(30);
 
-    /** True if the plan has said that the node which leaves cannot hand over its data. */
-    private boolean isLossPlanned;
-
     Change(CommandContext context) {
       super(context);
     }
@@ -125,8 +122,7 @@ final class MemberCommands {
     private void noteLoss(ClusterSurvey survey, List<String> leaving) {
       for (String node : leaving) {
         List<ComponentId> weak = HealthEvaluator.removalLosses(survey, node);
-        if (group.isEmpty() && !weak.isEmpty() && !survey.isOlder(node)) {
-          isLossPlanned = true;
+        if (group.isEmpty() && !weak.isEmpty()) {
           out.say(
               node
                   + " cannot hand over "
@@ -181,19 +177,6 @@ final class MemberCommands {
       } catch (RefusedException e) {
         return done(" Run quorate status before you stop " + node + ".");
       }
-      if (!isLossPlanned
-          && survey.up().stream()
-              .filter(each -> survey.withoutCatalog().contains(each.name()))
-              .anyMatch(each -> each.host().orElseThrow().missedHandoffs().contains(node))) {
-        out.say(
-            "The list has changed, but "
-                + node
-                + " did not answer the request for its data. Writes that have reached no other node"
-                + " are lost, unless you keep its disk, add "
-                + node
-                + " again and remove it.");
-        return Main.NO;
-      }
       List<String> users =
           survey.components(part -> !List.of("list", "cluster").contains(part.kind())).stream()
               .filter(parts -> parts.stream().allMatch(part -> names(part, node)))
@@ -225,13 +208,7 @@ final class MemberCommands {
       if (survey.ofKind("list").isEmpty()) {
         throw new RefusedException("the cluster has no list of nodes; change each --group");
       }
-      ReportedComponent best = survey.find("list of nodes", List.of("list"), "");
-      // Only nodes with a catalog check the receipts.
-      List<ReportedComponent> upgraded =
-          survey.parts(best.id()).stream()
-              .filter(part -> !survey.withoutCatalog().contains(part.node()))
-              .toList();
-      return upgraded.isEmpty() ? best : survey.best(upgraded);
+      return survey.find("list of nodes", List.of("list"), "");
     }
 
     private static ReportedComponent replica(ReportedRaftGroup group) {

@@ -21,9 +21,6 @@ final class RestoreChecks {
       ". Add --replace for exactly the archive's state, or --merge to overwrite the archive's keys"
           + " and keep all others";
 
-  /** The kinds that are not recoverable only on a node with an older release. */
-  private static final List<String> LEADERLESS = List.of("quorum", "eventual", "merging");
-
   private static final long MAX_FRAMING_BYTES = 1 << 20;
 
   /** With this much room, a store frees the space of overwritten values as it goes. */
@@ -114,11 +111,6 @@ final class RestoreChecks {
     }
 
     MergeEffects newer = new MergeEffects(isSameCluster() || wasRestoredOrForked());
-    for (ReportedComponent part : parts) {
-      if (LegacyStoreComparison.includes(part)) {
-        new LegacyStoreComparison(session, targets, part).compare(archive, newer);
-      }
-    }
     others.forEach(title -> newer.add(title, 1, Comparison.NONE));
     List<ReportedComponent> compared =
         parts.stream()
@@ -158,11 +150,6 @@ final class RestoreChecks {
   /** The rows of tables count through the checkpoints that name them. */
   private boolean isCompared(ReportedComponent part) {
     return !ArchiveLayer.TABLES.includes(part);
-  }
-
-  private static boolean isOfOlderRelease(ReportedComponent part) {
-    return !part.status().recoverable()
-        && (!ArchiveLayer.SCANNED.includes(part) || LEADERLESS.contains(part.kind()));
   }
 
   private Map<String, List<Report>> compare(List<ReportedComponent> parts) throws IOException {
@@ -264,9 +251,8 @@ final class RestoreChecks {
     if (!part.status().recoverable() && count(part) > 0) {
       throw new RefusedException(
           part.title()
-              + " has data that it cannot delete: "
-              + (isOfOlderRelease(part) ? "upgrade " + part.node() : "let it implement Recoverable")
-              + ", or choose other components with --only");
+              + " has data that it cannot delete: let it implement Recoverable,"
+              + " or choose other components with --only");
     }
     List<String> absent =
         part.status().members().stream()

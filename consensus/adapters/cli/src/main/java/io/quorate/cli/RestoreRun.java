@@ -56,7 +56,7 @@ final class RestoreRun {
           !behind.isEmpty();
           behind = behind(now, part, index)) {
         try {
-          long least = skip(part, behind.stream().map(now::leaderOf).toList(), index);
+          long least = skip(behind.stream().map(now::leaderOf).toList(), index);
           if (least >= index) {
             break;
           }
@@ -80,21 +80,10 @@ final class RestoreRun {
     }
   }
 
-  /**
-   * Replicas of earlier releases cannot read the entry, and their restores begin versions again.
-   */
   private void raiseVersions(ReportedComponent store) {
-    if (targets.replicasOf(store).stream().allMatch(part -> part.status().recoverable())) {
-      ClusterInventory now = new ClusterInventory(session.survey());
-      now.groupsOf(store)
-          .forEach(group -> session.act(now.leaderOf(group), "raise-versions", Report.EMPTY));
-    } else {
-      out.say(
-          "The versions of "
-              + store.title()
-              + " begin again, since some nodes run an earlier release. Upgrade them and restore"
-              + " again to avoid that.");
-    }
+    ClusterInventory now = new ClusterInventory(session.survey());
+    now.groupsOf(store)
+        .forEach(group -> session.act(now.leaderOf(group), "raise-versions", Report.EMPTY));
   }
 
   private List<String> behind(ClusterInventory now, ReportedComponent part, long index) {
@@ -106,29 +95,18 @@ final class RestoreRun {
   }
 
   /** Returns the lowest index that the groups of {@code leaders} have reached. */
-  private long skip(ReportedComponent component, List<ReportedComponent> leaders, long index) {
+  private long skip(List<ReportedComponent> leaders, long index) {
     List<CompletableFuture<Report>> answers =
         leaders.stream()
             .map(
                 leader ->
                     session.begin(
-                        leader,
-                        skipAction(component, leader),
-                        Report.of("index", index),
-                        ClusterSession.TIMEOUT))
+                        leader, "skip", Report.of("index", index), ClusterSession.TIMEOUT))
             .toList();
     return session.await(FutureCombinators.values(answers)).stream()
-        .mapToLong(each -> each.number(each.has("index") ? "index" : "lastIndex"))
+        .mapToLong(each -> each.number("index"))
         .min()
         .orElseThrow();
-  }
-
-  /** Nodes up to 0f55ed9e append one batch of empty entries for each request. */
-  private String skipAction(ReportedComponent component, ReportedComponent leader) {
-    return targets.replicasOf(component).stream()
-            .anyMatch(part -> part.node().equals(leader.node()) && !part.status().recoverable())
-        ? "advance"
-        : "skip";
   }
 
   /**

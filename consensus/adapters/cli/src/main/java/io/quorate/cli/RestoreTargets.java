@@ -10,7 +10,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
@@ -90,24 +89,7 @@ final class RestoreTargets {
   }
 
   private void requireAble() {
-    SortedSet<String> older = new TreeSet<>(survey.older());
-    for (List<ReportedComponent> all : survey.components(part -> parts.containsKey(part.title()))) {
-      if (all.get(0).kind().equals("topics") || selected.containsKey(all.get(0).title())) {
-        // 4aa5a810 knows neither the sequences of a backup nor the choice of stores and topics.
-        all.stream()
-            .filter(part -> part.status().backup() && !part.status().selects())
-            .forEach(part -> older.add(part.node()));
-      }
-    }
-    // 0f55ed9e cannot read the entries that replace the state of a machine.
-    parts.values().stream()
-        .filter(part -> part.kind().equals("group"))
-        .flatMap(part -> survey.parts(part.id()).stream())
-        .filter(replica -> !replica.status().recoverable())
-        .forEach(replica -> older.add(replica.node()));
-    if (!older.isEmpty()) {
-      throw new RefusedException("a restore needs this release on " + older);
-    } else if (survey.groups().stream().anyMatch(group -> group.leaderName().isEmpty())) {
+    if (survey.groups().stream().anyMatch(group -> group.leaderName().isEmpty())) {
       throw new RefusedException("a group has no leader; see quorate doctor");
     }
   }

@@ -73,9 +73,7 @@ final class StatusCommand extends CliCommand {
         node.name(),
         node.state() == NodeStatus.State.SILENT ? "silent" : "up",
         node.zone().orElse("-"),
-        node.state() == NodeStatus.State.OLDER
-            ? "older"
-            : host.flatMap(NodeStatus.Host::release).orElse("-"),
+        host.flatMap(NodeStatus.Host::release).orElse("-"),
         host.flatMap(NodeStatus.Host::usableBytes).map(UnitFormat::bytes).orElse("-"),
         host.flatMap(NodeStatus.Host::certificateExpiryMillis)
             .map(
@@ -107,7 +105,7 @@ final class StatusCommand extends CliCommand {
   private static Optional<String> problem(
       ClusterSurvey survey, ReportedRaftGroup group, String node) {
     if (!survey.isUp(node)) {
-      return Optional.of(survey.isOlder(node) ? "older release" : "silent");
+      return Optional.of("silent");
     } else if (group.on(node).isEmpty()) {
       return Optional.of("not open");
     } else if (group.on(node).get().status().failure().isPresent()) {

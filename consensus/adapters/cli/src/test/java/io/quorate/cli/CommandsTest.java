@@ -30,14 +30,14 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests the commands that need no streams, on simulated clusters. */
 class CommandsTest {
   @Test
-  void status_names_silent_nodes_and_older_releases_without_a_quorum() {
+  void status_names_silent_nodes_without_a_quorum() {
     try (Simulated cluster = new Simulated(1, 3)) {
-      // A node without components has no service for operators, like those of older releases.
-      cluster.simulation.environment(NodeId.of("old")).transport();
+      // A node without components has no service for operators, and counts as silent.
+      cluster.simulation.environment(NodeId.of("bare")).transport();
       ConsistentStore.open(
           cluster.on(1).cluster().raft(),
           "mixed",
-          List.of(NodeId.of("n1"), NodeId.of("old")),
+          List.of(NodeId.of("n1"), NodeId.of("bare")),
           Codec.STRING,
           Codec.STRING);
       cluster.node(2).kill();
@@ -47,7 +47,7 @@ class CommandsTest {
       Output status = cluster.quorate("status");
 
       assertThat(status.text())
-          .contains("n2 silent", "old up - older", "n1, old (older release)", "4 without a leader");
+          .contains("n2 silent", "bare silent", "bare (silent), n1", "4 without a leader");
       assertThat(status.out().lines()).allMatch(line -> line.length() <= CommandOutput.WIDTH);
     }
   }

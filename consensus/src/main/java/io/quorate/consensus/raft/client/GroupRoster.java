@@ -12,20 +12,13 @@ import java.util.SortedSet;
  * The members and the leader of a group, as one member reports them.
  *
  * <p>The encoding has three lists of nodes, each preceded by its count: the voters, the learners
- * and the leader. Earlier releases send only the voters.
+ * and the leader.
  *
- * @param learners empty if the member does not report them
- * @param leader empty if the member knows no leader, or does not announce changes
- * @param announces whether the member reads the {@code digest} in requests and announces changes;
- *     members of earlier releases do not
+ * @param leader empty if the member knows no leader
  * @param digest a checksum of the report, equal on all members that agree
  */
 public record GroupRoster(
-    SortedSet<NodeId> voters,
-    Optional<SortedSet<NodeId>> learners,
-    Optional<NodeId> leader,
-    boolean announces,
-    int digest) {
+    SortedSet<NodeId> voters, SortedSet<NodeId> learners, Optional<NodeId> leader, int digest) {
   /** Encodes the answer to a request of the kind {@link ClientService#HOSTS}. */
   public static byte[] encode(RaftStatus status) {
     ByteWriter out = new ByteWriter();
@@ -39,18 +32,9 @@ public record GroupRoster(
   public static GroupRoster read(byte[] answer) {
     ByteReader in = new ByteReader(answer);
     SortedSet<NodeId> voters = MemberRequest.readIds(in);
-    Optional<SortedSet<NodeId>> learners = readIfPresent(in);
-    Optional<SortedSet<NodeId>> leader = readIfPresent(in);
-    return new GroupRoster(
-        voters,
-        learners,
-        leader.flatMap(ids -> ids.stream().findFirst()),
-        leader.isPresent(),
-        digestOf(answer));
-  }
-
-  private static Optional<SortedSet<NodeId>> readIfPresent(ByteReader in) {
-    return in.remaining() == 0 ? Optional.empty() : Optional.of(MemberRequest.readIds(in));
+    SortedSet<NodeId> learners = MemberRequest.readIds(in);
+    Optional<NodeId> leader = MemberRequest.readIds(in).stream().findFirst();
+    return new GroupRoster(voters, learners, leader, digestOf(answer));
   }
 
   public static int digestOf(byte[] answer) {

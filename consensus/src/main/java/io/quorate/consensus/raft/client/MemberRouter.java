@@ -241,8 +241,7 @@ public final class MemberRouter {
     return rosterOf(host)
         .handle(
             (roster, error) -> {
-              // A member of an earlier release does not name its leader.
-              if (error != null || (roster.announces() && roster.leader().isEmpty())) {
+              if (error != null || roster.leader().isEmpty()) {
                 failed(host, error != null ? error : new RefusedException(host + " has no leader"));
                 throw new RefusedException(whyNoAnswer());
               }
@@ -381,12 +380,10 @@ public final class MemberRouter {
     } else if (member.equals(leader)) {
       leader = null;
     }
-    if (roster.announces()) {
-      announcing.add(member);
-      digest = roster.digest();
-    }
+    announcing.add(member);
+    digest = roster.digest();
     if (!roster.voters().isEmpty()) {
-      learn(roster.voters(), current && (roster.leader().isPresent() || !roster.announces()));
+      learn(roster.voters(), current && roster.leader().isPresent());
     }
     announcing.retainAll(members);
   }
@@ -407,7 +404,7 @@ public final class MemberRouter {
   /** Continues with the next member, if {@code host} is still the present one. */
   public void failed(NodeId host, Throwable error) {
     failure = ClientService.operationFailure(error).getMessage();
-    // The member may have been restarted with an earlier release.
+    // The member may have been restarted, so its roster is read again.
     announcing.remove(host);
     if (host.equals(leader)) {
       leader = null;

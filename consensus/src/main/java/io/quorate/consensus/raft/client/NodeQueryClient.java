@@ -7,7 +7,6 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.remote.RequestTimeouts;
-import io.quorate.core.remote.Result;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -43,20 +42,11 @@ public final class NodeQueryClient {
   }
 
   /**
-   * Returns whether the group runs on {@code node}, with a disk that answers. Nodes of {@code
-   * 4aa5a810} and earlier refuse the query, and count as working. Fails if there is no answer.
+   * Returns whether the group runs on {@code node}, with a disk that answers. Fails if there is no
+   * answer.
    */
   public CompletableFuture<Boolean> works(long group, NodeId node) {
-    return state(group, node)
-        .handle(
-            (state, failure) -> {
-              if (failure == null) {
-                return state.works();
-              }
-              Result<GroupReplicaReport> result = Result.ofFailure(failure);
-              boolean isOlder = result instanceof Result.Refused && channel.level(node) == 1;
-              return isOlder || result.orThrow().works();
-            });
+    return state(group, node).thenApply(GroupReplicaReport::works);
   }
 
   /** The present time-out of a query to {@code node}. */
@@ -78,7 +68,7 @@ public final class NodeQueryClient {
 
   /**
    * Reports to {@code node} that {@code member} cannot reach the leader. The outcome does not
-   * matter: the member repeats its report, and releases before 0.2.0 refuse it.
+   * matter: the member repeats its report.
    */
   public void reportCutOff(long group, NodeId node, NodeId member) {
     ByteWriter out = ClientService.header(ClientService.CUT_OFF, group);
@@ -93,7 +83,7 @@ public final class NodeQueryClient {
         .orElseThrow(() -> in.malformed("no member"));
   }
 
-  /** The zones of {@code nodes}. Leaves out nodes that have none, are silent, or are too old. */
+  /** The zones of {@code nodes}. Leaves out nodes that have none or are silent. */
   public CompletableFuture<SortedMap<NodeId, String>> zones(Collection<NodeId> nodes) {
     SortedMap<NodeId, String> zones = new ConcurrentSkipListMap<>();
     return FutureCombinators.each(

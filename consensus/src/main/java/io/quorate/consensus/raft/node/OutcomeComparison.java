@@ -7,7 +7,6 @@ import io.quorate.consensus.raft.apply.FailureHistory.Checksum;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.MalformedException;
-import io.quorate.core.remote.Result;
 import io.quorate.core.transport.Request;
 import java.util.ArrayList;
 import java.util.List;
@@ -265,11 +264,8 @@ final class OutcomeComparison {
     }
 
     private void answered(NodeId voter, byte[] answer, Throwable failure) {
-      boolean abstains =
-          failure == null
-              ? answer.length == 0
-              : Result.ofFailure(failure) instanceof Result.NotOpen<?> closed && closed.isOlder();
-      if (abstains || failure == null) {
+      boolean abstains = failure == null && answer.length == 0;
+      if (failure == null) {
         slow.remove(voter);
         if (ofGeneration == generation) {
           informed.merge(voter, own.index(), Math::max);

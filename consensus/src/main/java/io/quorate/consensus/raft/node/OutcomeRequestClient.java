@@ -7,7 +7,6 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
-import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.transport.Request;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -24,8 +23,6 @@ import java.util.concurrent.CompletableFuture;
  * request for a snapshot has index, term and length of the snapshot as varints, then its CRC32C.
  */
 final class OutcomeRequestClient {
-  private static final int LEVEL = 2;
-
   /** The answer of a replica whose state machine runs. */
   record Answer(Checksum checksum, long recentSum, boolean confirmed) {
     byte[] encode() {
@@ -40,13 +37,9 @@ final class OutcomeRequestClient {
 
   private OutcomeRequestClient() {}
 
-  /** Sends {@code request}, unless {@code member} runs an older release. */
   static CompletableFuture<byte[]> request(
       Environment environment, NodeId member, byte[] request, Duration timeout) {
-    PeerChannel channel = ClientService.of(environment).channel();
-    return channel
-        .requireLevel(member, LEVEL, timeout)
-        .thenCompose(known -> channel.request(member, request, timeout));
+    return ClientService.of(environment).channel().request(member, request, timeout);
   }
 
   static byte[] compare(long group, Checksum own) {

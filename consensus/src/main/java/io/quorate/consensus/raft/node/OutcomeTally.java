@@ -9,7 +9,7 @@ import java.util.TreeMap;
 
 /**
  * Counts the votes of one comparison. A vote is the checksum of a voter minus that of this replica,
- * so 0 agrees. Voters of an earlier release and stopped state machines abstain.
+ * so 0 agrees. Stopped state machines abstain.
  */
 final class OutcomeTally {
   private final int voters;

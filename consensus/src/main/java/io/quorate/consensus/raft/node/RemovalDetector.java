@@ -142,7 +142,7 @@ final class RemovalDetector {
 
   private void answered(NodeId voter, GroupRoster roster, Electorate known) {
     SortedSet<NodeId> voters = roster.voters();
-    boolean learner = roster.learners().orElse(known.learners()).contains(self());
+    boolean learner = roster.learners().contains(self());
     if (!searching || voters.isEmpty()) {
       return;
     }

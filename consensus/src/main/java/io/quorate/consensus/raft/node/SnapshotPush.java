@@ -13,8 +13,9 @@ import java.util.function.Consumer;
 
 /**
  * Pushes snapshots, one chunk at a time to each node, and reads the next chunk while one is being
- * sent. Only nodes of releases up to e35e56a9 need more than the first chunk, see {@link
- * SnapshotDownload}. Owned by the group's loop.
+ * sent. After the first chunk, a node uses a {@link SnapshotDownload}. Pushing a whole snapshot
+ * serves 0.3.0 alone, which asks for that after a download that failed at its start. Owned by the
+ * group's loop.
  */
 final class SnapshotPush {
   /** The least time without a request after which a transfer has ended. */

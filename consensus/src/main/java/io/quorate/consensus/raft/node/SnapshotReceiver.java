@@ -24,7 +24,6 @@ import org.slf4j.LoggerFactory;
  */
 final class SnapshotReceiver {
   private static final Logger log = LoggerFactory.getLogger(SnapshotReceiver.class);
-  private static final long MAX_UNWRITTEN_BYTES = 4L << 20;
   private static final long RETRY_NANOS = 1_000_000_000;
 
   private final GroupState<?, ?> state;
@@ -34,12 +33,6 @@ final class SnapshotReceiver {
   private final SnapshotFiles files;
   private final SnapshotParts parts;
   private final Consumer<SnapshotFiles.Stored> received;
-
-  /** The last snapshot that could not be downloaded, so that it must be pushed; else null. */
-  private SnapshotId pushed;
-
-  /** Bytes that have been pushed but not yet written. */
-  private long unwrittenBytes;
 
   /**
    * The end of the bytes of the incoming snapshot that are written. Updated by the executor that
@@ -60,33 +53,20 @@ final class SnapshotReceiver {
 
   void store(Effect.StoreChunk chunk) {
     SnapshotId id = chunk.id();
-    int length = chunk.bytes().length;
-    long next = chunk.offset() + length;
-    unwrittenBytes += length;
-    // The next chunk may come while this one is written. A missing chunk shows at the end.
-    boolean early = id.equals(pushed) && next < id.bytes() && unwrittenBytes <= MAX_UNWRITTEN_BYTES;
+    long next = chunk.offset() + chunk.bytes().length;
     scope.then(
         scope.blocking(node.blocking(), () -> write(chunk.offset(), chunk.bytes())),
         (written, failure) -> {
-          unwrittenBytes -= length;
           if (failure != null) {
             notStored(id, failure);
           } else if (!written) {
-            // A chunk that was answered early is followed by another, which asks for the start.
-            if (!early) {
-              continueAt(id, 0);
-            }
+            continueAt(id, 0);
           } else if (next >= id.bytes()) {
             check(id);
-          } else if (!id.equals(pushed)) {
+          } else {
             downloadRest(id, next);
-          } else if (!early) {
-            continueAt(id, next);
           }
         });
-    if (early) {
-      scope.execute(() -> continueAt(id, next));
-    }
   }
 
   /** Blocks; returns false if the incoming snapshot has been discarded. */
@@ -108,11 +88,7 @@ final class SnapshotReceiver {
             notStored(id, failure);
           } else {
             log.debug("download of a snapshot interrupted group={}", group, failure);
-            // Earlier releases refuse downloads. After an outage, the next chunk resumes this one.
-            if (writtenBytes <= from && state.leaderWhileRunning().isPresent()) {
-              pushed = id;
-            }
-            // Runs after the writes that are still queued.
+            // Runs after the writes that are still queued. The next chunk resumes the download.
             onDisk(
                 id, () -> writtenBytes, offset -> continueAt(id, offset < id.bytes() ? offset : 0));
           }

@@ -21,7 +21,6 @@ import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.codec.ByteReader;
-import io.quorate.core.remote.Result;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
@@ -148,15 +147,12 @@ public final class RemoteAccess implements StoreAccess {
   private CompletableFuture<Long> logIdOnceLed() {
     return client
         .ask(StoreQueryCodec.time(), Read.LINEARIZABLE)
-        .thenCompose(answer -> askLogId().exceptionallyCompose(RemoteAccess::unknownLogId));
+        .thenCompose(answer -> askLogId().exceptionally(RemoteAccess::refused));
   }
 
-  /** Members of releases up to 8c4e70f lack the service, and so cannot name their log. */
-  private static CompletableFuture<Long> unknownLogId(Throwable error) {
+  private static Long refused(Throwable error) {
     Throwable cause = FailureInspector.cause(error);
-    return Result.ofFailure(cause) instanceof Result.NotOpen
-        ? CompletableFuture.completedFuture(StoreCommand.ANY_LOG)
-        : CompletableFuture.failedFuture(new RefusedException(cause.getMessage(), cause));
+    throw new RefusedException(cause.getMessage(), cause);
   }
 
   private CompletableFuture<Long> askLogId() {

@@ -40,11 +40,6 @@ final class RemoteScan {
   /** The first key that no page has covered. */
   private byte[] next;
 
-  /**
-   * The number of records per request; members of earlier releases refuse pages of more than 1 MiB.
-   */
-  private int pageLimit;
-
   private int restarts;
   private ScanSizeLimit size;
 
@@ -53,7 +48,6 @@ final class RemoteScan {
     this.range = range;
     this.around = commonPrefix(range);
     this.next = range.from();
-    this.pageLimit = range.limit();
     this.size = new ScanSizeLimit(client.router().environment());
   }
 
@@ -68,24 +62,13 @@ final class RemoteScan {
 
   /** Reads the records of the range; {@code mode} applies to the first page. */
   CompletableFuture<StoreAccess.Stretch> read(Read mode) {
-    int limit = Math.min(pageLimit, range.limit() - records.size());
+    int limit = range.limit() - records.size();
     return client
         .ask(StoreQueryCodec.range(new ScanRange(next, range.to(), limit)), mode)
-        .thenCompose(answer -> add(StoreQueryCodec.readPage(answer.bytes()), limit, mode));
+        .thenCompose(answer -> add(StoreQueryCodec.readPage(answer.bytes()), limit));
   }
 
-  private CompletableFuture<StoreAccess.Stretch> add(
-      StoreQueryCodec.Page page, int limit, Read mode) {
-    if (page.isRefused()) {
-      if (limit == 1) {
-        throw new RefusedException(
-            "a member of an older release cannot send a value of more than "
-                + StoreQueryCodec.MAX_PAGE_BYTES
-                + " bytes in a scan");
-      }
-      pageLimit = limit / 2;
-      return read(mode);
-    }
+  private CompletableFuture<StoreAccess.Stretch> add(StoreQueryCodec.Page page, int limit) {
     if (index < 0 || index == page.index()) {
       return addCurrent(page, limit);
     }

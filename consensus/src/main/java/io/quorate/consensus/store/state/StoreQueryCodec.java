@@ -22,9 +22,7 @@ import java.util.concurrent.CompletableFuture;
  *
  * <p>Answers: a record as in {@link StoreRecord#CODEC}, preceded by whether it exists; a range as
  * whether the page is complete, the index, the count of records and the records; changes as in
- * {@link Changes}; the time as 8 bytes. An incomplete page has at least one record. Members of
- * earlier releases send none in that case, not even a count, and clients of these releases stop
- * reading there.
+ * {@link Changes}; the time as 8 bytes. An incomplete page has at least one record.
  */
 public final class StoreQueryCodec {
   private static final int VERSION = 1;
@@ -59,12 +57,7 @@ public final class StoreQueryCodec {
    * @param isWhole whether the page ended at the limit or the end of the range, rather than because
    *     of its size
    */
-  public record Page(long index, boolean isWhole, List<KeyedRecord> found) {
-    /** Returns whether the member sends no part of a page that is too large. */
-    public boolean isRefused() {
-      return !isWhole && found.isEmpty();
-    }
-  }
+  public record Page(long index, boolean isWhole, List<KeyedRecord> found) {}
 
   private static ByteWriter begin(int kind) {
     return new ByteWriter().int8(VERSION).int8(kind);

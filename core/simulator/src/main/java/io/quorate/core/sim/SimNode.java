@@ -109,7 +109,7 @@ public final class SimNode<T> {
    * Which protocol versions the release speaks that is started next, as real nodes tell each other:
    * those without a common one refuse to connect, others see the {@linkplain
    * io.quorate.core.transport.Endpoint#level newest common one}. At first, a node speaks the
-   * versions of this release, 1 to 3.
+   * version of this release, 3.
    *
    * @throws IllegalStateException if the process is running
    */
@@ -123,6 +123,10 @@ public final class SimNode<T> {
     }
     lowestVersion = lowest;
     highestVersion = highest;
+  }
+
+  int lowestVersion() {
+    return lowestVersion;
   }
 
   /** The newest protocol version that both speak; 0 if there is none. */

@@ -263,7 +263,7 @@ final class SimTransport implements Transport, PeerCheckingTransport {
 
   int level(NodeId to) {
     Peer peer = peer(to);
-    return peer == null || peer.dialled == null ? 1 : peer.dialled.level();
+    return peer == null || peer.dialled == null ? node().lowestVersion() : peer.dialled.level();
   }
 
   /** Returns whether the machine of {@code to} has refused the last connection. */

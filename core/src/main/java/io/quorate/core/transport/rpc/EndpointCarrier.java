@@ -6,8 +6,11 @@ import io.quorate.core.transport.Endpoint;
 
 /** Functions that a {@link ServiceEndpoint} needs from its transport. Thread-safe. */
 public interface EndpointCarrier extends PeerCheckingTransport {
-  /** The {@linkplain Endpoint#level level} that every release speaks. */
-  int LOWEST_LEVEL = 1;
+  /**
+   * The {@linkplain Endpoint#level level} of the previous release, 0.3.0. The handshake refuses
+   * peers that speak only lower levels.
+   */
+  int LOWEST_LEVEL = 3;
 
   /** The newest level of this release. A release that adds a kind of message raises it by one. */
   int NEWEST_LEVEL = 3;

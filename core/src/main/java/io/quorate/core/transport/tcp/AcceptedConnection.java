@@ -4,6 +4,7 @@ import io.netty.channel.ChannelHandlerContext;
 import io.quorate.core.NodeId;
 import io.quorate.core.Text;
 import io.quorate.core.callback.NoServiceException;
+import io.quorate.core.transport.rpc.EndpointCarrier;
 import io.quorate.core.transport.rpc.IncomingRequest;
 import io.quorate.core.transport.rpc.ServiceEndpoint;
 import io.quorate.core.transport.rpc.Services;
@@ -124,8 +125,11 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
           + hello.minVersion()
           + " to "
           + hello.maxVersion()
-          + " are not supported; this node speaks 1 to "
-          + shared.version();
+          + " are not supported; this node speaks "
+          + EndpointCarrier.LOWEST_LEVEL
+          + " to "
+          + shared.version()
+          + hello.upgradeStep();
     }
     if (!hello.cluster().equals(shared.cluster())) {
       return "another cluster: "

@@ -34,7 +34,7 @@ final class DialedConnection extends Connection {
   @Override
   void handshakeFrame(int kind, byte[] payload) {
     if (kind == Frame.REFUSED) {
-      close(CloseReason.REFUSED_BY_PEER, text(payload));
+      close(CloseReason.REFUSED_BY_PEER, HelloFrame.withUpgradeStep(text(payload)));
     } else if (kind == Frame.HELLO) {
       HelloFrame hello = HelloFrame.parse(payload);
       String problem = problemWith(hello);

@@ -7,6 +7,7 @@ import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.rpc.EndpointCarrier;
+import java.util.regex.Pattern;
 
 /**
  * The HELLO frame, with which each side of a connection identifies itself.
@@ -51,6 +52,12 @@ record HelloFrame(
   static final int MAX_BYTES = 1_024;
 
   private static final int MAX_NAME_BYTES = 64;
+
+  private static final String UPGRADE_STEP =
+      ". From 0.2.0 or earlier, upgrade to 0.3.0 first, or stop all nodes";
+
+  /** The end of the refusal that the releases below the lowest level send to this one. */
+  private static final Pattern OLD_REFUSAL = Pattern.compile("; this node speaks 1 to [12]$");
 
   static final Codec<HelloFrame> CODEC =
       new Codec<>() {
@@ -128,10 +135,20 @@ record HelloFrame(
     return CODEC.read(new ByteReader(payload));
   }
 
+  /** The sentence to append to a refusal if the sender's release is too old; otherwise empty. */
+  String upgradeStep() {
+    return maxVersion < EndpointCarrier.LOWEST_LEVEL ? UPGRADE_STEP : "";
+  }
+
+  /** Adds the upgrade step to the refusal of a peer whose release is too old to name that step. */
+  static String withUpgradeStep(String refusal) {
+    return OLD_REFUSAL.matcher(refusal).find() ? refusal + UPGRADE_STEP : refusal;
+  }
+
   /** Reason to reject this answer to {@code nonce}; empty if there is none. */
   String problemAsAnswer(TcpContext shared, long nonce) {
     if (versionWith(shared.version()) == 0) {
-      return "peer speaks protocol versions " + minVersion + " to " + maxVersion;
+      return "peer speaks protocol versions " + minVersion + " to " + maxVersion + upgradeStep();
     }
     if (!cluster.equals(shared.cluster())) {
       return "peer belongs to cluster " + Text.quote(cluster);

@@ -32,7 +32,8 @@ final class VisitingConnection extends Connection {
   @Override
   void handshakeFrame(int kind, byte[] payload) {
     if (kind == Frame.REFUSED) {
-      close(CloseReason.REFUSED_BY_PEER, DialedConnection.text(payload));
+      close(
+          CloseReason.REFUSED_BY_PEER, HelloFrame.withUpgradeStep(DialedConnection.text(payload)));
     } else if (kind == Frame.HELLO) {
       HelloFrame hello = HelloFrame.parse(payload);
       String problem = hello.problemAsAnswer(shared, nonce);

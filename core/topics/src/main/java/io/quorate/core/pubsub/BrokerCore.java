@@ -214,11 +214,6 @@ public final class BrokerCore {
     return machine.subscriptions(sessions);
   }
 
-  /** Returns whether read-only subscriptions are enabled, which 0f55ed9e does not support. */
-  public boolean hasHadReaders() {
-    return machine.hasHadReaders();
-  }
-
   /**
    * Captures the state. Copies no message: costs O(chunks of 256 messages) and the state of
    * sessions, groups and producers. The capture may be written by another thread while steps go on.

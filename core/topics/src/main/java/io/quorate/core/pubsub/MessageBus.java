@@ -2,7 +2,6 @@ package io.quorate.core.pubsub;
 
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
-import io.quorate.core.RefusedException;
 import io.quorate.core.pubsub.bus.BrokerBus;
 import java.time.Duration;
 import java.util.List;
@@ -62,8 +61,7 @@ public interface MessageBus extends Lifecycle {
    * Deletes {@code topic} with its messages and groups. Subscriptions to it stay; if it is
    * recreated, they read it from its beginning, and receive a {@link Gap}.
    *
-   * @return fails as refused if there is no such topic, or dead letters of another go there; and
-   *     while a node that holds the topics is down or runs release 0.1, which cannot do this
+   * @return fails as refused if there is no such topic, or dead letters of another go there
    * @throws IllegalArgumentException if the name is malformed
    */
   CompletableFuture<Void> delete(String topic);

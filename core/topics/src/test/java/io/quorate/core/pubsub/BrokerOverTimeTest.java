@@ -167,15 +167,6 @@ class BrokerOverTimeTest {
                 HALF_AN_HOUR.withRetention(HALF_AN_HOUR.retention().withMaxMessages(messages))));
   }
 
-  @Test
-  void a_snapshot_replaces_a_command_that_earlier_releases_cannot_read() {
-    publish(3);
-    keepAtMost(1);
-    simulation.run(ofSeconds(1));
-
-    assertThat(simulation.probes().count("broker.snapshot")).isEqualTo(1);
-  }
-
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void closing_waits_for_acknowledgements_by_hand_for_up_to_the_time_out(boolean wholeBus) {

@@ -5,11 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.core.NodeId;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
-import io.quorate.core.transport.Endpoint;
-import io.quorate.core.transport.Handler;
-import io.quorate.core.transport.Request;
-import io.quorate.replication.training.core.JobDescription;
-import io.quorate.replication.training.core.TrainingMessage;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -115,43 +110,5 @@ class OtherDataTest {
 
     assertThat(worker("w2", "files=10").service().ended()).isNotDone();
     assertThat(refused).isEmpty();
-  }
-
-  @Test
-  void a_master_of_release_0_1_is_asked_again_without_the_data() {
-    List<String> joins = new ArrayList<>();
-    sim.node(
-        SimulatedJob.MASTER,
-        env -> {
-          Endpoint[] endpoint = new Endpoint[1];
-          Handler released =
-              new Handler() {
-                @Override
-                public void onRequest(Request request) {
-                  if (TrainingMessage.decode(request.payload())
-                      instanceof TrainingMessage.Join join) {
-                    joins.add(join.description());
-                    boolean known = join.description().equals(JobDescription.of(OPTIONS));
-                    TrainingMessage answer =
-                        known
-                            ? new TrainingMessage.Welcome(1)
-                            : new TrainingMessage.Rejected("another job");
-                    request.respond(answer.encode());
-                  } else {
-                    request.respond(new TrainingMessage.Idle().encode());
-                  }
-                }
-              };
-          endpoint[0] =
-              env.transport()
-                  .open(TrainingMessage.service(OPTIONS), env.eventLoop("training"), released);
-          return endpoint[0];
-        });
-
-    assertThat(worker("w1", "files=10").service().ended()).isNotDone();
-
-    assertThat(joins)
-        .containsExactly(
-            JobDescription.of(OPTIONS) + " data: files=10", JobDescription.of(OPTIONS));
   }
 }

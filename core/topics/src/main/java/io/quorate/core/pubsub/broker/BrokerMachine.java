@@ -196,10 +196,6 @@ public final class BrokerMachine {
         .toList();
   }
 
-  public boolean hasHadReaders() {
-    return turn.hasHadReaders;
-  }
-
   public FrozenBrokerState freeze() {
     // If the previous snapshot was never written, its blocks still take room on the disk.
     unpin();

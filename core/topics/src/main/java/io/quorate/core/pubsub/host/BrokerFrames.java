@@ -63,9 +63,10 @@ final class BrokerFrames {
   record Fetch(long incarnation, String session, long confirmed) implements Ask {}
 
   /**
-   * Asks how the topics are that match; hosts of 0.1 refuse it.
+   * Asks for the status of the matching topics.
    *
-   * @param after the topic before the first; empty for all topics in one answer
+   * @param after the topic before the first; empty for all topics in one answer, which serves
+   *     0.3.0 alone
    */
   record Look(long incarnation, TopicPattern pattern, Optional<String> after) implements Ask {}
 
@@ -124,10 +125,6 @@ final class BrokerFrames {
         .toByteArray();
   }
 
-  static byte[] look(TopicPattern pattern) {
-    return new ByteWriter().int8(VERSION).int8(3).int64(0).text(pattern.value()).toByteArray();
-  }
-
   static byte[] lookOn(TopicPattern pattern, String after) {
     return new ByteWriter()
         .int8(VERSION)
@@ -183,24 +180,6 @@ final class BrokerFrames {
     ByteWriter out = head(Status.TOPICS, incarnation);
     TopicStatusCodec.INSTANCE.write(out, topics);
     return out.toByteArray();
-  }
-
-  /**
-   * The answer to a {@link Look}.
-   *
-   * @throws RefusedException if it says that there is none
-   */
-  static List<TopicStatus> topics(byte[] bytes) {
-    ByteReader in = new ByteReader(bytes);
-    in.expectVersion(VERSION, "broker answer");
-    Status status = Fields.constant(in, Status.values());
-    in.int64();
-    if (status != Status.TOPICS) {
-      throw new RefusedException(in.text(MAX_TEXT_BYTES, "reason"));
-    }
-    List<TopicStatus> topics = TopicStatusCodec.INSTANCE.read(in);
-    in.expectEnd();
-    return topics;
   }
 
   static byte[] page(long incarnation, Page page) {

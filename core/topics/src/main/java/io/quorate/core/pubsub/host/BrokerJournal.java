@@ -28,9 +28,6 @@ interface BrokerJournal {
   /** The records appended so far have been carried out in the broker's core. */
   default void carriedOut() {}
 
-  /** Replaces the records by a snapshot, because earlier releases cannot read the latest one. */
-  default void snapshotSoon() {}
-
   /** Stops the work in the background. */
   default void close() {}
 }

@@ -46,9 +46,6 @@ public final class ClientSessionAuthorizer {
   public interface Inspectable {
     /** The present subscriptions of {@code sessions}. */
     CompletableFuture<List<BrokerCommand.Subscribe>> subscriptions(Collection<String> sessions);
-
-    /** Returns whether all replicas support read-only subscriptions. Quick. */
-    boolean supportsReaders();
   }
 
   /** The owner of a session, the rules at its first use, and the time of its last use. */
@@ -77,13 +74,9 @@ public final class ClientSessionAuthorizer {
     return rights.needGrants();
   }
 
-  /**
-   * Lets the broker note which groups have consumers, if clients need grants. This cannot wait for
-   * the first grant to a reader, because a member that is down by then cannot confirm its support.
-   * May be repeated.
-   */
+  /** Lets the broker note which groups have consumers, if clients need grants. May be repeated. */
   public void expectReaders() {
-    if (needGrants() && supportsReaders() && !expectsReaders.getAndSet(true)) {
+    if (needGrants() && broker instanceof Inspectable && !expectsReaders.getAndSet(true)) {
       scope.then(
           broker.submit(new BrokerCommand.Restrict("none", 0, true)),
           (done, failure) -> expectsReaders.set(failure == null));
@@ -141,13 +134,9 @@ public final class ClientSessionAuthorizer {
   public BrokerCommand restricted(NodeId peer, BrokerCommand command) {
     return command instanceof BrokerCommand.Subscribe wish
             && mayOnlyRead(peer, wish)
-            && supportsReaders()
+            && broker instanceof Inspectable
         ? wish.withReadOnly(true)
         : command;
-  }
-
-  private boolean supportsReaders() {
-    return broker instanceof Inspectable inspectable && inspectable.supportsReaders();
   }
 
   private boolean mayOnlyRead(NodeId peer, BrokerCommand.Subscribe wish) {
@@ -195,7 +184,7 @@ public final class ClientSessionAuthorizer {
       boolean readOnly = mayOnlyRead(peer, each);
       if (rights.refusal(peer, needsOf(each.withReadOnly(false))).isPresent()) {
         corrections.add(new BrokerCommand.CloseSession(each.session()));
-      } else if (readOnly != each.readOnly() && supportsReaders()) {
+      } else if (readOnly != each.readOnly()) {
         corrections.add(new BrokerCommand.Restrict(each.session(), each.subscription(), readOnly));
       } else if (readOnly && each.group().isPresent()) {
         String topics = AccessRules.nameFor(each.pattern().value());

@@ -252,11 +252,6 @@ public final class LocalBroker implements Broker, ClientSessionAuthorizer.Inspec
     return scope.call(() -> CompletableFuture.completedFuture(core.subscriptions(sessions)));
   }
 
-  @Override
-  public boolean supportsReaders() {
-    return true;
-  }
-
   /** Creates a broker without a journal. */
   public static Broker inMemory(Environment environment, String name) {
     return new LocalBroker(environment, name, new BrokerCore(), BrokerJournal.NONE, null);
@@ -389,11 +384,6 @@ public final class LocalBroker implements Broker, ClientSessionAuthorizer.Inspec
     messages.set(core.heapBytes());
     held.add(new Held(batch, steps));
     durable.whenComplete((done, failure) -> release(failure));
-    for (Waiting each : batch) {
-      if (each.command() instanceof BrokerCommand.Trim) {
-        journal.snapshotSoon();
-      }
-    }
     journal.carriedOut();
   }
 

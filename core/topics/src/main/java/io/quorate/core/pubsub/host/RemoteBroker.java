@@ -241,10 +241,6 @@ public final class RemoteBroker implements Broker {
     return look(BrokerFrames.lookOn(pattern, after), hosts.get().size())
         .handle(
             (answer, failure) -> {
-              if (FailureInspector.cause(failure) instanceof RefusedException && before.isEmpty()) {
-                // Hosts of releases up to 8c4e70f list all topics at once, if they fit.
-                return allTopics(pattern);
-              }
               if (failure != null) {
                 throw notTold(failure);
               }
@@ -255,17 +251,6 @@ public final class RemoteBroker implements Broker {
                   : CompletableFuture.completedFuture(before);
             })
         .thenCompose(all -> all);
-  }
-
-  private CompletableFuture<List<TopicStatus>> allTopics(TopicPattern pattern) {
-    return look(BrokerFrames.look(pattern), hosts.get().size())
-        .handle(
-            (answer, failure) -> {
-              if (failure != null) {
-                throw notTold(failure);
-              }
-              return BrokerFrames.topics(answer);
-            });
   }
 
   private RefusedException notTold(Throwable failure) {

@@ -92,9 +92,6 @@ final class WalJournal implements BrokerJournal {
   /** True if the last measurement has found a shortage, which is then logged already. */
   private boolean refusing;
 
-  /** The index after the latest command that a snapshot must replace, whatever the log's size. */
-  private long replaceBefore;
-
   private WalJournal(
       Environment environment, String name, WriteAheadLog wal, long logId, long snapshotBytes) {
     EventLoop loop = environment.eventLoop("broker-" + name);
@@ -249,11 +246,6 @@ final class WalJournal implements BrokerJournal {
     snapshotIfWanted();
   }
 
-  @Override
-  public void snapshotSoon() {
-    replaceBefore = commands.nextIndex();
-  }
-
   private void snapshotIfWanted() {
     if (snapshotting || scope.isClosed() || !wantsSnapshot()) {
       return;
@@ -291,8 +283,7 @@ final class WalJournal implements BrokerJournal {
     }
     // Early enough that messages need not be refused while the snapshot is written.
     boolean tight = roomBytes < 2 * liveBytes + MIN_DEAD_BYTES;
-    return commands.firstIndex() < replaceBefore
-        || commands.sizeBytes() >= snapshotBytes
+    return commands.sizeBytes() >= snapshotBytes
         || deadBytes >= liveBytes + MIN_DEAD_BYTES
         || (tight && deadBytes >= Math.max(MIN_URGENT_DEAD_BYTES, liveBytes / 8));
   }

@@ -49,8 +49,7 @@ public sealed interface TrainingMessage
   // Requests of a worker.
 
   /**
-   * Let me take part; this is the job I know, perhaps with my {@linkplain DataDescription data}. A
-   * master of release 0.1 rejects the latter: then the worker asks without it.
+   * Let me take part; this is the job I know, perhaps with my {@linkplain DataDescription data}.
    */
   record Join(String description, int parameters) implements TrainingMessage {}
 

@@ -259,21 +259,8 @@ final class MasterLink {
   }
 
   private CompletableFuture<TrainingMessage> joinWithData(NodeId master, String description) {
-    String job = JobDescription.of(options);
-    String all = DataDescription.append(job, description);
-    return join(master, all)
-        .thenCompose(
-            answer ->
-                // A master of release 0.1 takes the data for a part of the job.
-                answer instanceof TrainingMessage.Rejected && !all.equals(job)
-                    ? join(master, job)
-                        .thenApply(
-                            next -> next instanceof TrainingMessage.JoinAgain ? answer : next)
-                    : CompletableFuture.completedFuture(answer));
-  }
-
-  private CompletableFuture<TrainingMessage> join(NodeId master, String description) {
-    return ask(master, new TrainingMessage.Join(description, parameters).encode());
+    String all = DataDescription.append(JobDescription.of(options), description);
+    return ask(master, new TrainingMessage.Join(all, parameters).encode());
   }
 
   private void welcome(Optional<NodeId> leader, TrainingMessage answer) {

@@ -278,13 +278,10 @@ final class WorkerLane<B> {
       return CompletableFuture.completedFuture(null);
     }
     ShardComputer.Computed computed = result.get();
-    if (task.roster() == 0) {
-      return deliver(work, computed).thenRun(() -> {});
-    }
-    if (held.reserve(computed)) {
+    if (task.roster() != 0 && held.reserve(computed)) {
       return hold(work, computed).thenCompose(kept -> kept ? report(work, computed) : done());
     }
-    return deliver(work, computed).thenCompose(taken -> taken ? done() : insist(work, computed));
+    return deliver(work, computed).thenRun(() -> {});
   }
 
   private static CompletableFuture<Void> done() {
@@ -306,19 +303,6 @@ final class WorkerLane<B> {
     CompletableFuture<TrainingMessage> told = link.ask(PeerMessage.Held.of(work, result));
     early = link.pollAfter(work);
     return told.thenRun(() -> {});
-  }
-
-  /**
-   * Holds a result beyond the budget for a master of release 4aa5a810, which accepts the result in
-   * no other way.
-   */
-  private CompletableFuture<Void> insist(Work work, ShardComputer.Computed result) {
-    return link.ask(new TrainingMessage.Busy(work))
-        .thenCompose(
-            answer ->
-                answer instanceof TrainingMessage.Taken && held.put(work, result.copy())
-                    ? link.ask(PeerMessage.Held.of(work, result)).thenRun(() -> {})
-                    : done());
   }
 
   /** Tells the master that this worker is alive until the turn ends; learns of obsolete work. */
