@@ -30,6 +30,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -38,6 +39,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class OwnTransportClusterTest {
   private static final String FOUNDERS = "a=127.0.0.1:1,b=127.0.0.1:2,c=127.0.0.1:3";
 
+  @TempDir private Path directory;
   private final InMemoryNetwork network = new InMemoryNetwork();
   private final List<AutoCloseable> opened = new ArrayList<>();
 

@@ -3,8 +3,6 @@ package io.quorate.replication.eventual;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.codec.Codec;
-import io.quorate.core.transport.Handler;
-import io.quorate.core.transport.Request;
 import io.quorate.replication.Tag;
 import io.quorate.replication.crdt.GCounter;
 import io.quorate.replication.local.Cell;
@@ -13,7 +11,6 @@ import io.quorate.replication.quorum.WriteOptions;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.HexFormat;
 import org.junit.jupiter.api.Test;
 
@@ -116,18 +113,6 @@ class MergingDeletionTest {
       other.await(other.store(0).restore(new ByteArrayInputStream(backup.toByteArray())));
 
       assertThat(other.await(other.store(0).get("k")).value()).isEqualTo(1);
-    }
-  }
-
-  /** Answers with a list of members in the shorter format of release 0.2. */
-  private static final class OlderRelease implements Handler {
-    /** The fields for the sender's features and clock. */
-    private static final int NEWER_BYTES = 1 + 6;
-
-    @Override
-    public void onRequest(Request request) {
-      byte[] payload = request.payload();
-      request.respond(Arrays.copyOf(payload, payload.length - NEWER_BYTES));
     }
   }
 
