@@ -21,8 +21,14 @@ module io.quorate.core {
   exports io.quorate.core.argument to
       io.quorate.cli,
       io.quorate.consensus,
+      io.quorate.examples,
+      io.quorate.jackson,
+      io.quorate.kafka,
       io.quorate.models,
       io.quorate.replication,
+      io.quorate.simulator,
+      io.quorate.spring,
+      io.quorate.swim,
       io.quorate.topics,
       io.quorate.training;
   exports io.quorate.core.callback to
@@ -47,9 +53,24 @@ module io.quorate.core {
       io.quorate.training;
   exports io.quorate.core.cluster;
   exports io.quorate.core.codec;
+  exports io.quorate.core.codec.block to
+      io.quorate.cli,
+      io.quorate.consensus,
+      io.quorate.replication;
   exports io.quorate.core.flow to
       io.quorate.consensus,
       io.quorate.replication,
+      io.quorate.topics,
+      io.quorate.training;
+  exports io.quorate.core.future to
+      io.quorate.cli,
+      io.quorate.consensus,
+      io.quorate.kafka,
+      io.quorate.models,
+      io.quorate.replication,
+      io.quorate.simulator,
+      io.quorate.spring,
+      io.quorate.swim,
       io.quorate.topics,
       io.quorate.training;
   exports io.quorate.core.identity to
@@ -57,6 +78,23 @@ module io.quorate.core {
       io.quorate.examples,
       io.quorate.replication,
       io.quorate.simulator;
+  exports io.quorate.core.lifecycle to
+      io.quorate.cli,
+      io.quorate.consensus,
+      io.quorate.kafka,
+      io.quorate.models,
+      io.quorate.replication,
+      io.quorate.simulator,
+      io.quorate.spring,
+      io.quorate.swim,
+      io.quorate.topics,
+      io.quorate.training;
+  exports io.quorate.core.memory to
+      io.quorate.consensus,
+      io.quorate.replication;
+  exports io.quorate.core.onnx to
+      io.quorate.cli,
+      io.quorate.models;
   exports io.quorate.core.remote to
       io.quorate.consensus,
       io.quorate.models,
@@ -68,6 +106,15 @@ module io.quorate.core {
       io.quorate.consensus,
       io.quorate.spring,
       io.quorate.topics;
+  exports io.quorate.core.storage.io to
+      io.quorate.consensus,
+      io.quorate.simulator,
+      io.quorate.training;
+  exports io.quorate.core.transport.failure to
+      io.quorate.cli,
+      io.quorate.consensus,
+      io.quorate.simulator,
+      io.quorate.training;
   exports io.quorate.core.transport.rpc to
       io.quorate.simulator;
   exports io.quorate.core.transport.tcp to

@@ -6,8 +6,6 @@ module io.quorate.replication {
   requires org.slf4j;
 
   exports io.quorate.replication;
-  exports io.quorate.replication.callback to
-      io.quorate.training;
   exports io.quorate.replication.calls to
       io.quorate.training;
   exports io.quorate.replication.checkpoint;

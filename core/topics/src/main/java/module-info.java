@@ -5,6 +5,9 @@ module io.quorate.topics {
   requires org.slf4j;
 
   exports io.quorate.core.pubsub;
+  exports io.quorate.core.pubsub.broker.protocol to
+      io.quorate.consensus,
+      io.quorate.kafka;
   exports io.quorate.core.pubsub.bus to
       io.quorate.consensus;
   exports io.quorate.core.pubsub.host to

@@ -1,10 +1,13 @@
 /** Distributed training, its data files, and embedding tables. */
+@SuppressWarnings("module") // The module that the qualified export names is built later.
 module io.quorate.training {
   requires transitive io.quorate.replication;
   requires transitive io.quorate.topics;
   requires org.slf4j;
 
   exports io.quorate.replication.data;
+  exports io.quorate.replication.data.listing to
+      io.quorate.s3;
   exports io.quorate.replication.parameters;
   exports io.quorate.replication.training;
 

@@ -1,11 +1,12 @@
 package io.quorate.core;
 
 import io.quorate.core.launch.Launcher;
+import io.quorate.core.launch.Network;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.Datagrams;
 import io.quorate.core.transport.InMemoryNetwork;
-import io.quorate.core.transport.Network;
 import io.quorate.core.transport.Transport;
+import io.quorate.core.transport.rpc.NetworkNode;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
@@ -83,12 +84,12 @@ public interface Environment extends AutoCloseable {
   }
 
   private static Environment start(
-      EnvironmentOptions options, Function<Network.Node, Network> join) {
+      EnvironmentOptions options, Function<NetworkNode, Network> join) {
     return start(options, join, options.dataDirectory().map(Storage::directory));
   }
 
   private static Environment start(
-      EnvironmentOptions options, Function<Network.Node, Network> join, Optional<Storage> storage) {
+      EnvironmentOptions options, Function<NetworkNode, Network> join, Optional<Storage> storage) {
     return Launcher.find().start(Environment.class, options, join, storage);
   }
 

@@ -1,5 +1,6 @@
 package io.quorate.core;
 
+import io.quorate.core.argument.Text;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.TlsOptions;
 import io.quorate.core.transport.TransportOptions;
@@ -15,7 +16,7 @@ import java.util.function.Supplier;
  * Options of a node.
  *
  * @param self the node
- * @param cluster the name of its cluster, as a {@linkplain Text#requireName name}; nodes of another
+ * @param cluster the name of its cluster, as a {@linkplain io.quorate.core.NodeId name}; nodes of another
  *     cluster are refused
  * @param dataDirectory where its files are; needed by what stores, and without a default
  * @param transport how it talks to its peers
@@ -131,7 +132,7 @@ public record EnvironmentOptions(
         nonBlockingCalls);
   }
 
-  /** States the node's zone, as a {@linkplain Text#requireName name}. */
+  /** States the node's zone, as a {@linkplain io.quorate.core.NodeId name}. */
   public EnvironmentOptions withZone(String zone) {
     Text.requireName("zone", zone);
     return new EnvironmentOptions(

@@ -26,7 +26,7 @@ import java.util.stream.Collectors;
  *
  * <p>Count the memory that the data really takes: an object has a header of 16 bytes, and each
  * reference to it takes 4 to 8. Data that can be read again or dropped at any time, such as a
- * cache, belongs to {@link MemoryShares}. Thread-safe.
+ * cache, has a separate limit. Thread-safe.
  */
 public final class MemoryBudget {
   private static final long MIB = 1 << 20;

@@ -1,5 +1,6 @@
 package io.quorate.core;
 
+import io.quorate.core.argument.Text;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;

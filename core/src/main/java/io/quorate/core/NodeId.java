@@ -1,5 +1,7 @@
 package io.quorate.core;
 
+import io.quorate.core.argument.Text;
+
 /**
  * The name of a node: unique in its cluster, stable across restarts and changes of address.
  *

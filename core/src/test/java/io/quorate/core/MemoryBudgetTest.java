@@ -3,6 +3,7 @@ package io.quorate.core;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.core.memory.MemoryShares;
 import java.io.IOException;
 import java.io.StringWriter;
 import org.junit.jupiter.api.Test;
@@ -85,7 +86,7 @@ class MemoryBudgetTest {
 
   @Test
   void caches_shrink_while_data_needs_the_room() {
-    MemoryShares caches = new MemoryShares(50 * MIB, budget);
+    MemoryShares caches = new MemoryShares(50 * MIB, budget::usedBytes);
     MemoryShares.Share cache = caches.join(50 * MIB);
     MemoryBudget.Account messages = budget.account("messages");
 

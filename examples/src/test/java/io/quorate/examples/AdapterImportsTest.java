@@ -102,12 +102,12 @@ class AdapterImportsTest {
     String imports =
         """
         import io.quorate.core.NodeId;
-        import io.quorate.core.callback.FailureInspector;
+        import io.quorate.core.future.FailureInspector;
         import io.quorate.replication.quorum.node.AgreedPlacementRegister;
         """;
 
     assertThat(hidden(imports, "io.quorate.redis"))
-        .containsExactly("io.quorate.core.callback", "io.quorate.replication.quorum.node");
+        .containsExactly("io.quorate.core.future", "io.quorate.replication.quorum.node");
     assertThat(hidden(imports, "io.quorate.kafka"))
         .containsExactly("io.quorate.replication.quorum.node");
   }

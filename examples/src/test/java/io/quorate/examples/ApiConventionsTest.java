@@ -38,12 +38,8 @@ class ApiConventionsTest {
           "TimedOutException: extend a common exception",
           "TrainingException: extend a common exception",
           // Only for tests: they stand for a failed assertion and for failures of user code.
-          "Planned: extend a common exception",
-          "PlannedError: extend a common exception",
           "SimulationFailure: extend a common exception",
           // Callbacks of a component's one owner, not subscriptions.
-          "Broker.listen: listen",
-          "LocalStore.onFailure: listen",
           "SplitRouter.onWorse: listen",
           "WriteAheadLog.listen: listen",
           // Returns an index as well; ready() exists beside it.
@@ -96,7 +92,7 @@ class ApiConventionsTest {
           Map.entry(
               "io.quorate.replication.checkpoint.ReplicatedCheckpointStore", "ends in any case"),
           Map.entry("io.quorate.replication.eventual.MemberListExchange", "notes failures itself"),
-          Map.entry("io.quorate.replication.local.SnapshotSchedule", "notes failures itself"),
+          Map.entry("io.quorate.replication.local.store.SnapshotSchedule", "notes failures itself"),
           Map.entry(
               "io.quorate.replication.parameters.node.SlotLeaderDriver",
               "follows on what was handled"),
@@ -152,10 +148,14 @@ class ApiConventionsTest {
           "io.quorate.replication.training.node.TrainingProgressReporter calls"
               + " io.quorate.replication.training.TrainingListener",
           "io.quorate.core.wal.LoopNotifier calls io.quorate.core.wal.DurabilityListener",
-          "io.quorate.core.pubsub.host.LocalBroker calls io.quorate.core.pubsub.Broker$Listener",
-          "io.quorate.core.pubsub.host.RemoteSession calls io.quorate.core.pubsub.Broker$Listener",
-          "io.quorate.consensus.topic.SessionFollower calls io.quorate.core.pubsub.Broker$Listener",
-          "io.quorate.consensus.topic.Listeners calls io.quorate.core.pubsub.Broker$Listener");
+          "io.quorate.core.pubsub.host.LocalBroker calls"
+              + " io.quorate.core.pubsub.broker.protocol.BrokerConnection$Listener",
+          "io.quorate.core.pubsub.host.RemoteSession calls"
+              + " io.quorate.core.pubsub.broker.protocol.BrokerConnection$Listener",
+          "io.quorate.consensus.topic.SessionFollower calls"
+              + " io.quorate.core.pubsub.broker.protocol.BrokerConnection$Listener",
+          "io.quorate.consensus.topic.Listeners calls"
+              + " io.quorate.core.pubsub.broker.protocol.BrokerConnection$Listener");
 
   /** Lines {@code CALLER calls INTERFACE} for the interfaces of listeners and subscribers. */
   private static Set<String> callsOfListeners(Iterable<JavaClass> classes) {
@@ -197,7 +197,8 @@ class ApiConventionsTest {
 
   @Test
   void drivers_leave_the_end_of_their_loop_to_a_scope() {
-    String exempt = "io.quorate.(resilience|core.(callback|runtime|sim|transport|wal)).*";
+    String exempt =
+        "io.quorate.(resilience|core.(callback|future|lifecycle|runtime|sim|transport|wal)).*";
     Stream<String> catching =
         LIBRARIES.stream()
             .filter(each -> !each.getName().matches(exempt))

@@ -114,16 +114,16 @@ class DeterminismRulesTest {
           Map.entry("io.quorate.core.runtime.ElasticThreads", "threads that may block"),
           Map.entry("io.quorate.core.runtime.LoopWatchdog", "notices stuck event loops"),
           Map.entry(
-              "io.quorate.core.callback.UninterruptibleWait", "waits on whichever thread closes"),
+              "io.quorate.core.future.UninterruptibleWait", "waits on whichever thread closes"),
           Map.entry("io.quorate.core.admin.ChunkPipe", "passes on an interrupt"),
           Map.entry("io.quorate.core.pubsub.bus.BusSubscription", "notices an interrupt"),
           Map.entry("io.quorate.core.pubsub.bus.BusShutdownLatch", "passes on an interrupt"),
           Map.entry("io.quorate.core.pubsub.bus.SubscriberInvoker", "tells who calls from within"),
-          Map.entry("io.quorate.core.argument.OnnxWeightFiles", "reads the user's model"),
+          Map.entry("io.quorate.core.onnx.OnnxWeightFiles", "reads the user's model"),
           Map.entry("io.quorate.core.storage.DirectoryStorage", "real files"),
           Map.entry("io.quorate.core.storage.DirectoryFile", "a real file"),
           Map.entry(
-              "io.quorate.core.storage.WriterYieldPolicy",
+              "io.quorate.core.storage.io.WriterYieldPolicy",
               "yields the processor, without a result"),
           Map.entry("io.quorate.core.storage.OpenFileMonitor", "checks the names of real files"),
           Map.entry("io.quorate.core.storage.StorageFailureMapper", "asks why a real file failed"),
@@ -190,7 +190,7 @@ class DeterminismRulesTest {
               "io.quorate.replication.checkpoint.ReplicatedCheckpointStore",
               "copies into sorted maps before iterating"),
           Map.entry("io.quorate.replication.quorum.node.HintLog", "sorts nodes; keys are linked"),
-          Map.entry("io.quorate.replication.local.Recovery", "looks for a missing file"),
+          Map.entry("io.quorate.replication.local.store.Recovery", "looks for a missing file"),
           Map.entry("io.quorate.replication.training.node.StateShardCodec", "iterates sorted maps"),
           Map.entry("io.quorate.replication.replica.CellTable", "sorts before it returns"));
 

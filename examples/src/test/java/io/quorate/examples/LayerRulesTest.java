@@ -37,15 +37,16 @@ class LayerRulesTest {
           "io\\.quorate\\.replication\\.quorum\\.core\\..*",
           "io\\.quorate\\.replication\\.training\\.(core|codec|optimizer)\\..*",
           "io\\.quorate\\.replication\\.parameters\\.core\\..*",
-          "io\\.quorate\\.core\\.pubsub\\.(broker\\..*|BrokerCore)");
+          "io\\.quorate\\.core\\.pubsub\\.broker\\.(?!protocol\\.BrokerConnection).*");
 
   /** Classes that perform actions, and those that give access to the outside world. */
   private static final String ACTING =
       "io\\.quorate\\.consensus\\.raft\\.(node|client|storage|apply)\\..*"
-          + "|io\\.quorate\\.replication\\.([a-z]+\\.(node|rows)|calls|local|replica|scan)"
+          + "|io\\.quorate\\.replication\\.([a-z]+\\.(node|rows)|calls|local\\.store|replica|scan)"
           + "\\.(?!(Cell|Key|KeyScanPage|SyncQuorumRule|Topology)\\b).*"
           + "|io\\.quorate\\.core\\.pubsub\\.(bus\\..*|host\\..*|Broker|BrokerHost|MessageBus)"
-          + "|io\\.quorate\\.core\\.(transport|storage|wal|callback|sim)\\..*"
+          + "|io\\.quorate\\.core\\.pubsub\\.broker\\.protocol\\.BrokerConnection"
+          + "|io\\.quorate\\.core\\.(transport|storage|wal|callback|future|lifecycle|sim)\\..*"
           + "|io\\.quorate\\.core\\.(Environment|EventLoop|Clock|Metrics)"
           + "|org\\.slf4j\\..*|java\\.util\\.concurrent\\..*";
 
@@ -229,7 +230,7 @@ class LayerRulesTest {
               "the coordinator's queues, and hints",
           "io.quorate.replication.training.node.TrainingRequestSender",
               "range copies and segment windows",
-          "io.quorate.consensus.raft.node.SnapshotDownload", "its range copy",
+          "io.quorate.consensus.raft.node.snapshot.SnapshotDownload", "its range copy",
           "io.quorate.replication.checkpoint.CheckpointPeers", "its range copies",
           "io.quorate.replication.parameters.node.CutHandoff", "its range copy",
           "io.quorate.models.RegistryMessenger", "the range copy of a download");
@@ -311,9 +312,7 @@ class LayerRulesTest {
   private static final List<String> IMPLEMENTATION_USERS =
       List.of(
           // Released classes that wrap their implementation; they cannot become interfaces.
-          "BrokerCore",
           "BrokerHost",
-          "BrokerSnapshot",
           "ConsistentStore",
           "MasterBuilder",
           "ParameterReader",
@@ -335,9 +334,7 @@ class LayerRulesTest {
           "RaftStatus",
           "RateSchedule",
           // Package-private parts that need package-private members or extend a sealed type.
-          "InMemoryDatagrams",
-          "InMemoryLink",
-          "InMemoryTransport",
+          "InMemoryNetwork",
           "BrokerMessageCodec",
           "PartitionerPlacement",
           "RowAdagrad",

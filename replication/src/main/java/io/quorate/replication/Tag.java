@@ -1,7 +1,7 @@
 package io.quorate.replication;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;

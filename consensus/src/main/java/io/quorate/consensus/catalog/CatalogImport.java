@@ -1,10 +1,10 @@
 package io.quorate.consensus.catalog;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Phase;
+import io.quorate.core.future.FutureCombinators;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;

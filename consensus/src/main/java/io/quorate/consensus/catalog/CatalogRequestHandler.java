@@ -1,19 +1,19 @@
 package io.quorate.consensus.catalog;
 
 import io.quorate.consensus.store.ConsistentStore;
-import io.quorate.consensus.time.DurationClamp;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.Scope;
-import io.quorate.core.callback.StepRetryRule;
+import io.quorate.core.argument.DurationClamp;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.Catalog.Entry;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.JobRecord;
 import io.quorate.core.catalog.Phase;
 import io.quorate.core.catalog.Spec;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.lifecycle.Scope;
+import io.quorate.core.lifecycle.StepRetryRule;
 import io.quorate.core.status.PhraseFormatter;
 import java.time.Duration;
 import java.util.List;

@@ -1,7 +1,7 @@
 package io.quorate.consensus.catalog;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.core.catalog.Catalog.Entry;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Phase;

@@ -2,11 +2,11 @@ package io.quorate.consensus.catalog;
 
 import io.quorate.consensus.raft.Raft;
 import io.quorate.core.Environment;
-import io.quorate.core.callback.FutureCombinators;
-import io.quorate.core.callback.Scope;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Spec;
+import io.quorate.core.future.FutureCombinators;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
 import java.util.List;

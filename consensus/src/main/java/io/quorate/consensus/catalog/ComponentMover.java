@@ -2,12 +2,12 @@ package io.quorate.consensus.catalog;
 
 import io.quorate.core.AgreedValue;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.Handoff;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.cluster.Reconfiguration;
+import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.status.ComponentKinds;
 import java.util.ArrayList;
 import java.util.List;

@@ -2,10 +2,10 @@ package io.quorate.consensus.catalog;
 
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.store.ConsistentStore;
-import io.quorate.core.Text;
-import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.argument.Text;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.future.FutureCombinators;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;

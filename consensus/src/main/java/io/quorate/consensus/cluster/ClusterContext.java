@@ -5,8 +5,8 @@ import io.quorate.consensus.catalog.NodeObserver;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.core.Environment;
 import io.quorate.core.admin.Admin;
-import io.quorate.core.callback.Scope;
 import io.quorate.core.identity.Identity;
+import io.quorate.core.lifecycle.Scope;
 
 /** The services that the parts of one {@link Cluster} share. */
 record ClusterContext(

@@ -4,7 +4,7 @@ import io.quorate.consensus.catalog.CatalogStore;
 import io.quorate.consensus.catalog.NodeListVersion;
 import io.quorate.consensus.catalog.NodeObserver;
 import io.quorate.consensus.store.ConsistentStore;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import java.util.Optional;
 
 /**

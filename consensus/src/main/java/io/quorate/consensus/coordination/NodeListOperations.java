@@ -2,10 +2,10 @@ package io.quorate.consensus.coordination;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.Text;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.argument.Text;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Transport;
 import java.time.Duration;

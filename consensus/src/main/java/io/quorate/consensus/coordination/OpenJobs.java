@@ -3,7 +3,7 @@ package io.quorate.consensus.coordination;
 import io.quorate.consensus.store.lease.LeaseHandoffWait;
 import io.quorate.core.Environment;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.future.FutureCombinators;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;

@@ -2,10 +2,10 @@ package io.quorate.consensus.coordination;
 
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.Environment;
-import io.quorate.core.Text;
 import io.quorate.core.argument.ArgumentBounds;
-import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.argument.Text;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.future.FutureCombinators;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -7,7 +7,7 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.replica.FinalFailureClassifier;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.future.FutureCombinators;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;

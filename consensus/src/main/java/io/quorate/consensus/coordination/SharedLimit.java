@@ -1,8 +1,8 @@
 package io.quorate.consensus.coordination;
 
-import io.quorate.consensus.time.DurationClamp;
 import io.quorate.core.Registration;
 import io.quorate.core.argument.ArgumentBounds;
+import io.quorate.core.argument.DurationClamp;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 

@@ -3,8 +3,8 @@ package io.quorate.consensus.election;
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.ReplyFuture;
+import io.quorate.core.future.FailureInspector;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 

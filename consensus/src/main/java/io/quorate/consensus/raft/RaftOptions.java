@@ -1,7 +1,7 @@
 package io.quorate.consensus.raft;
 
-import io.quorate.consensus.time.DurationClamp;
-import io.quorate.core.Text;
+import io.quorate.core.argument.DurationClamp;
+import io.quorate.core.argument.Text;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;

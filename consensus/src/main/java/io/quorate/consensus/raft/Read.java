@@ -1,6 +1,6 @@
 package io.quorate.consensus.raft;
 
-import io.quorate.consensus.time.DurationClamp;
+import io.quorate.core.argument.DurationClamp;
 import java.time.Duration;
 
 /** The required freshness of a read. */

@@ -1,7 +1,7 @@
 package io.quorate.consensus.sharded;
 
 import io.quorate.consensus.raft.RaftNode;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

@@ -2,8 +2,8 @@ package io.quorate.consensus.sharded;
 
 import io.quorate.consensus.replica.InternalKeyCodec;
 import io.quorate.core.OperationException;
-import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.rights.RequiredRight;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,6 +1,6 @@
 package io.quorate.consensus.sharded;
 
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.future.FailureInspector;
 import java.util.ArrayDeque;
 import java.util.Collection;
 import java.util.Queue;

@@ -1,7 +1,7 @@
 package io.quorate.consensus.sharded;
 
 import io.quorate.consensus.store.ConsistentStore;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
 import java.util.function.ToIntFunction;

@@ -6,7 +6,7 @@ import io.quorate.consensus.raft.client.NodeQueryClient;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.future.FutureCombinators;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;

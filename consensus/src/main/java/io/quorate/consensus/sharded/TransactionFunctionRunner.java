@@ -3,7 +3,7 @@ package io.quorate.consensus.sharded;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.Objects;

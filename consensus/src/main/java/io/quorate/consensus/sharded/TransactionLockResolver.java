@@ -3,7 +3,7 @@ package io.quorate.consensus.sharded;
 import io.quorate.consensus.replica.FinalFailureClassifier;
 import io.quorate.consensus.store.Transaction;
 import io.quorate.consensus.store.Versioned;
-import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.future.FutureCombinators;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;

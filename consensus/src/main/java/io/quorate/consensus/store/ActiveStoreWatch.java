@@ -5,8 +5,8 @@ import io.quorate.consensus.store.access.StoreQueries;
 import io.quorate.consensus.store.state.KeyChange;
 import io.quorate.consensus.store.state.KeyFilter;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.callback.ReplyFuture;
+import io.quorate.core.future.FailureInspector;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 

@@ -1,8 +1,8 @@
 package io.quorate.consensus.topic;
 
 import io.quorate.consensus.topic.FeedFrames.Position;
-import io.quorate.core.pubsub.BrokerCommand;
-import io.quorate.core.pubsub.BrokerEffect;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;

@@ -3,9 +3,9 @@ package io.quorate.consensus.topic;
 import io.quorate.core.Clock;
 import io.quorate.core.Environment;
 import io.quorate.core.MemoryBudget;
-import io.quorate.core.pubsub.Broker;
-import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.SubscribeOptions;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import org.slf4j.Logger;
@@ -51,7 +51,7 @@ final class ExtraCreditRequester {
   }
 
   /** Inspects a command on its way to {@code broker}. */
-  void observe(BrokerCommand command, Broker broker) {
+  void observe(BrokerCommand command, BrokerConnection broker) {
     if (command instanceof BrokerCommand.Subscribe wish && wish.credits() == CREDITS) {
       watch(new Key(wish.session(), wish.subscription()));
     } else if (command instanceof BrokerCommand.Unsubscribe end) {
@@ -66,7 +66,7 @@ final class ExtraCreditRequester {
     }
   }
 
-  private void request(Key key, Broker broker) {
+  private void request(Key key, BrokerConnection broker) {
     broker
         .submit(new BrokerCommand.ReadAhead(key.session, key.subscription, bytes))
         .whenComplete(

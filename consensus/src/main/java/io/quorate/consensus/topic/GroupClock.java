@@ -1,7 +1,7 @@
 package io.quorate.consensus.topic;
 
 import io.quorate.core.Clock;
-import io.quorate.core.pubsub.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;

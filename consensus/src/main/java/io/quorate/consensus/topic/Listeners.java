@@ -1,7 +1,7 @@
 package io.quorate.consensus.topic;
 
-import io.quorate.core.pubsub.Broker;
-import io.quorate.core.pubsub.BrokerEffect;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -15,9 +15,9 @@ import java.util.function.UnaryOperator;
 /** The listeners on this node, by session. One thread at a time reports effects to them. */
 final class Listeners {
   /** Sorted, so that they are told in the same order on every run. */
-  private final SortedMap<String, Broker.Listener> bySession = new ConcurrentSkipListMap<>();
+  private final SortedMap<String, BrokerConnection.Listener> bySession = new ConcurrentSkipListMap<>();
 
-  void add(String session, Broker.Listener listener) {
+  void add(String session, BrokerConnection.Listener listener) {
     bySession.put(session, listener);
   }
 
@@ -30,7 +30,7 @@ final class Listeners {
     List.copyOf(bySession.values()).forEach(listener -> unavailable(listener, reason));
   }
 
-  private static void unavailable(Broker.Listener listener, String reason) {
+  private static void unavailable(BrokerConnection.Listener listener, String reason) {
     listener.lost(reason);
     listener.unavailable(reason);
   }
@@ -42,7 +42,7 @@ final class Listeners {
 
   /** Nothing will be heard here any more. */
   void end(String reason) {
-    List<Broker.Listener> told = List.copyOf(bySession.values());
+    List<BrokerConnection.Listener> told = List.copyOf(bySession.values());
     bySession.clear();
     told.forEach(listener -> unavailable(listener, reason));
   }
@@ -70,7 +70,7 @@ final class Listeners {
     }
     own.forEach(
         (session, heard) -> {
-          Broker.Listener listener = bySession.get(session);
+          BrokerConnection.Listener listener = bySession.get(session);
           if (listener != null) {
             listener.heard(heard);
           }

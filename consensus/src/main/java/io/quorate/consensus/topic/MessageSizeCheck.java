@@ -1,11 +1,11 @@
 package io.quorate.consensus.topic;
 
 import io.quorate.core.RefusedException;
-import io.quorate.core.pubsub.Broker;
-import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicPattern;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
@@ -18,10 +18,10 @@ final class MessageSizeCheck {
   private static final int DEFAULT_MESSAGE_BYTES =
       TopicOptions.of(TopicKind.DURABLE).maxMessageBytes();
 
-  private final Broker broker;
+  private final BrokerConnection broker;
   private final TopicsOptions options;
 
-  MessageSizeCheck(Broker broker, TopicsOptions options) {
+  MessageSizeCheck(BrokerConnection broker, TopicsOptions options) {
     this.broker = broker;
     this.options = options;
   }

@@ -3,12 +3,12 @@ package io.quorate.consensus.topic;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.replica.FinalFailureClassifier;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.pubsub.Broker;
-import io.quorate.core.pubsub.BrokerCommand;
-import io.quorate.core.pubsub.Outcome;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
 import io.quorate.core.pubsub.host.BrokerMemoryLimiter;
 import io.quorate.core.pubsub.host.BrokerService;
 import io.quorate.core.pubsub.host.ClientSessionAuthorizer;
@@ -24,7 +24,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 
 /** A node's door to the replicated broker: commands go to the leader, effects come from here. */
-final class RaftBroker implements Broker, WindowedBroker, ClientSessionAuthorizer.Inspectable {
+final class RaftBroker implements BrokerConnection, WindowedBroker, ClientSessionAuthorizer.Inspectable {
   private final RaftNode<TopicCommand, TopicResult, TopicMachine> node;
   private final Outbound outbound;
   private final MessageSizeCheck sizes;

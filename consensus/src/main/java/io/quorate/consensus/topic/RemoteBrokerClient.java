@@ -8,14 +8,14 @@ import io.quorate.core.Environment;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.FutureCombinators;
-import io.quorate.core.callback.Scope;
-import io.quorate.core.pubsub.Broker;
-import io.quorate.core.pubsub.BrokerCommand;
-import io.quorate.core.pubsub.Outcome;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.future.FutureCombinators;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
 import io.quorate.core.pubsub.host.BrokerService;
 import io.quorate.core.pubsub.host.RemoteBroker;
 import io.quorate.core.pubsub.host.TopicRights;
@@ -35,7 +35,7 @@ import java.util.function.Supplier;
  * members run a release without {@link SessionFeed}, the session belongs to one member, and ends
  * when that member does not answer.
  */
-final class RemoteBrokerClient implements Broker, WindowedBroker {
+final class RemoteBrokerClient implements BrokerConnection, WindowedBroker {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   /** A member that takes four times as long to answer is avoided for a while. */

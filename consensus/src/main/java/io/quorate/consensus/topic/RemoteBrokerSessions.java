@@ -4,8 +4,8 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Scope;
-import io.quorate.core.pubsub.Broker;
+import io.quorate.core.lifecycle.Scope;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
 import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.transport.Handler;
 import java.time.Duration;
@@ -32,7 +32,7 @@ final class RemoteBrokerSessions implements AutoCloseable {
   }
 
   /** Begins to look for a member that feeds {@code session}. */
-  void follow(String session, Broker.Listener listener) {
+  void follow(String session, BrokerConnection.Listener listener) {
     scope.execute(
         () ->
             followers.put(

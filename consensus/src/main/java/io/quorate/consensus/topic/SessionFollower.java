@@ -4,10 +4,10 @@ import io.quorate.consensus.topic.FeedFrames.Position;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.flow.RoundTripEstimator;
-import io.quorate.core.pubsub.Broker;
+import io.quorate.core.lifecycle.Scope;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
 import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.remote.Result;
 import java.time.Duration;
@@ -44,7 +44,7 @@ final class SessionFollower {
   private final PeerChannel channel;
   private final Supplier<List<NodeId>> members;
   private final String session;
-  private final Broker.Listener listener;
+  private final BrokerConnection.Listener listener;
   private final RoundTripEstimator roundTrip = new RoundTripEstimator(MIN_TIMEOUT_NANOS);
   private final CompletableFuture<Start> started = new CompletableFuture<>();
 
@@ -76,7 +76,7 @@ final class SessionFollower {
       PeerChannel channel,
       Supplier<List<NodeId>> members,
       String session,
-      Broker.Listener listener) {
+      BrokerConnection.Listener listener) {
     this.scope = scope;
     this.channel = channel;
     this.members = members;

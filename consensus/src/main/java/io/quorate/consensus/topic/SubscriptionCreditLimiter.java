@@ -2,8 +2,8 @@ package io.quorate.consensus.topic;
 
 import io.quorate.core.Environment;
 import io.quorate.core.MemoryBudget;
-import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.TopicStatus;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;

@@ -1,13 +1,13 @@
 package io.quorate.consensus.topic;
 
 import io.quorate.core.admin.Report;
-import io.quorate.core.codec.BlockStream;
 import io.quorate.core.codec.ByteWriter;
-import io.quorate.core.pubsub.BrokerCommand;
-import io.quorate.core.pubsub.BrokerCore;
+import io.quorate.core.codec.block.BlockStream;
 import io.quorate.core.pubsub.GroupStatus;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.TopicStatus;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerCore;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.ArrayList;

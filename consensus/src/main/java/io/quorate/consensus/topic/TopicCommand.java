@@ -1,10 +1,10 @@
 package io.quorate.consensus.topic;
 
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.pubsub.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;

@@ -3,7 +3,7 @@ package io.quorate.consensus.topic;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.pubsub.Outcome;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
 import java.util.ArrayList;
 import java.util.List;
 

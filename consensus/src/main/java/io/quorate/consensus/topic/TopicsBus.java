@@ -1,7 +1,6 @@
 package io.quorate.consensus.topic;
 
 import io.quorate.core.Environment;
-import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BusOptions;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
@@ -12,6 +11,7 @@ import io.quorate.core.pubsub.Subscriber;
 import io.quorate.core.pubsub.Subscription;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicStatus;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
 import io.quorate.core.pubsub.bus.BrokerBus;
 import java.time.Duration;
 import java.util.List;
@@ -21,12 +21,12 @@ import java.util.function.Supplier;
 /** A bus and its broker, which are closed together. */
 class TopicsBus implements MessageBus {
   private final BrokerBus bus;
-  private final Broker broker;
+  private final BrokerConnection broker;
   private final Supplier<CompletableFuture<Void>> brokerEnd;
 
   TopicsBus(
       Environment environment,
-      Broker broker,
+      BrokerConnection broker,
       BusOptions options,
       Supplier<CompletableFuture<Void>> brokerEnd) {
     this.bus = new BrokerBus(environment, broker, options);

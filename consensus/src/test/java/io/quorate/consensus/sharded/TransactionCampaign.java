@@ -1,7 +1,7 @@
 package io.quorate.consensus.sharded;
 
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;

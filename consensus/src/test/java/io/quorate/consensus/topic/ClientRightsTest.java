@@ -12,7 +12,6 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.pubsub.Broker;
-import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BrokerHost;
 import io.quorate.core.pubsub.BusOptions;
 import io.quorate.core.pubsub.Delivery;
@@ -27,6 +26,8 @@ import io.quorate.core.pubsub.Subscriber;
 import io.quorate.core.pubsub.Subscription;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
 import io.quorate.core.pubsub.host.ClientSessionAuthorizer;
 import io.quorate.core.pubsub.host.SessionNames;
 import io.quorate.core.rights.AccessRules;
@@ -159,7 +160,9 @@ class ClientRightsTest {
     Environment host = nodes.get(0).environment();
     Broker broker = Broker.openInMemory(host, "single");
     BrokerHost.open(host, broker, "single");
-    await(broker.submit(new BrokerCommand.Create("orders", TopicOptions.of(TopicKind.DURABLE))));
+    await(
+        BrokerConnection.to(broker)
+            .submit(new BrokerCommand.Create("orders", TopicOptions.of(TopicKind.DURABLE))));
     Environment web = simulation.environment(NodeId.of("web"));
     Broker remote = Broker.remote(web, host.self(), "single", Duration.ofSeconds(10));
     Received received = subscribe(MessageBus.open(web, remote, BusOptions.defaults()), SHIPPING);

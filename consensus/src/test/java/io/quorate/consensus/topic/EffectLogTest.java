@@ -3,9 +3,9 @@ package io.quorate.consensus.topic;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.topic.FeedFrames.Position;
-import io.quorate.core.pubsub.BrokerCommand;
-import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.Message;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

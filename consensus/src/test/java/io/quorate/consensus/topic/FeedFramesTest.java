@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.quorate.consensus.topic.FeedFrames.Position;
 import io.quorate.core.codec.MalformedException;
-import io.quorate.core.pubsub.BrokerEffect;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;

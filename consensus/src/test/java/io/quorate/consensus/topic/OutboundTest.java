@@ -7,7 +7,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.pubsub.Outcome;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
 import java.util.ArrayDeque;

@@ -2,9 +2,9 @@ package io.quorate.consensus.topic;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.quorate.core.pubsub.BrokerCommand.Subscribe;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.TopicPattern;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Subscribe;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 

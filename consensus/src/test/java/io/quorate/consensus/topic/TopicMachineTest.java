@@ -5,16 +5,16 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.raft.Applied;
 import io.quorate.consensus.topic.TopicCommand.Part;
-import io.quorate.core.pubsub.Broker;
-import io.quorate.core.pubsub.BrokerCommand;
-import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.Message;
-import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.Redelivery;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicPattern;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -39,7 +39,7 @@ class TopicMachineTest {
     void listen(String session) {
       listeners.add(
           session,
-          new Broker.Listener() {
+          new BrokerConnection.Listener() {
             @Override
             public void heard(List<BrokerEffect> effects) {
               heard.addAll(effects);

@@ -70,9 +70,9 @@ class TopicMutantTest {
               """
                   if (error instanceof io.quorate.core.IndeterminateException) {
                     java.util.function.Function<Pending, List<Outcome>> guess =
-                        pending -> io.quorate.core.pubsub.BrokerCommand.CODEC
+                        pending -> io.quorate.core.pubsub.broker.protocol.BrokerCommand.CODEC
                                 .decode(pending.command)
-                            instanceof io.quorate.core.pubsub.BrokerCommand.Publish p
+                            instanceof io.quorate.core.pubsub.broker.protocol.BrokerCommand.Publish p
                         ? java.util.Collections.nCopies(p.messages().size(),
                             (Outcome) new Outcome.Stored(
                                 new io.quorate.core.pubsub.Receipt(0, 0, false)))
@@ -94,11 +94,12 @@ class TopicMutantTest {
               BrokerCommand each = command.decode();
               if (each instanceof BrokerCommand.Publish p) {
                 each = new BrokerCommand.Publish(p.topic(),
-                    p.stamp().map(s -> new io.quorate.core.pubsub.ProducerSequence(
+                    p.stamp().map(s -> new io.quorate.core.pubsub.broker.protocol.ProducerSequence(
                         s.producer() + "-" + at.term(), s.sequence())),
-                    p.messages().stream().map(m -> m.producer().isEmpty() ? m
-                        : m.withProducer(m.producer().get().producer() + "-" + at.term(),
-                            m.producer().get().sequence())).toList());
+                    p.messages().stream().map(m -> io.quorate.core.pubsub.broker.MessageAccessHolder
+                        .get().producerOf(m)
+                        .map(s -> m.withProducer(s.producer() + "-" + at.term(), s.sequence()))
+                        .orElse(m)).toList());
               }
               outcomes.add(step(at, each));
               """,

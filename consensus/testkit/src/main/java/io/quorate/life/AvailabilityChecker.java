@@ -1,6 +1,6 @@
 package io.quorate.life;
 
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.future.FailureInspector;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

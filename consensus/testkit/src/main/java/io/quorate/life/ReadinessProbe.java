@@ -2,7 +2,7 @@ package io.quorate.life;
 
 import io.quorate.core.Environment;
 import io.quorate.core.admin.Admin;
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.future.FailureInspector;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 

@@ -3,7 +3,7 @@ package io.quorate.life;
 import io.quorate.cli.SimulatedCommandLine.Result;
 import io.quorate.consensus.coordination.NodeList;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.core.sim.SimDisk;
 import java.time.Duration;
 import java.util.LinkedHashMap;

@@ -6,7 +6,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.callback.CallbackObserver;
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.core.sim.SimNode;
 import java.time.Duration;
 import java.util.List;

@@ -3,7 +3,7 @@ package io.quorate.life;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.core.sim.SimDisk;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;

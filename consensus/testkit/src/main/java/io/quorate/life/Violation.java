@@ -1,6 +1,6 @@
 package io.quorate.life;
 
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.future.FailureInspector;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Stream;

@@ -8,7 +8,7 @@ import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Admin;
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.core.sim.DiskOptions;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;

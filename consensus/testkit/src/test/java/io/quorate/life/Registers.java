@@ -1,7 +1,7 @@
 package io.quorate.life;
 
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.core.sim.History;
 import io.quorate.core.sim.Register;
 import java.util.Optional;

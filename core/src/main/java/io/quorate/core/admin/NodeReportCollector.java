@@ -1,7 +1,7 @@
 package io.quorate.core.admin;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.core.status.ClusterSurvey;
 import io.quorate.core.status.NodeStatus;
 import io.quorate.core.status.StatusReportCodec;

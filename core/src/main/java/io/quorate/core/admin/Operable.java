@@ -2,7 +2,7 @@ package io.quorate.core.admin;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.util.Optional;

@@ -1,10 +1,10 @@
 package io.quorate.core.admin;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.Text;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.argument.Text;
 import io.quorate.core.catalog.ComponentId;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.status.ClusterSurvey;
 import io.quorate.core.status.HealthEvaluator;
 import io.quorate.core.status.NodeStatus;

@@ -1,7 +1,7 @@
 package io.quorate.core.admin;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.future.FutureCombinators;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.util.Collection;

@@ -2,9 +2,9 @@ package io.quorate.core.admin;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.admin.checks.WriteHandoff;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.FutureCombinators;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.future.FutureCombinators;
+import io.quorate.core.lifecycle.Scope;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

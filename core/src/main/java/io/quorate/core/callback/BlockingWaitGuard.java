@@ -1,6 +1,7 @@
 package io.quorate.core.callback;
 
 import io.quorate.core.Environment;
+import io.quorate.core.future.UninterruptibleWait;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;

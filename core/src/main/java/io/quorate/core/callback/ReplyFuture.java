@@ -3,6 +3,7 @@ package io.quorate.core.callback;
 import io.quorate.core.Environment;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
+import io.quorate.core.future.FailureInspector;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;

@@ -1,6 +1,6 @@
 package io.quorate.core.catalog;
 
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import java.util.Objects;
 
 /**

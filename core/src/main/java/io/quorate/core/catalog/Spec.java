@@ -1,6 +1,6 @@
 package io.quorate.core.catalog;
 
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.core.storage.Storage;
 import java.util.List;
 import java.util.Objects;

@@ -2,7 +2,7 @@ package io.quorate.core.flow;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;

@@ -3,7 +3,7 @@ package io.quorate.core.identity;
 import io.quorate.core.Clock;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.rights.ClientFacingHandler;
 import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.transport.Address;

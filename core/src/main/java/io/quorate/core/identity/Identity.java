@@ -9,7 +9,7 @@ import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.Address;
-import io.quorate.core.transport.Network;
+import io.quorate.core.transport.rpc.PeerGate;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -35,7 +35,7 @@ import org.slf4j.LoggerFactory;
  * two <i>branches</i>, which refuse each other. {@link #fork} gives a copy its own id, and keeps
  * the former one in the file {@code cluster-origin} until the copy has joined its new cluster.
  */
-public final class Identity implements Network.Gate {
+public final class Identity implements PeerGate {
   /** The file with the addresses of other nodes. */
   public static final String PEERS = "peers";
 

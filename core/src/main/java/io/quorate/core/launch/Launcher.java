@@ -2,7 +2,7 @@ package io.quorate.core.launch;
 
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.storage.Storage;
-import io.quorate.core.transport.Network;
+import io.quorate.core.transport.rpc.NetworkNode;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -41,7 +41,7 @@ public interface Launcher {
   <E> E start(
       Class<E> type,
       EnvironmentOptions options,
-      Function<Network.Node, Network> join,
+      Function<NetworkNode, Network> join,
       Optional<Storage> storage);
 
   /** Starts nodes that find each other on loopback. */

@@ -5,7 +5,7 @@ import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.storage.StorageFile;
-import io.quorate.core.storage.StorageOutput;
+import io.quorate.core.storage.io.StorageOutput;
 import java.util.Arrays;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

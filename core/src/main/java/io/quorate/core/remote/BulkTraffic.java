@@ -2,9 +2,9 @@ package io.quorate.core.remote;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Scope;
 import io.quorate.core.flow.TransferBudget;
 import io.quorate.core.flow.TransferLane;
+import io.quorate.core.lifecycle.Scope;
 
 /**
  * Admits {@link Traffic#BULK} for senders that read each piece only once the link has room for it,

@@ -2,9 +2,9 @@ package io.quorate.core.remote;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.PeerRefusedException;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.core.transport.Request;
+import io.quorate.core.transport.failure.PeerRefusedException;
 import io.quorate.core.transport.rpc.EndpointCarrier;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;

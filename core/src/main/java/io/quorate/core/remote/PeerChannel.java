@@ -5,13 +5,13 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.PeerRefusedException;
-import io.quorate.core.callback.Scope;
 import io.quorate.core.flow.RoundTripHistory;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.core.transport.Transport;
+import io.quorate.core.transport.failure.PeerRefusedException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 

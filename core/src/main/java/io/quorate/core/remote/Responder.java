@@ -2,8 +2,8 @@ package io.quorate.core.remote;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.transport.Handler;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;

@@ -2,9 +2,9 @@ package io.quorate.core.remote;
 
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.NoServiceException;
-import io.quorate.core.callback.PeerRefusedException;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.transport.failure.NoServiceException;
+import io.quorate.core.transport.failure.PeerRefusedException;
 import java.util.Optional;
 import java.util.function.Function;
 

@@ -2,9 +2,9 @@ package io.quorate.core.remote;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Scope;
 import io.quorate.core.flow.CongestionWindow;
 import io.quorate.core.flow.TransferBudget;
+import io.quorate.core.lifecycle.Scope;
 
 /**
  * Limits the rounds that a collective transfer, such as an all-reduce, has in flight. A round is

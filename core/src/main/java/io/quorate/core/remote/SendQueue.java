@@ -1,10 +1,10 @@
 package io.quorate.core.remote;
 
 import io.quorate.core.Environment;
-import io.quorate.core.callback.LoopWakeup;
-import io.quorate.core.callback.Scope;
 import io.quorate.core.flow.BudgetClaim;
 import io.quorate.core.flow.LinkBudget;
+import io.quorate.core.lifecycle.LoopWakeup;
+import io.quorate.core.lifecycle.Scope;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;

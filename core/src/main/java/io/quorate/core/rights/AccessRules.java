@@ -1,6 +1,6 @@
 package io.quorate.core.rights;
 
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Matcher;

@@ -3,7 +3,7 @@ package io.quorate.core.rights;
 import io.quorate.core.Clock;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.LinkedHashMap;

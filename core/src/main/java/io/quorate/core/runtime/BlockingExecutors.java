@@ -1,7 +1,7 @@
 package io.quorate.core.runtime;
 
 import io.quorate.core.EventLoop;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

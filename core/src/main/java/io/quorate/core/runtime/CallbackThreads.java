@@ -3,7 +3,7 @@ package io.quorate.core.runtime;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Metrics;
 import io.quorate.core.callback.CallbackRoutes;
-import io.quorate.core.callback.LoopWakeup;
+import io.quorate.core.lifecycle.LoopWakeup;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

@@ -1,8 +1,8 @@
 package io.quorate.core.runtime;
 
-import io.quorate.core.callback.DiskWaitMonitor;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;
+import io.quorate.core.storage.io.DiskWaitMonitor;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;

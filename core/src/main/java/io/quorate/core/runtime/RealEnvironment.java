@@ -6,7 +6,6 @@ import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Faults;
 import io.quorate.core.MemoryBudget;
-import io.quorate.core.MemoryShares;
 import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
@@ -14,23 +13,26 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.BlockingWaitGuard;
 import io.quorate.core.callback.CallerBackpressure;
-import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.DiskWaitMonitor;
-import io.quorate.core.callback.LoopPool;
 import io.quorate.core.callback.OpenReplyRegistry;
-import io.quorate.core.callback.OwnedComponents;
 import io.quorate.core.flow.ShutdownTimeLimit;
 import io.quorate.core.identity.Identity;
 import io.quorate.core.identity.LineageDriver;
 import io.quorate.core.identity.NodeLocation;
+import io.quorate.core.launch.Network;
+import io.quorate.core.lifecycle.ClosingStage;
+import io.quorate.core.lifecycle.LoopPool;
+import io.quorate.core.lifecycle.OwnedComponents;
+import io.quorate.core.memory.MemoryShares;
 import io.quorate.core.peers.PeerFinder;
 import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.storage.Storage;
+import io.quorate.core.storage.io.DiskWaitMonitor;
 import io.quorate.core.transport.Datagrams;
-import io.quorate.core.transport.Network;
 import io.quorate.core.transport.Security;
 import io.quorate.core.transport.Transport;
 import io.quorate.core.transport.TransportOptions;
+import io.quorate.core.transport.rpc.NetworkNode;
+import io.quorate.core.transport.rpc.PeerGate;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.List;
@@ -96,7 +98,7 @@ public final class RealEnvironment implements Environment {
   /** Starts a node; {@code shares} and {@code budget} are common to all nodes of the process. */
   public RealEnvironment(
       EnvironmentOptions options,
-      Function<Network.Node, Network> join,
+      Function<NetworkNode, Network> join,
       Optional<Storage> storage,
       MemoryShares shares,
       MemoryBudget budget) {
@@ -131,7 +133,7 @@ public final class RealEnvironment implements Environment {
     String threadPrefix = "quorate-" + options.self() + "-";
     this.network =
         join.apply(
-            new Network.Node(
+            new NetworkNode(
                 options.self(),
                 options.cluster(),
                 options.loops(),
@@ -157,7 +159,7 @@ public final class RealEnvironment implements Environment {
     keeper.start(threadPrefix + "open");
   }
 
-  private record Checks(Identity identity, PeerAuthorizer rights) implements Network.Gate {
+  private record Checks(Identity identity, PeerAuthorizer rights) implements PeerGate {
     @Override
     public boolean isPrivileged(NodeId peer) {
       return rights.isOperator(peer);

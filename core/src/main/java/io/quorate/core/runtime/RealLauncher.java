@@ -2,10 +2,11 @@ package io.quorate.core.runtime;
 
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.MemoryBudget;
-import io.quorate.core.MemoryShares;
 import io.quorate.core.launch.Launcher;
+import io.quorate.core.launch.Network;
+import io.quorate.core.memory.MemoryShares;
 import io.quorate.core.storage.Storage;
-import io.quorate.core.transport.Network;
+import io.quorate.core.transport.rpc.NetworkNode;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -17,7 +18,7 @@ public final class RealLauncher implements Launcher {
   public <E> E start(
       Class<E> type,
       EnvironmentOptions options,
-      Function<Network.Node, Network> join,
+      Function<NetworkNode, Network> join,
       Optional<Storage> storage) {
     return type.cast(
         new RealEnvironment(options, join, storage, MemoryShares.ofHeap(), MemoryBudget.ofHeap()));

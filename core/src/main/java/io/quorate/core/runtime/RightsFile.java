@@ -2,7 +2,7 @@ package io.quorate.core.runtime;
 
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.rights.AccessRules;
 import io.quorate.core.rights.PeerAuthorizer;
 import java.io.IOException;

@@ -2,7 +2,7 @@ package io.quorate.core.status;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.ComponentId;
 import java.util.ArrayList;

@@ -1,6 +1,6 @@
 package io.quorate.core.transport;
 
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 
 /**
  * Where a node can be reached. Not its identity: a node keeps its id when its address changes.

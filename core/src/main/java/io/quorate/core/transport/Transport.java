@@ -109,7 +109,7 @@ public interface Transport {
    * Opens the endpoint of {@code service} on this node. Messages, completions and notices of this
    * endpoint run on {@code loop}.
    *
-   * @param service a {@linkplain io.quorate.core.Text#requireName name}
+   * @param service a {@linkplain io.quorate.core.NodeId name}
    * @throws IllegalStateException if the service is open already, or the transport is closed
    */
   Endpoint open(String service, EventLoop loop, Handler handler);

@@ -28,8 +28,6 @@ public record TransportLimits(
     int maxRequestBytesInFlight,
     int maxConnections,
     int maxHandshakesPerAddress) {
-  private static final int LEAST_WATER_BYTES = 256 << 10;
-
   public TransportLimits {
     ArgumentBounds.requireRange("maxPayloadBytes", maxPayloadBytes, 1 << 10, 1 << 30);
     ArgumentBounds.requireRange("highWaterBytes", highWaterBytes, 1, 1 << 30);
@@ -102,23 +100,6 @@ public record TransportLimits(
         lowWaterBytes,
         maxRequestsInFlight,
         maxRequestBytesInFlight,
-        maxConnections,
-        maxHandshakesPerAddress);
-  }
-
-  /**
-   * These, or less where the heap is small: what waits for one peer is at most a sixty-fourth of it,
-   * and what one peer asks a sixteenth.
-   */
-  TransportLimits fittedTo(long heapBytes) {
-    int high = (int) Math.min(highWaterBytes, Math.max(LEAST_WATER_BYTES, heapBytes / 64));
-    int inFlight = (int) Math.min(maxRequestBytesInFlight, Math.max(maxPayloadBytes, heapBytes / 16));
-    return new TransportLimits(
-        maxPayloadBytes,
-        high,
-        Math.min(lowWaterBytes, Math.max(1, high / 2)),
-        maxRequestsInFlight,
-        inFlight,
         maxConnections,
         maxHandshakesPerAddress);
   }

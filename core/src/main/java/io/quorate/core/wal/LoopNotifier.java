@@ -1,7 +1,7 @@
 package io.quorate.core.wal;
 
 import io.quorate.core.EventLoop;
-import io.quorate.core.callback.LoopWakeup;
+import io.quorate.core.lifecycle.LoopWakeup;
 import io.quorate.core.storage.StorageException;
 import java.util.ArrayList;
 import java.util.Comparator;

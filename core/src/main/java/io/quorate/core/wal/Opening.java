@@ -2,9 +2,9 @@ package io.quorate.core.wal;
 
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
-import io.quorate.core.MemoryShares;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.core.callback.ReplyFuture;
+import io.quorate.core.memory.MemoryShares;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
 import java.util.Objects;

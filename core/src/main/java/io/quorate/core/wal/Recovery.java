@@ -1,7 +1,7 @@
 package io.quorate.core.wal;
 
 import io.quorate.core.Faults;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;

@@ -3,7 +3,7 @@ package io.quorate.core.wal;
 import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.ReplyFuture;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
 import java.nio.ByteBuffer;

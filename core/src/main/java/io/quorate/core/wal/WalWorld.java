@@ -3,9 +3,9 @@ package io.quorate.core.wal;
 import io.quorate.core.Clock;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Faults;
-import io.quorate.core.MemoryShares;
 import io.quorate.core.Metrics;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
+import io.quorate.core.memory.MemoryShares;
 import io.quorate.core.storage.Storage;
 import java.util.concurrent.Executor;
 

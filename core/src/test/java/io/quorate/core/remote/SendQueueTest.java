@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Scope;
 import io.quorate.core.flow.BudgetClaim;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
 import java.util.ArrayList;

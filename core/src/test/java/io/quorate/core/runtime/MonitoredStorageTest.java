@@ -3,11 +3,11 @@ package io.quorate.core.runtime;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.quorate.core.callback.DiskWaitMonitor;
 import io.quorate.core.storage.ForwardingStorage;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.storage.StorageFile;
+import io.quorate.core.storage.io.DiskWaitMonitor;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;

@@ -100,7 +100,7 @@ class HealthEvaluatorTest {
       String name = ALL.get(nodes.size()).value();
       nodes.add(
           switch (state) {
-            case "down" -> StatusReportCodec.missing(name, NodeStatus.State.SILENT, "timeout");
+            case "down" -> StatusReportCodec.missing(name, "timeout");
             case "bare" -> node(name);
             case "due" -> node(name, maintainer);
             case "refill" -> node(name, maintainer, part("quorum", "behind"));

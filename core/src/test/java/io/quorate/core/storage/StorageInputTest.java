@@ -2,6 +2,7 @@ package io.quorate.core.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.storage.io.StorageInput;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.Random;

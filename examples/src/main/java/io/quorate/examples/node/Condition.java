@@ -1,6 +1,6 @@
 package io.quorate.examples.node;
 
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import java.util.List;
 
 /** The condition under which a write takes place. */

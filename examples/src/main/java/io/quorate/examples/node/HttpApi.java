@@ -1,7 +1,7 @@
 package io.quorate.examples.node;
 
 import io.netty.util.concurrent.DefaultThreadFactory;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.core.transport.Address;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

@@ -1,6 +1,6 @@
 package io.quorate.examples.node;
 
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;

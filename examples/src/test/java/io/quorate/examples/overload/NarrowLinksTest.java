@@ -14,7 +14,7 @@ import io.quorate.models.ModelRegistry;
 import io.quorate.models.RegistryOptions;
 import io.quorate.models.ReplicaOptions;
 import io.quorate.replication.checkpoint.ShardSource;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Key;
 import io.quorate.resilience.serving.Model;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,7 +1,7 @@
 package io.quorate.models;
 
-import io.quorate.core.Text;
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.argument.Text;
+import io.quorate.core.future.FailureInspector;
 
 /**
  * Describes the failure of a call to a model. The message of an exception may quote the caller's

@@ -3,7 +3,7 @@ package io.quorate.models;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Optional;

@@ -1,7 +1,7 @@
 package io.quorate.models;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.transport.Address;
 import java.util.HashSet;
 import java.util.List;

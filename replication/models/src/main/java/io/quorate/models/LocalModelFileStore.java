@@ -1,10 +1,10 @@
 package io.quorate.models;
 
 import io.quorate.core.RefusedException;
-import io.quorate.core.Text;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.argument.Text;
 import io.quorate.core.checksum.ChecksummedFile;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;
 import java.io.IOException;

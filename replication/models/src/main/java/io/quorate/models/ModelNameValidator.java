@@ -1,6 +1,6 @@
 package io.quorate.models;
 
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import java.util.Objects;
 import java.util.regex.Pattern;
 

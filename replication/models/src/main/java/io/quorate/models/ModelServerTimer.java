@@ -1,7 +1,7 @@
 package io.quorate.models;
 
 import io.quorate.core.Environment;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import java.util.Deque;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.Executor;

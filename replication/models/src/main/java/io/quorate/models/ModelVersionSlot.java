@@ -1,9 +1,9 @@
 package io.quorate.models;
 
-import io.quorate.core.Text;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.FutureCombinators;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.argument.Text;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.future.FutureCombinators;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.resilience.serving.Signature;
 import java.util.List;
 import java.util.Optional;

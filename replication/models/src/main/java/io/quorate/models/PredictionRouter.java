@@ -1,6 +1,6 @@
 package io.quorate.models;
 
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.Verdict;
 import io.quorate.resilience.serving.ModelServer;

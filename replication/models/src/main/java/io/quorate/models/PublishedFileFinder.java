@@ -1,6 +1,6 @@
 package io.quorate.models;
 
-import io.quorate.core.argument.OnnxWeightFiles;
+import io.quorate.core.onnx.OnnxWeightFiles;
 import io.quorate.replication.checkpoint.ShardSource;
 import java.io.IOException;
 import java.io.UncheckedIOException;

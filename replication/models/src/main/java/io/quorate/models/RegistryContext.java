@@ -1,7 +1,7 @@
 package io.quorate.models;
 
 import io.quorate.core.Environment;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 
 /**
  * The parts of a process that all classes of its registry share.

@@ -1,8 +1,8 @@
 package io.quorate.models;
 
 import io.quorate.consensus.cluster.Cluster;
-import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.models.core.ModelEntry;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import java.util.concurrent.CompletableFuture;

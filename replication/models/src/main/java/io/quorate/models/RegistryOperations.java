@@ -2,7 +2,7 @@ package io.quorate.models;
 
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.models.core.ModelEntry;
 import io.quorate.models.core.VersionRollout;
 import java.io.InputStream;

@@ -3,7 +3,7 @@ package io.quorate.models;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.transport.Address;
 import io.quorate.models.core.ReplicaLeaseTable;
 import java.time.Duration;

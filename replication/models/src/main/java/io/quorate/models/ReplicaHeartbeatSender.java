@@ -1,7 +1,7 @@
 package io.quorate.models;
 
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.future.FutureCombinators;
 import io.quorate.models.core.RegistryReplicaState;
 import java.time.Duration;
 import java.util.Optional;

@@ -1,7 +1,7 @@
 package io.quorate.models;
 
 import io.quorate.core.EnvironmentOptions;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.core.transport.Address;
 import java.nio.file.Path;
 import java.util.Arrays;

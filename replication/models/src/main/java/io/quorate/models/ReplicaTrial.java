@@ -1,7 +1,7 @@
 package io.quorate.models;
 
-import io.quorate.core.Text;
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.argument.Text;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.models.core.CanaryJudge;
 import io.quorate.models.core.Probation;
 import io.quorate.models.core.TrialId;

@@ -1,7 +1,7 @@
 package io.quorate.models;
 
 import io.quorate.core.RefusedException;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.ModelServer;
 import io.quorate.resilience.serving.Signature;

@@ -1,6 +1,6 @@
 package io.quorate.models;
 
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import java.util.concurrent.CompletableFuture;
 
 /**

@@ -1,6 +1,6 @@
 package io.quorate.models;
 
-import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.future.FutureCombinators;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.Verdict;
 import java.util.Optional;

@@ -4,7 +4,7 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.storage.Storage;
 import io.quorate.models.core.ModelEntry;
 import io.quorate.replication.checkpoint.CheckpointId;

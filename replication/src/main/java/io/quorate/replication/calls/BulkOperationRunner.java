@@ -2,7 +2,7 @@ package io.quorate.replication.calls;
 
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.future.FailureInspector;
 import java.util.Iterator;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;

@@ -3,8 +3,8 @@ package io.quorate.replication.calls;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.Versioned;
-import io.quorate.replication.local.Cell;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Cell;
+import io.quorate.replication.local.store.Key;
 import java.time.Duration;
 import java.util.Optional;
 

@@ -3,7 +3,7 @@ package io.quorate.replication.calls;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.remote.PeerService;
 import io.quorate.core.remote.Protocol;

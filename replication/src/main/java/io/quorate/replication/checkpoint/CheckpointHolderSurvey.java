@@ -1,9 +1,9 @@
 package io.quorate.replication.checkpoint;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.lifecycle.Scope;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;

@@ -1,7 +1,7 @@
 package io.quorate.replication.checkpoint;
 
 import io.quorate.core.IndeterminateException;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;

@@ -1,7 +1,7 @@
 package io.quorate.replication.checkpoint;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;

@@ -2,7 +2,7 @@ package io.quorate.replication.checkpoint;
 
 import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import java.io.InputStream;
 import java.util.List;
 import java.util.Optional;

@@ -5,7 +5,7 @@ import static io.quorate.replication.calls.KeyValueConverter.required;
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.RefusedException;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.core.cluster.ClusterNode;
 import java.io.OutputStream;
 import java.util.List;

@@ -2,8 +2,8 @@ package io.quorate.replication.checkpoint;
 
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.FutureCombinators;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.future.FutureCombinators;
+import io.quorate.core.lifecycle.Scope;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedSet;

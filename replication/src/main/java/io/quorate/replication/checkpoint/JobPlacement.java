@@ -1,8 +1,8 @@
 package io.quorate.replication.checkpoint;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.FutureCombinators;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.future.FutureCombinators;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
 import io.quorate.replication.cluster.JobStoreRegistry;
 import java.util.ArrayList;

@@ -2,8 +2,8 @@ package io.quorate.replication.checkpoint;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.replication.cluster.CheckpointLostException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;

@@ -1,11 +1,11 @@
 package io.quorate.replication.checkpoint;
 
 import io.quorate.core.AgreedValue;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.Scope;
-import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.lifecycle.Scope;
+import io.quorate.core.lifecycle.StepRetryRule;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
 import java.util.Optional;

@@ -1,6 +1,6 @@
 package io.quorate.replication.checkpoint;
 
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 
 /**
  * One file of a checkpoint, as its manifest describes it.

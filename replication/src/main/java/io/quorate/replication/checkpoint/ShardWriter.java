@@ -1,7 +1,7 @@
 package io.quorate.replication.checkpoint;
 
-import io.quorate.core.callback.FutureCombinators;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.future.FutureCombinators;
+import io.quorate.core.lifecycle.Scope;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

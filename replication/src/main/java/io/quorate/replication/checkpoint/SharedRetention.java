@@ -2,9 +2,9 @@ package io.quorate.replication.checkpoint;
 
 import io.quorate.core.AgreedValue;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Scope;
-import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.cluster.ClusterNode;
+import io.quorate.core.lifecycle.Scope;
+import io.quorate.core.lifecycle.StepRetryRule;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
 import io.quorate.replication.cluster.SharedOptions;
 import java.util.List;

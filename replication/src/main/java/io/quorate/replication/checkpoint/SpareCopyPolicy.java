@@ -1,7 +1,7 @@
 package io.quorate.replication.checkpoint;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.future.FutureCombinators;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;

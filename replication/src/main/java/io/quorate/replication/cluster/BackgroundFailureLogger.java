@@ -1,7 +1,7 @@
 package io.quorate.replication.cluster;
 
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.lifecycle.Scope;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

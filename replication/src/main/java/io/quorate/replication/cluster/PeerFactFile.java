@@ -1,13 +1,13 @@
 package io.quorate.replication.cluster;
 
 import io.quorate.core.Environment;
-import io.quorate.core.Text;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.argument.Text;
 import io.quorate.core.checksum.ChecksummedFile;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
 import java.util.Optional;

@@ -1,12 +1,12 @@
 package io.quorate.replication.cluster;
 
 import io.quorate.core.AgreedValue;
-import io.quorate.core.callback.Scope;
-import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.lifecycle.Scope;
+import io.quorate.core.lifecycle.StepRetryRule;
 import io.quorate.core.maintenance.StoreDefinition;
 import io.quorate.replication.calls.StoreName;
 import java.util.Arrays;

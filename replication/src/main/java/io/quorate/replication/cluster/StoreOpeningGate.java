@@ -4,7 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.ReplyFuture;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.replication.calls.StoreCallRunner;
 import java.time.Duration;
 import java.util.LinkedHashSet;

@@ -7,7 +7,7 @@ import io.quorate.core.admin.Report;
 import io.quorate.core.admin.checks.WriteHandoff;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.Tag;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Key;
 import io.quorate.replication.scan.KeyRecovery;
 import io.quorate.replication.scan.KeyValueActions;
 import io.quorate.replication.scan.KeyValueScan;

@@ -4,15 +4,15 @@ import static io.quorate.replication.calls.KeyValueConverter.required;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.maintenance.StoreClaims;
 import io.quorate.replication.Tag;
 import io.quorate.replication.Versioned;
 import io.quorate.replication.calls.StoreCallRunner;
-import io.quorate.replication.local.Cell;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Cell;
+import io.quorate.replication.local.store.Key;
 import io.quorate.replication.quorum.ReadOptions;
 import io.quorate.replication.quorum.WriteOptions;
 import java.io.InputStream;

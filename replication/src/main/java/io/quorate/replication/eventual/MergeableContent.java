@@ -2,7 +2,7 @@ package io.quorate.replication.eventual;
 
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
-import io.quorate.replication.local.Cell;
+import io.quorate.replication.local.store.Cell;
 import java.util.Arrays;
 
 /**

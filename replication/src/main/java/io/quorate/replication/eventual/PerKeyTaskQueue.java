@@ -1,6 +1,6 @@
 package io.quorate.replication.eventual;
 
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Key;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Map;

@@ -1,6 +1,7 @@
 package io.quorate.replication.local;
 
 import io.quorate.core.storage.Storage;
+import io.quorate.replication.local.store.LocalStore;
 
 /**
  * Options of the files of a store.

@@ -3,7 +3,7 @@ package io.quorate.replication.merkle;
 import static io.quorate.core.checksum.SplitMix.mix;
 
 import io.quorate.replication.Tag;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Key;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;

@@ -1,7 +1,7 @@
 package io.quorate.replication.replica;
 
-import io.quorate.replication.local.Cell;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Cell;
+import io.quorate.replication.local.store.Key;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;

@@ -2,7 +2,7 @@ package io.quorate.replication.replica;
 
 import io.quorate.core.NodeId;
 import io.quorate.replication.Tag;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Key;
 import io.quorate.replication.merkle.MerkleTree;
 import java.util.Collections;
 import java.util.LinkedHashMap;

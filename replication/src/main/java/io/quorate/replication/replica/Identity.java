@@ -2,8 +2,8 @@ package io.quorate.replication.replica;
 
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
-import io.quorate.core.Text;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.argument.Text;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.storage.StorageException;
 import io.quorate.replication.Tag;
 import io.quorate.replication.clock.Incarnation;

@@ -1,10 +1,10 @@
 package io.quorate.replication.replica;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.FutureCombinators;
-import io.quorate.replication.local.Key;
-import io.quorate.replication.local.LocalStore;
-import io.quorate.replication.local.Stored;
+import io.quorate.core.future.FutureCombinators;
+import io.quorate.replication.local.store.Key;
+import io.quorate.replication.local.store.LocalStore;
+import io.quorate.replication.local.store.Stored;
 import io.quorate.replication.merkle.MerkleTree;
 import java.util.ArrayList;
 import java.util.BitSet;

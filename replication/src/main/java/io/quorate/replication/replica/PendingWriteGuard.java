@@ -2,10 +2,10 @@ package io.quorate.replication.replica;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.FutureCombinators;
-import io.quorate.replication.local.Cell;
-import io.quorate.replication.local.Key;
-import io.quorate.replication.local.LocalStore;
+import io.quorate.core.future.FutureCombinators;
+import io.quorate.replication.local.store.Cell;
+import io.quorate.replication.local.store.Key;
+import io.quorate.replication.local.store.LocalStore;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;

@@ -2,10 +2,10 @@ package io.quorate.replication.replica;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.replication.Tag;
-import io.quorate.replication.local.Key;
-import io.quorate.replication.local.Stored;
+import io.quorate.replication.local.store.Key;
+import io.quorate.replication.local.store.Stored;
 import io.quorate.replication.merkle.MerkleTree;
 import java.util.ArrayList;
 import java.util.List;

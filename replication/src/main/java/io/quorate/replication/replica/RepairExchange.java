@@ -2,13 +2,13 @@ package io.quorate.replication.replica;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.future.FutureCombinators;
 import io.quorate.replication.Tag;
 import io.quorate.replication.calls.BulkTransferPipeline;
 import io.quorate.replication.calls.KeyValueConverter;
-import io.quorate.replication.local.Key;
-import io.quorate.replication.local.Stored;
+import io.quorate.replication.local.store.Key;
+import io.quorate.replication.local.store.Stored;
 import io.quorate.replication.merkle.MerkleTree;
 import java.util.ArrayDeque;
 import java.util.ArrayList;

@@ -2,13 +2,13 @@ package io.quorate.replication.replica;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.replication.calls.KeyValueConverter;
-import io.quorate.replication.local.Cell;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Cell;
+import io.quorate.replication.local.store.Key;
 import io.quorate.replication.merkle.MerkleTree;
 import java.util.ArrayList;
 import java.util.List;

@@ -2,11 +2,11 @@ package io.quorate.replication.replica;
 
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
-import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.future.FutureCombinators;
 import io.quorate.replication.calls.ClosingStoreTracker;
 import io.quorate.replication.calls.StoreCallRunner;
 import io.quorate.replication.local.LocalOptions;
-import io.quorate.replication.local.LocalStore;
+import io.quorate.replication.local.store.LocalStore;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;

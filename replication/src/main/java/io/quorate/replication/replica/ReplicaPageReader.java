@@ -1,10 +1,10 @@
 package io.quorate.replication.replica;
 
 import io.quorate.core.EventLoop;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.replication.local.Cell;
-import io.quorate.replication.local.Key;
-import io.quorate.replication.local.Stored;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.replication.local.store.Cell;
+import io.quorate.replication.local.store.Key;
+import io.quorate.replication.local.store.Stored;
 import io.quorate.replication.scan.KeyPageSource;
 import io.quorate.replication.scan.KeyScanPage;
 import java.util.ArrayList;

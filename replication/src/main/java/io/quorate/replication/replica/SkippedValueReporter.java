@@ -1,7 +1,7 @@
 package io.quorate.replication.replica;
 
 import io.quorate.core.Metrics;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Key;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import org.slf4j.Logger;

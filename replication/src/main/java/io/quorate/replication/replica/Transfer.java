@@ -3,7 +3,7 @@ package io.quorate.replication.replica;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.core.remote.RequestTimeouts;
 import io.quorate.core.remote.Result;
 import java.time.Duration;

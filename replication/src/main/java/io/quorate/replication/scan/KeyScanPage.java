@@ -1,7 +1,7 @@
 package io.quorate.replication.scan;
 
-import io.quorate.replication.local.Cell;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Cell;
+import io.quorate.replication.local.store.Key;
 import java.util.List;
 import java.util.Map;
 

@@ -6,7 +6,7 @@ import io.quorate.core.admin.Report;
 import io.quorate.core.admin.keys.KeyActionHandler;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.Tag;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Key;
 import io.quorate.replication.quorum.KeyValue;
 import java.io.InputStream;
 import java.io.OutputStream;

@@ -1,11 +1,11 @@
 package io.quorate.replication.scan;
 
-import io.quorate.core.codec.BlockStream;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
-import io.quorate.replication.local.Cell;
-import io.quorate.replication.local.Key;
+import io.quorate.core.codec.block.BlockStream;
+import io.quorate.replication.local.store.Cell;
+import io.quorate.replication.local.store.Key;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;

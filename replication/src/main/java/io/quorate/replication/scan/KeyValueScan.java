@@ -2,11 +2,11 @@ package io.quorate.replication.scan;
 
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.AsyncStepLoops;
-import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.future.AsyncStepLoops;
+import io.quorate.core.future.FutureCombinators;
 import io.quorate.replication.calls.StoreCallRunner;
 import io.quorate.replication.clock.TagClock;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Key;
 import io.quorate.replication.merkle.MerkleTree;
 import java.io.InputStream;
 import java.io.OutputStream;

@@ -9,7 +9,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.storage.StorageException;

@@ -1,10 +1,10 @@
 package io.quorate.replication.eventual;
 
 import io.quorate.core.OperationException;
-import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.core.sim.SimNode;
 import io.quorate.replication.crdt.GCounter;
 import java.time.Duration;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.Tag;
 import io.quorate.replication.crdt.GCounter;
-import io.quorate.replication.local.Cell;
+import io.quorate.replication.local.store.Cell;
 import io.quorate.replication.quorum.Consistency;
 import io.quorate.replication.quorum.WriteOptions;
 import java.io.ByteArrayInputStream;

@@ -24,8 +24,8 @@ class MutantsTest {
   private static final String QUORUM = "quorum.QuorumCampaign";
   private static final String EVENTUAL = "eventual.EventualCampaign";
   private static final String CHANGE = "quorum.PlacementChangeTest#";
-  private static final String LOCAL = "local.LogStructuredStoreTest#";
-  private static final String ON_DISK = "local.StoreOnDiskTest#";
+  private static final String LOCAL = "local.store.LogStructuredStoreTest#";
+  private static final String ON_DISK = "local.store.StoreOnDiskTest#";
 
   /**
    * A bug.
@@ -93,7 +93,7 @@ class MutantsTest {
             "linearizability of"),
         new Bug(
             "a write is acknowledged before it is forced",
-            "local/GroupCommit",
+            "local/store/GroupCommit",
             "    if (sequence <= durableSequence) {",
             "    if (true) {",
             LOCAL + "p29_crashes_at_any_moment_lose_nothing_that_was_durable"),
@@ -129,7 +129,7 @@ class MutantsTest {
                 + "p15_a_wiped_replica_answers_no_quorum_before_it_has_caught_up"),
         new Bug(
             "what is read need not be durable",
-            "local/LogStructuredStore",
+            "local/store/LogStructuredStore",
             "return entry == null ? forgottenSequence : entry.sequence;",
             "return 0;",
             "quorum.QuorumStoreTest#what_a_read_returned_survives_the_crash_of_every_node"),
@@ -176,39 +176,39 @@ class MutantsTest {
                 + "p2_the_last_value_arrives_everywhere_although_its_writer_was_30_hours_ahead"),
         new Bug(
             "an outdated value from the disk is cached",
-            "local/DiskIndex",
+            "local/store/DiskIndex",
             "        ? version == places.flushes()",
             "        ? true",
             ON_DISK + "no_read_returns_an_older_value_than_was_there_when_it_began"),
         new Bug(
             "an index on disk loses the order of writes",
-            "local/LogRecordLocation",
+            "local/store/LogRecordLocation",
             "        entry.sequence);",
             "        0);",
             "quorum.KeysOnDiskTest#"
                 + "deletions_are_kept_on_disk_until_a_replica_that_is_down_has_them"),
         new Bug(
             "a torn group is taken for a whole one",
-            "local/Recovery",
+            "local/store/Recovery",
             "    if (RecordFormat.groupCrc(group, 0, group.length) != crc) {",
             "    if (false) {",
             LOCAL + "p29_crashes_at_any_moment_lose_nothing_that_was_durable"),
         new Bug(
             "damage shortens the log",
-            "local/Recovery",
+            "local/store/Recovery",
             "    int behind = forced ? goodGroupBehind(segment, offset, nextSequence + 1) : -1;",
             "    int behind = -1;",
             LOCAL
                 + "p27_damage_before_good_data_is_an_error_that_names_the_place_and_not_a_shorter_log"),
         new Bug(
             "values are not verified when read",
-            "local/RecordFormat",
+            "local/store/RecordFormat",
             "|| in.int32() != Crc.of(bytes, from + 4, length - 4)",
             "|| in.int32() == 0 && false",
             LOCAL + "p30_a_flipped_bit_in_a_value_is_found_when_it_is_read"),
         new Bug(
             "a failed force is tried again",
-            "local/GroupCommit",
+            "local/store/GroupCommit",
             "          } catch (StorageException e) {\n            loop.execute(() -> fail(e));\n"
                 + "            return;\n          }\n          loop.execute(() -> written(group.sequence, ahead, measured));",
             "          } catch (StorageException e) {\n            loop.execute(() -> write(group));\n"

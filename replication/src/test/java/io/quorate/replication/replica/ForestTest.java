@@ -8,7 +8,7 @@ import io.quorate.partitioning.Member;
 import io.quorate.partitioning.SlotOptions;
 import io.quorate.partitioning.SlotTable;
 import io.quorate.replication.Tag;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Key;
 import io.quorate.replication.quorum.Placement;
 import io.quorate.replication.quorum.core.PlacementTopology;
 import java.util.ArrayList;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.replication.Tag;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Key;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;

@@ -1,9 +1,9 @@
 package io.quorate.cli;
 
-import io.quorate.core.codec.BlockStream;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.codec.block.BlockStream;
 import io.quorate.core.status.ClusterSurvey;
 import java.io.IOException;
 import java.io.InputStream;

@@ -2,9 +2,9 @@ package io.quorate.cli;
 
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
-import io.quorate.core.Text;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.argument.Text;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.core.status.ClusterSurvey;
 import io.quorate.core.status.ComponentKinds;
 import io.quorate.core.status.NodeStatus;

@@ -2,7 +2,7 @@ package io.quorate.cli;
 
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.status.ReportedComponent;
 import java.io.ByteArrayOutputStream;
 import java.time.Duration;

@@ -1,8 +1,8 @@
 package io.quorate.cli;
 
 import io.quorate.core.RefusedException;
-import io.quorate.core.Text;
 import io.quorate.core.admin.Report;
+import io.quorate.core.argument.Text;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Spec;

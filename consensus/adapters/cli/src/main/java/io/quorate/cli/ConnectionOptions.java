@@ -4,7 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Security;
 import io.quorate.core.transport.TlsOptions;

@@ -1,7 +1,7 @@
 package io.quorate.cli;
 
 import io.quorate.core.IndeterminateException;
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.future.FailureInspector;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;

@@ -1,7 +1,7 @@
 package io.quorate.cli;
 
 import io.quorate.core.admin.Report;
-import io.quorate.core.argument.OnnxWeightFiles;
+import io.quorate.core.onnx.OnnxWeightFiles;
 import io.quorate.core.status.ReportedComponent;
 import java.io.IOException;
 import java.io.OutputStream;

@@ -5,7 +5,7 @@ import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.status.ReportedComponent;
 import io.quorate.core.status.ReportedRaftGroup;
 import java.io.IOException;

@@ -1,7 +1,7 @@
 package io.quorate.cli;
 
-import io.quorate.core.Text;
 import io.quorate.core.admin.Report;
+import io.quorate.core.argument.Text;
 import io.quorate.core.status.ReportedComponent;
 import java.time.Duration;
 import java.time.OffsetDateTime;

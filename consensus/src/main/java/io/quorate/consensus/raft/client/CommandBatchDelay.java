@@ -2,8 +2,8 @@ package io.quorate.consensus.raft.client;
 
 import io.quorate.consensus.raft.core.MedianEstimator;
 import io.quorate.core.EventLoop;
-import io.quorate.core.callback.Scope;
 import io.quorate.core.flow.BatchLingerPolicy;
+import io.quorate.core.lifecycle.Scope;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 

@@ -2,9 +2,9 @@ package io.quorate.consensus.raft.client;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.remote.RequestTimeouts;
 import java.time.Duration;

@@ -4,8 +4,8 @@ import io.quorate.consensus.raft.apply.ProposalCallback;
 import io.quorate.consensus.replica.LateResultCommand;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
-import io.quorate.core.callback.InFlightTable;
 import io.quorate.core.flow.BudgetClaim;
+import io.quorate.core.lifecycle.InFlightTable;
 
 /**
  * A command in progress, until its caller has an answer. Written by the group's loop, except that

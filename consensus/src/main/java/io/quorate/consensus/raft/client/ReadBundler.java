@@ -2,8 +2,8 @@ package io.quorate.consensus.raft.client;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
-import io.quorate.core.callback.FutureCombinators;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.future.FutureCombinators;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.remote.PeerChannel;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,11 +1,11 @@
 package io.quorate.consensus.raft.client;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.transport.Request;
 import java.util.ArrayList;
 import java.util.List;

@@ -9,6 +9,7 @@ import io.quorate.consensus.raft.client.GroupRoster;
 import io.quorate.consensus.raft.client.MemberRequest;
 import io.quorate.consensus.raft.client.NodeQueryClient;
 import io.quorate.consensus.raft.client.RemoteQueryCodec;
+import io.quorate.consensus.raft.node.outcome.OutcomeRequestClient;
 import io.quorate.consensus.replica.InternalStateMachine;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.transport.Request;

@@ -1,8 +1,9 @@
 package io.quorate.consensus.raft.node;
 
+import io.quorate.consensus.raft.node.snapshot.SnapshotCoordinator;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.wal.WriteAheadLog;
 import java.util.Collection;

@@ -2,13 +2,13 @@ package io.quorate.consensus.raft.node;
 
 import io.quorate.core.Environment;
 import io.quorate.core.MemoryBudget;
-import io.quorate.core.MemoryShares;
+import io.quorate.core.memory.MemoryShares;
 
 /**
  * The memory of all Raft groups of a node, as part of the {@link MemoryBudget} of its process.
  * Owned by the host's loop, unless a method states otherwise.
  */
-final class GroupMemory {
+public final class GroupMemory {
   private static final String LOGS = "logs of Raft groups";
 
   /** The logs of all groups in the process may take this part of the budget at most. */
@@ -97,7 +97,7 @@ final class GroupMemory {
   }
 
   /** Returns whether logs should keep no entries for a slow transfer. */
-  boolean isScarce() {
+  public boolean isScarce() {
     return logs.useBytes() > limitOfLogs() / 2;
   }
 

@@ -16,7 +16,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.callback.CallbackRoutes;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
@@ -26,7 +26,7 @@ import java.util.concurrent.CompletableFuture;
  * {@link RaftDriver} read the state here, and change the core only by {@link #step}. Owned by the
  * group's loop, unless stated otherwise.
  */
-final class GroupState<C, R> {
+public final class GroupState<C, R> {
   /** Performs the effects of the core. */
   interface Driver {
     /** Passes {@code input} to the core and performs the effects; does nothing after a stop. */
@@ -89,36 +89,36 @@ final class GroupState<C, R> {
     this.memory = node.memory().open();
   }
 
-  RaftNodeResources node() {
+  public RaftNodeResources node() {
     return node;
   }
 
-  LocalGroupConfig<C, R> group() {
+  public LocalGroupConfig<C, R> group() {
     return group;
   }
 
-  String name() {
+  public String name() {
     return group.name();
   }
 
-  NodeId self() {
+  public NodeId self() {
     return node.environment().self();
   }
 
   /** The scope of the group on its loop; closes when the group stops. */
-  Scope scope() {
+  public Scope scope() {
     return scope;
   }
 
-  long nowNanos() {
+  public long nowNanos() {
     return scope.nowNanos();
   }
 
-  EntryApplier<C, R> applier() {
+  public EntryApplier<C, R> applier() {
     return applier;
   }
 
-  JournalDriver journal() {
+  public JournalDriver journal() {
     return journal;
   }
 
@@ -127,11 +127,11 @@ final class GroupState<C, R> {
   }
 
   /** Null until this node has recovered its state. */
-  RaftCore core() {
+  public RaftCore core() {
     return core;
   }
 
-  LogView log() {
+  public LogView log() {
     return core.log();
   }
 
@@ -140,25 +140,25 @@ final class GroupState<C, R> {
   }
 
   /** The leader to which requests are sent; empty once the group has stopped. */
-  Optional<NodeId> leaderWhileRunning() {
+  public Optional<NodeId> leaderWhileRunning() {
     return isStopped() ? Optional.empty() : leader();
   }
 
-  boolean isStopped() {
+  public boolean isStopped() {
     return stop != null;
   }
 
   /** Returns whether this node has recovered its state and has not stopped. */
-  boolean isRunning() {
+  public boolean isRunning() {
     return core != null && stop == null;
   }
 
-  boolean leads() {
+  public boolean leads() {
     return isRunning() && core.role() == Role.LEADER;
   }
 
   /** The reason why the group or its state machine has stopped; null if both run. Any thread. */
-  OperationException failure() {
+  public OperationException failure() {
     OperationException end = stop;
     return end != null ? end : applier.failure();
   }
@@ -179,31 +179,31 @@ final class GroupState<C, R> {
   }
 
   /** Reports the sizes of the log and the state to the memory budget. */
-  void countMemory() {
+  public void countMemory() {
     if (!isStopped()) {
       memory.set(core.memoryBytes() + journal.memoryBytes(), applier.stateBytes());
     }
   }
 
   /** Ends the rest of the group, for example since a member has returned that may lack entries. */
-  void endRest() {
+  public void endRest() {
     if (core.resting()) {
       step(new Input.Wake(false, nowNanos()));
     }
   }
 
   /** As {@link Driver#step}. */
-  void step(Input input) {
+  public void step(Input input) {
     driver.step(input);
   }
 
   /** As {@link Driver#fail}. */
-  void fail(String what, Throwable cause) {
+  public void fail(String what, Throwable cause) {
     driver.fail(what, cause);
   }
 
   /** As {@link Driver#awake}. */
-  void awake() {
+  public void awake() {
     driver.awake();
   }
 }

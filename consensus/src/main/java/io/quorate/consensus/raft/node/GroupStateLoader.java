@@ -5,9 +5,10 @@ import io.quorate.consensus.raft.core.JournalReplay;
 import io.quorate.consensus.raft.core.LogIds;
 import io.quorate.consensus.raft.core.RaftCore;
 import io.quorate.consensus.raft.core.SnapshotMark;
+import io.quorate.consensus.raft.node.snapshot.SnapshotCoordinator;
 import io.quorate.consensus.raft.storage.JournalDriver;
 import io.quorate.consensus.raft.storage.SnapshotFiles;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 

@@ -4,6 +4,7 @@ import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.apply.EntryApplier;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.consensus.raft.core.Input;
+import io.quorate.consensus.raft.node.snapshot.SnapshotCoordinator;
 import io.quorate.consensus.raft.storage.JournalDriver;
 import io.quorate.core.NodeId;
 import java.util.ArrayList;

@@ -5,7 +5,7 @@ import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.client.NodeQueryClient;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;

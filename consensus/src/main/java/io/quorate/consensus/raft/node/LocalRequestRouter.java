@@ -16,7 +16,7 @@ import io.quorate.consensus.replica.VersionRange;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;

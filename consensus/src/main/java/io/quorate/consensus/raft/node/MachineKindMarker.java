@@ -18,7 +18,7 @@ import org.slf4j.LoggerFactory;
  * machine-store}. Earlier releases neither write nor read it. The file is not synced: a group
  * without it gets it again once its data shows the kind.
  */
-final class MachineKindMarker {
+public final class MachineKindMarker {
   private static final Logger log = LoggerFactory.getLogger(MachineKindMarker.class);
   static final String PREFIX = SnapshotFiles.KIND_PREFIX;
 
@@ -39,7 +39,7 @@ final class MachineKindMarker {
   }
 
   /** The reason why the group's state machine must not use the data; empty if none is known. */
-  Optional<String> conflict() {
+  public Optional<String> conflict() {
     for (String name : storage.list(directory)) {
       if (name.equals(PREFIX + kind)) {
         recorded = true;

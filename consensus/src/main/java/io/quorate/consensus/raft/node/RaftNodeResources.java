@@ -13,7 +13,7 @@ import io.quorate.consensus.raft.storage.WalJournal;
 import io.quorate.consensus.replica.InternalStateMachine;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
-import io.quorate.core.callback.LoopPool;
+import io.quorate.core.lifecycle.LoopPool;
 import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.Endpoint;
@@ -29,11 +29,11 @@ import java.util.concurrent.Executor;
  * The loops, the endpoint, the log and the memory that all groups of a node share. The {@link
  * RaftGroupHost} opens and closes them. Owned by the host's loop, unless stated otherwise.
  */
-final class RaftNodeResources {
-  static final String SERVICE = "raft";
+public final class RaftNodeResources {
+  public static final String SERVICE = "raft";
 
   /** Frees the memory and the disk space that the logs of all groups take. */
-  interface Compaction {
+  public interface Compaction {
     /** As {@link DiskSpaceReclaimer#isLow}. */
     boolean isDiskLow();
 
@@ -112,19 +112,19 @@ final class RaftNodeResources {
     birth = RaftLogOpener.birthOf(environment.random("raft-birth").nextLong());
   }
 
-  Environment environment() {
+  public Environment environment() {
     return environment;
   }
 
-  RaftOptions options() {
+  public RaftOptions options() {
     return options;
   }
 
-  GroupMemory memory() {
+  public GroupMemory memory() {
     return memory;
   }
 
-  Compaction compaction() {
+  public Compaction compaction() {
     return compaction;
   }
 
@@ -136,11 +136,11 @@ final class RaftNodeResources {
     return LoopPool.loop(environment, InternalStateMachine.LOOP, group);
   }
 
-  Executor blocking() {
+  public Executor blocking() {
     return environment.blockingExecutor("raft-snapshots");
   }
 
-  Storage storage() {
+  public Storage storage() {
     return storage;
   }
 
@@ -210,7 +210,7 @@ final class RaftNodeResources {
     return fetching.contains(group);
   }
 
-  PeerAuthorizer rights() {
+  public PeerAuthorizer rights() {
     return rights;
   }
 }

@@ -7,7 +7,7 @@ import io.quorate.consensus.raft.apply.PendingQuery;
 import io.quorate.consensus.replica.NotMemberException;
 import io.quorate.consensus.replica.VersionRange;
 import io.quorate.core.EventLoop;
-import io.quorate.core.callback.InFlightTable;
+import io.quorate.core.lifecycle.InFlightTable;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

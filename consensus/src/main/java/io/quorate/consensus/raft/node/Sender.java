@@ -58,7 +58,7 @@ public final class Sender {
     held.clear();
   }
 
-  void transmit(NodeId to, Message message) {
+  public void transmit(NodeId to, Message message) {
     contacts.sent(to, node.endpoint().send(to, node.encoder().encode(groupId, birth, message)));
   }
 }

@@ -3,7 +3,7 @@ package io.quorate.consensus.raft.storage;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Metrics;
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.wal.WalOptions;
 import io.quorate.core.wal.WriteAheadLog;

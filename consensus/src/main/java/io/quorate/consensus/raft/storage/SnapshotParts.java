@@ -4,7 +4,7 @@ import io.quorate.core.lsm.RunFile;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;
-import io.quorate.core.storage.StorageInput;
+import io.quorate.core.storage.io.StorageInput;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;

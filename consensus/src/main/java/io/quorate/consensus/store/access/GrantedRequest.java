@@ -1,7 +1,7 @@
 package io.quorate.consensus.store.access;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.rights.RequiredRight;
 import io.quorate.core.transport.Request;

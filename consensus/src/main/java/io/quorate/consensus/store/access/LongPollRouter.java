@@ -5,7 +5,7 @@ import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.client.MemberRouter;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.core.remote.Result;
 import java.time.Duration;
 import java.util.LinkedHashSet;

@@ -1,7 +1,7 @@
 package io.quorate.consensus.store.access;
 
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.future.FailureInspector;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 

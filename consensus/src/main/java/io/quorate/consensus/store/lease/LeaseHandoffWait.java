@@ -4,8 +4,8 @@ import io.quorate.consensus.store.Kept;
 import io.quorate.consensus.store.access.StoreService;
 import io.quorate.core.Environment;
 import io.quorate.core.callback.BlockingWaitGuard;
-import io.quorate.core.callback.Scope;
 import io.quorate.core.flow.ShutdownTimeLimit;
+import io.quorate.core.lifecycle.Scope;
 import java.util.concurrent.CompletableFuture;
 
 /** Lets a closing node wait until other processes can take over its leases. */

@@ -1,9 +1,9 @@
 package io.quorate.consensus.store.state;
 
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.future.FailureInspector;
 import java.time.Duration;
 
 /**

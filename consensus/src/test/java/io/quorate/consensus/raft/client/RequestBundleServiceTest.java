@@ -6,7 +6,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;

@@ -1,6 +1,6 @@
 package io.quorate.jackson;
 
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.core.codec.MalformedException;
 import java.lang.reflect.Field;
 import java.lang.reflect.Modifier;

@@ -1,7 +1,7 @@
 package io.quorate.kafka;
 
 import io.quorate.core.RefusedException;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.core.pubsub.DeadLetterReason;
 import io.quorate.core.pubsub.Gap;
 import java.util.Optional;

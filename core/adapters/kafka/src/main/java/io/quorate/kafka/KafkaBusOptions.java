@@ -1,6 +1,6 @@
 package io.quorate.kafka;
 
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.core.pubsub.TopicPattern;
 import java.time.Duration;
 import java.util.Objects;
@@ -9,7 +9,7 @@ import java.util.Objects;
  * The options of a {@link KafkaBus}.
  *
  * @param name of the bus in the names of its threads; a second bus of this name gets a number. A
- *     {@linkplain Text#requireName name} of at most 24 characters
+ *     {@linkplain io.quorate.core.NodeId name} of at most 24 characters
  * @param prefix of the names that topics and groups have in Kafka, before a dot, so that several
  *     applications can share a cluster; a {@linkplain TopicPattern topic} of at most 40 characters,
  *     or empty: then the bus sees all topics whose names it understands

@@ -1,8 +1,8 @@
 package io.quorate.kafka;
 
 import io.quorate.core.codec.MalformedException;
-import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.TopicOptions;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.HashMap;

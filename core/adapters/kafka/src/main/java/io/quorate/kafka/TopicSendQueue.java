@@ -2,7 +2,7 @@ package io.quorate.kafka;
 
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.LoopWakeup;
+import io.quorate.core.lifecycle.LoopWakeup;
 import io.quorate.core.pubsub.Receipt;
 import io.quorate.core.pubsub.TopicOptions;
 import java.time.Duration;

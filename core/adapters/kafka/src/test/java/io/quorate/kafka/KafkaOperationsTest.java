@@ -7,7 +7,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.ClosingStage;
+import io.quorate.core.lifecycle.ClosingStage;
 import io.quorate.core.pubsub.DeadLetterReason;
 import io.quorate.core.pubsub.Delivery;
 import io.quorate.core.pubsub.FencedException;

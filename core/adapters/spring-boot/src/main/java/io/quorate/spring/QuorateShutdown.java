@@ -1,8 +1,8 @@
 package io.quorate.spring;
 
 import io.quorate.consensus.cluster.Cluster;
-import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.OwnedComponents;
+import io.quorate.core.lifecycle.ClosingStage;
+import io.quorate.core.lifecycle.OwnedComponents;
 import java.util.Arrays;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.context.ApplicationContext;

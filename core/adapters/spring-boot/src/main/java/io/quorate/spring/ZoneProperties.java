@@ -4,7 +4,7 @@ import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 

@@ -1,6 +1,6 @@
 package io.quorate.core.sim;
 
-import io.quorate.core.callback.ProcessEnded;
+import io.quorate.core.lifecycle.ProcessEnded;
 import io.quorate.core.storage.Storage;
 import java.util.function.Consumer;
 

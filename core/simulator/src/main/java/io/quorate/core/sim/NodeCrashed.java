@@ -1,6 +1,6 @@
 package io.quorate.core.sim;
 
-import io.quorate.core.callback.ProcessEnded;
+import io.quorate.core.lifecycle.ProcessEnded;
 
 /** Unwinds the code of a process that has just ceased to exist. */
 final class NodeCrashed extends ProcessEnded {

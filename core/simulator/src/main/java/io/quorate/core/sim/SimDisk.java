@@ -1,9 +1,9 @@
 package io.quorate.core.sim;
 
-import io.quorate.core.callback.DiskWaitMonitor;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.storage.StorageException.Problem;
+import io.quorate.core.storage.io.DiskWaitMonitor;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;

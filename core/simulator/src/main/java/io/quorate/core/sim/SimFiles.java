@@ -1,6 +1,6 @@
 package io.quorate.core.sim;
 
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.storage.StorageException.Problem;
 import java.util.ArrayList;

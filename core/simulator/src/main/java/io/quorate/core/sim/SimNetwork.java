@@ -1,7 +1,7 @@
 package io.quorate.core.sim;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;

@@ -2,14 +2,14 @@ package io.quorate.core.sim;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.core.Text;
-import io.quorate.core.callback.NoServiceException;
+import io.quorate.core.argument.Text;
 import io.quorate.core.identity.Identity;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Transport;
 import io.quorate.core.transport.TransportLimits;
+import io.quorate.core.transport.failure.NoServiceException;
 import io.quorate.core.transport.rpc.PeerCheckingTransport;
 import java.util.ArrayList;
 import java.util.List;

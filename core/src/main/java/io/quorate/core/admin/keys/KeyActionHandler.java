@@ -1,14 +1,14 @@
 package io.quorate.core.admin.keys;
 
 import io.quorate.core.RefusedException;
-import io.quorate.core.Text;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.argument.ArgumentBounds;
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.argument.Text;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.future.FailureInspector;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -4,7 +4,7 @@ import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.NoServiceException;
+import io.quorate.core.transport.failure.NoServiceException;
 import java.util.concurrent.CompletableFuture;
 
 /**

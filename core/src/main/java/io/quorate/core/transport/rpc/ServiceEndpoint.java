@@ -2,7 +2,7 @@ package io.quorate.core.transport.rpc;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.rights.ClientFacingHandler;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;

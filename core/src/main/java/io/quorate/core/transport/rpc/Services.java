@@ -2,7 +2,7 @@ package io.quorate.core.transport.rpc;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.core.transport.Handler;
 import java.util.Collection;
 import java.util.List;

@@ -2,8 +2,8 @@ package io.quorate.core.transport.tcp;
 
 import io.netty.channel.ChannelHandlerContext;
 import io.quorate.core.NodeId;
-import io.quorate.core.Text;
-import io.quorate.core.callback.NoServiceException;
+import io.quorate.core.argument.Text;
+import io.quorate.core.transport.failure.NoServiceException;
 import io.quorate.core.transport.rpc.EndpointCarrier;
 import io.quorate.core.transport.rpc.IncomingRequest;
 import io.quorate.core.transport.rpc.ServiceEndpoint;

@@ -1,7 +1,7 @@
 package io.quorate.core.transport.tcp;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
@@ -24,7 +24,7 @@ import java.util.regex.Pattern;
  *     4  largest payload taken
  *     8  nonce, which the other side must send back
  *     8  the other side's nonce sent back; 0 from the dialling side
- *   1+n  only with feature 2: the credentials of {@code Network.Gate}, with a varint length
+ *   1+n  only with feature 2: the credentials of {@code PeerGate}, with a varint length
  *     n  fields of later versions; ignored
  * </pre>
  */

@@ -2,9 +2,9 @@ package io.quorate.core.transport.tcp;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.NotListeningException;
-import io.quorate.core.callback.LoopWakeup;
+import io.quorate.core.lifecycle.LoopWakeup;
 import io.quorate.core.transport.Address;
+import io.quorate.core.transport.failure.NotListeningException;
 import io.quorate.core.transport.rpc.EndpointCarrier;
 import io.quorate.core.transport.rpc.OutgoingRequest;
 import io.quorate.core.transport.rpc.ServiceEndpoint;

@@ -5,7 +5,7 @@ import io.netty.channel.SingleThreadEventLoop;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.Future;
 import io.quorate.core.callback.ApplicationLoaderLookup;
-import io.quorate.core.callback.UninterruptibleWait;
+import io.quorate.core.future.UninterruptibleWait;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -2,11 +2,11 @@ package io.quorate.core.transport.tcp;
 
 import io.quorate.core.Clock;
 import io.quorate.core.NodeId;
-import io.quorate.core.transport.Network;
 import io.quorate.core.transport.TransportLimits;
 import io.quorate.core.transport.TransportOptions;
 import io.quorate.core.transport.TransportTimeouts;
 import io.quorate.core.transport.rpc.EndpointCarrier;
+import io.quorate.core.transport.rpc.PeerGate;
 import io.quorate.core.transport.rpc.Services;
 import java.util.random.RandomGenerator;
 
@@ -30,7 +30,7 @@ record TcpContext(
     TransportWarningLog warnings,
     SparePayloads spares,
     FailedVisits failedVisits,
-    Network.Gate gate) {
+    PeerGate gate) {
 
   TransportLimits limits() {
     return options.limits();

@@ -3,18 +3,18 @@ package io.quorate.core.transport.tcp;
 import io.quorate.core.Clock;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Scope;
-import io.quorate.core.callback.UninterruptibleWait;
+import io.quorate.core.future.UninterruptibleWait;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
-import io.quorate.core.transport.Network;
 import io.quorate.core.transport.Security;
 import io.quorate.core.transport.Transport;
 import io.quorate.core.transport.TransportOptions;
 import io.quorate.core.transport.Wire;
 import io.quorate.core.transport.rpc.EndpointCarrier;
 import io.quorate.core.transport.rpc.ListeningStatusSource;
+import io.quorate.core.transport.rpc.NetworkNode;
 import io.quorate.core.transport.rpc.OutgoingRequest;
 import io.quorate.core.transport.rpc.ServiceEndpoint;
 import io.quorate.core.transport.rpc.Services;
@@ -71,7 +71,7 @@ public final class TcpTransport
   private boolean closed;
 
   public TcpTransport(
-      Network.Node node,
+      NetworkNode node,
       TransportOptions options,
       NettyLoops loops,
       TransportBackgroundExecutor background) {
@@ -80,7 +80,7 @@ public final class TcpTransport
 
   /** Creates a transport that speaks all protocol versions up to {@code version}. */
   TcpTransport(
-      Network.Node node,
+      NetworkNode node,
       TransportOptions options,
       NettyLoops loops,
       TransportBackgroundExecutor background,

@@ -6,10 +6,10 @@ import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslProvider;
-import io.quorate.core.transport.Network;
 import io.quorate.core.transport.Security;
 import io.quorate.core.transport.TlsOptions;
 import io.quorate.core.transport.TransportOptions;
+import io.quorate.core.transport.rpc.NetworkNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -37,7 +37,7 @@ final class TlsContexts {
   /** {@code problem} is the reason why peers would refuse these files; empty if there is none. */
   private record Loaded(SslContext server, SslContext client, TlsFiles files, String problem) {}
 
-  private TlsContexts(TlsOptions options, Network.Node node, long handshakeMillis) {
+  private TlsContexts(TlsOptions options, NetworkNode node, long handshakeMillis) {
     this.handshakeMillis = handshakeMillis;
     this.reloader =
         options == null
@@ -54,7 +54,7 @@ final class TlsContexts {
    * @throws IllegalArgumentException if they cannot be used
    */
   static TlsContexts of(
-      TransportOptions options, Network.Node node, TransportBackgroundExecutor background) {
+      TransportOptions options, NetworkNode node, TransportBackgroundExecutor background) {
     long handshakeMillis = options.timeouts().handshake().toMillis();
     if (!(options.security() instanceof Security.Tls tls)) {
       return new TlsContexts(null, node, handshakeMillis);
@@ -104,7 +104,7 @@ final class TlsContexts {
     }
   }
 
-  private static Loaded load(TlsOptions options, Network.Node node)
+  private static Loaded load(TlsOptions options, NetworkNode node)
       throws IOException, GeneralSecurityException {
     checkRights(options.privateKey());
     TlsFiles files = TlsFiles.read(options);

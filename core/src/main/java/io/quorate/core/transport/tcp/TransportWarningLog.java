@@ -2,7 +2,7 @@ package io.quorate.core.transport.tcp;
 
 import io.quorate.core.Clock;
 import io.quorate.core.NodeId;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.core.transport.Address;
 import java.util.HashMap;
 import java.util.LinkedHashMap;

@@ -11,10 +11,11 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
-import io.quorate.core.transport.Network;
 import io.quorate.core.transport.Request;
 import io.quorate.core.transport.TransportOptions;
 import io.quorate.core.transport.rpc.EndpointCarrier;
+import io.quorate.core.transport.rpc.NetworkNode;
+import io.quorate.core.transport.rpc.PeerGate;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
@@ -64,14 +65,8 @@ class LevelTest {
       background = new TransportBackgroundExecutor("level-" + id + "-background");
       transport =
           new TcpTransport(
-              new Network.Node(
-                  id,
-                  "test",
-                  1,
-                  CLOCK,
-                  new MetricsRegistry(),
-                  new Random(1),
-                  new Network.Gate() {}),
+              new NetworkNode(
+                  id, "test", 1, CLOCK, new MetricsRegistry(), new Random(1), new PeerGate() {}),
               TransportOptions.defaults().withListen(listen),
               loops,
               background,

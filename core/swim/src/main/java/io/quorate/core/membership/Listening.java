@@ -2,7 +2,7 @@ package io.quorate.core.membership;
 
 import io.quorate.core.Metrics;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.ProcessEnded;
+import io.quorate.core.lifecycle.ProcessEnded;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.concurrent.Executor;

@@ -1,7 +1,7 @@
 package io.quorate.core.membership;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.core.transport.Address;
 import java.nio.charset.StandardCharsets;
 import java.util.Collections;

@@ -1,6 +1,6 @@
 package io.quorate.core.membership;
 
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.core.transport.Address;
 import java.time.Duration;
 import java.util.List;

@@ -11,15 +11,15 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Stores the topics of a {@link MessageBus}: executes commands on a local or remote {@link
- * BrokerCore}, and passes on its effects. Thread-safe.
+ * Stores the topics of a {@link MessageBus}, in this process or on other nodes. Applications do not
+ * implement this interface. Thread-safe.
  */
 public interface Broker extends AutoCloseable {
   /**
    * Opens a broker in this process. Its messages are lost when it closes.
    *
-   * @param name distinguishes the brokers of a node; a {@linkplain io.quorate.core.Text#requireName
-   *     name} of at most 48 characters
+   * @param name distinguishes the brokers of a node; a {@linkplain io.quorate.core.NodeId name} of
+   *     at most 48 characters
    */
   static Broker openInMemory(Environment environment, String name) {
     return LocalBroker.inMemory(environment, name);
@@ -34,8 +34,8 @@ public interface Broker extends AutoCloseable {
    * <p>After every {@code snapshotBytes} of commands, a snapshot replaces the earlier commands. If
    * the log fails, the broker closes.
    *
-   * @param name distinguishes the brokers of a node; a {@linkplain io.quorate.core.Text#requireName
-   *     name} of at most 40 characters
+   * @param name distinguishes the brokers of a node; a {@linkplain io.quorate.core.NodeId name} of
+   *     at most 40 characters
    * @param snapshotBytes at least 1; 64 MiB is a good value, more makes opening slower
    * @return the broker with its recovered state; completes on its event loop, or fails if the log
    *     is damaged
@@ -57,25 +57,6 @@ public interface Broker extends AutoCloseable {
   }
 
   /**
-   * Carries out {@code command}. Commands submitted by one thread one after the other are carried
-   * out in that order, as far as they are carried out.
-   *
-   * @return the outcomes, one for each thing asked for; or fails with {@link
-   *     io.quorate.core.RefusedException} or {@link io.quorate.core.IndeterminateException}, within
-   *     a bounded time
-   */
-  CompletableFuture<List<Outcome>> submit(BrokerCommand command);
-
-  /**
-   * As {@link #submit(BrokerCommand)}, for a caller that waits for up to {@code patience}. A broker
-   * that lets commands wait, for example for memory, refuses this one in time. The default ignores
-   * {@code patience}.
-   */
-  default CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration patience) {
-    return submit(command);
-  }
-
-  /**
    * The status of the topics that match {@code pattern}, by name, after all earlier commands.
    *
    * @return fails as refused if this broker does not tell, or the answer is too large for its way
@@ -85,34 +66,7 @@ public interface Broker extends AutoCloseable {
         new RefusedException("this broker cannot list its topics"));
   }
 
-  /**
-   * From now on passes the effects of {@code session} to {@code listener}, each once and in order.
-   * To be called before the session is opened.
-   */
-  void listen(String session, Listener listener);
-
-  /** Forgets the listener of {@code session}. */
-  void forget(String session);
-
   /** Releases what it holds; commands are refused from now on. May be called twice. */
   @Override
   void close();
-
-  /** Hears what a session is to hear. Called by one thread at a time; it must not block. */
-  interface Listener {
-    /** The broker has said {@code effects}. */
-    void heard(List<BrokerEffect> effects);
-
-    /**
-     * The broker may have lost the session, and with it effects: the listener is to open a new one.
-     * Called as well when {@link BrokerEffect.Ended} was lost.
-     */
-    void lost(String reason);
-
-    /**
-     * Follows {@link #lost} if a retry cannot help: the broker has stopped, or its node was removed
-     * from its group. Subscribers should learn the reason. May be called repeatedly.
-     */
-    default void unavailable(String reason) {}
-  }
 }

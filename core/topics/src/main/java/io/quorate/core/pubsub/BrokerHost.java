@@ -3,8 +3,9 @@ package io.quorate.core.pubsub;
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.ReplyFuture;
+import io.quorate.core.lifecycle.ClosingStage;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
 import io.quorate.core.pubsub.host.BrokerService;
 import java.util.concurrent.CompletableFuture;
 
@@ -34,11 +35,12 @@ public final class BrokerHost implements Lifecycle {
   /**
    * Offers {@code broker} under {@code name}, which is not closed with the host.
    *
-   * @param name a {@linkplain io.quorate.core.Text#requireName name} of at most 48 characters
+   * @param name a {@linkplain io.quorate.core.NodeId name} of at most 48 characters
    * @throws IllegalStateException if the name is in use on this node
    */
   public static BrokerHost open(Environment environment, Broker broker, String name) {
-    return new BrokerHost(environment, new BrokerService(environment, broker, name));
+    return new BrokerHost(
+        environment, new BrokerService(environment, BrokerConnection.to(broker), name));
   }
 
   /** Completes once this host accepts requests, and fails if it is closed. */

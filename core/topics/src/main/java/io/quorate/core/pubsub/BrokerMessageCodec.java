@@ -7,21 +7,28 @@ import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.pubsub.broker.BrokerLimits;
 import io.quorate.core.pubsub.broker.BrokerMessageAccess;
 import io.quorate.core.pubsub.broker.Fields;
+import io.quorate.core.pubsub.broker.protocol.ProducerSequence;
 import java.util.Collections;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
 /** Gives brokers access to the internals of messages. */
 final class BrokerMessageCodec implements BrokerMessageAccess {
-  static final BrokerMessageCodec INSTANCE = new BrokerMessageCodec();
+  /** Checks the arguments as the broker does. */
+  static Message.Stamp stamp(String producer, long sequence) {
+    return stamp(new ProducerSequence(producer, sequence));
+  }
 
-  private BrokerMessageCodec() {}
+  private static Message.Stamp stamp(ProducerSequence id) {
+    return new Message.Stamp(id.producer(), id.sequence());
+  }
 
   @Override
   public void write(ByteWriter out, Message message) {
     out.text(message.rawKey()).varint(message.headers().size());
     message.headers().forEach((name, value) -> out.text(name).text(value));
-    Fields.write(out, message.producer());
+    Fields.write(out, producerOf(message));
     out.block(message.rawPayload());
   }
 
@@ -35,7 +42,7 @@ final class BrokerMessageCodec implements BrokerMessageAccess {
       }
     }
     if (message.producer().isPresent()) {
-      ProducerSequence id = message.producer().get();
+      Message.Stamp id = message.producer().get();
       bytes += varintBytes(id.producer().length()) + id.producer().length();
       bytes += varintBytes(id.sequence());
     }
@@ -51,7 +58,7 @@ final class BrokerMessageCodec implements BrokerMessageAccess {
       throw in.malformed(count + " headers");
     }
     SortedMap<String, String> headers = count == 0 ? Message.NO_HEADERS : headers(in, count);
-    ProducerSequence producer = Fields.producer(in).orElse(null);
+    Message.Stamp producer = Fields.producer(in).map(BrokerMessageCodec::stamp).orElse(null);
     return Message.owning(key, headers, in.block(), producer);
   }
 
@@ -62,6 +69,11 @@ final class BrokerMessageCodec implements BrokerMessageAccess {
       headers.put(name, in.text(BrokerLimits.MAX_HEADER_BYTES, "header"));
     }
     return Collections.unmodifiableSortedMap(headers);
+  }
+
+  @Override
+  public Optional<ProducerSequence> producerOf(Message message) {
+    return message.producer().map(id -> new ProducerSequence(id.producer(), id.sequence()));
   }
 
   @Override

@@ -1,14 +1,13 @@
 package io.quorate.core.pubsub;
 
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import java.time.Duration;
 import java.util.Objects;
 
 /**
  * Options of a bus.
  *
- * @param name tells buses of one node apart in sessions, threads and metrics; a {@linkplain
- *     Text#requireName name} of at most 24 characters
+ * @param name tells buses of one node apart in sessions, threads and metrics; a {@linkplain io.quorate.core.NodeId name} of at most 24 characters
  * @param timeout for the broker to answer; at least a millisecond
  * @param lease how long the broker keeps the bus's subscriptions without a sign of life; at least 3
  *     ms. Signs go out three times as often

@@ -1,7 +1,8 @@
 package io.quorate.core.pubsub;
 
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.core.pubsub.broker.BrokerLimits;
+import io.quorate.core.pubsub.broker.MessageAccessHolder;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
@@ -20,17 +21,23 @@ public final class Message {
 
   private static final Instant LAST_TIME = Instant.parse("9999-12-31T23:59:59.999Z");
 
+  static {
+    MessageAccessHolder.set(new BrokerMessageCodec());
+  }
+
+  /** The arguments of {@link #withProducer}. */
+  record Stamp(String producer, long sequence) {}
+
   private final String key;
   private final SortedMap<String, String> headers;
   private final byte[] payload;
-  private final ProducerSequence producer;
+  private final Stamp producer;
   private final int sizeBytes;
 
   /** 0 if it is to be delivered at once. */
   private final long deliverAtMillis;
 
-  private Message(
-      String key, SortedMap<String, String> headers, byte[] payload, ProducerSequence producer) {
+  private Message(String key, SortedMap<String, String> headers, byte[] payload, Stamp producer) {
     this(key, headers, payload, producer, 0);
   }
 
@@ -38,7 +45,7 @@ public final class Message {
       String key,
       SortedMap<String, String> headers,
       byte[] payload,
-      ProducerSequence producer,
+      Stamp producer,
       long deliverAtMillis) {
     this.deliverAtMillis = deliverAtMillis;
     this.key = key;
@@ -93,7 +100,7 @@ public final class Message {
 
   /** As {@link #of(byte[])}, and takes ownership of {@code payload}. */
   static Message owning(
-      String key, SortedMap<String, String> headers, byte[] payload, ProducerSequence producer) {
+      String key, SortedMap<String, String> headers, byte[] payload, Stamp producer) {
     return new Message(key, headers, payload, producer);
   }
 
@@ -193,7 +200,7 @@ public final class Message {
   /** With the sequence by which a repeated message is recognised on a DEDUP topic. */
   public Message withProducer(String producer, long sequence) {
     return new Message(
-        key, headers, payload, new ProducerSequence(producer, sequence), deliverAtMillis);
+        key, headers, payload, BrokerMessageCodec.stamp(producer, sequence), deliverAtMillis);
   }
 
   Message relabelled(SortedMap<String, String> headers) {
@@ -265,7 +272,7 @@ public final class Message {
     return new String(payload, StandardCharsets.UTF_8);
   }
 
-  public Optional<ProducerSequence> producer() {
+  Optional<Stamp> producer() {
     return Optional.ofNullable(producer);
   }
 

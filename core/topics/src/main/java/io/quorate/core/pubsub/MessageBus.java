@@ -2,6 +2,7 @@ package io.quorate.core.pubsub;
 
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
 import io.quorate.core.pubsub.bus.BrokerBus;
 import java.time.Duration;
 import java.util.List;
@@ -27,7 +28,7 @@ public interface MessageBus extends Lifecycle {
    * the broker. Close the bus before the environment.
    */
   static MessageBus open(Environment environment, Broker broker, BusOptions options) {
-    return new BrokerBus(environment, broker, options);
+    return new BrokerBus(environment, BrokerConnection.to(broker), options);
   }
 
   /**

@@ -1,6 +1,6 @@
 package io.quorate.core.pubsub;
 
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.core.pubsub.broker.BrokerLimits;
 import java.time.Duration;
 import java.util.Objects;

@@ -1,5 +1,7 @@
 package io.quorate.core.pubsub;
 
+import io.quorate.core.pubsub.broker.protocol.ProducerSequence;
+
 /** The delivery guarantee of a topic for each group of subscribers. */
 public enum TopicKind {
   /**

@@ -6,6 +6,9 @@ import io.quorate.core.Environment;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -31,15 +34,15 @@ class AnswersTest {
   }
 
   /** A broker in this process behind a script. */
-  private static final class Scripted implements Broker {
-    final Broker real;
+  private static final class Scripted implements BrokerConnection {
+    final BrokerConnection real;
     final List<BrokerCommand> told = new ArrayList<>();
     Script script;
     Listener listener;
 
     Scripted(Broker real) {
-      this.real = real;
-      this.script = real::submit;
+      this.real = BrokerConnection.to(real);
+      this.script = this.real::submit;
     }
 
     @Override

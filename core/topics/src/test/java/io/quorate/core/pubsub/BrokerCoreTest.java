@@ -2,9 +2,14 @@ package io.quorate.core.pubsub;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.quorate.core.pubsub.BrokerCommand.Verdict;
-import io.quorate.core.pubsub.BrokerEffect.Deliver;
 import io.quorate.core.pubsub.broker.TopicStatusCodec;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Verdict;
+import io.quorate.core.pubsub.broker.protocol.BrokerCore;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect.Deliver;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
+import io.quorate.core.pubsub.broker.protocol.Refusal;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;

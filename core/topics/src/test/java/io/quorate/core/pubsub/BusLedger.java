@@ -1,5 +1,6 @@
 package io.quorate.core.pubsub;
 
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import io.quorate.core.pubsub.bus.Handed;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,8 +1,12 @@
 package io.quorate.core.pubsub;
 
 import io.quorate.core.lsm.RunFolder;
-import io.quorate.core.pubsub.BrokerCommand.Settlement;
-import io.quorate.core.pubsub.BrokerCommand.Verdict;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Settlement;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Verdict;
+import io.quorate.core.pubsub.broker.protocol.BrokerCore;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
 import io.quorate.core.pubsub.host.FileBrokerHistory;
 import io.quorate.core.storage.Storage;
 import java.io.ByteArrayInputStream;

@@ -3,6 +3,7 @@ package io.quorate.core.pubsub;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;

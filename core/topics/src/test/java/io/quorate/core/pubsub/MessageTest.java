@@ -3,8 +3,9 @@ package io.quorate.core.pubsub;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.quorate.core.pubsub.BrokerCommand.Settlement;
-import io.quorate.core.pubsub.BrokerCommand.Verdict;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Settlement;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Verdict;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

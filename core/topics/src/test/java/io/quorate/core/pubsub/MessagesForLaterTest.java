@@ -4,8 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.core.lsm.RunFolder;
-import io.quorate.core.pubsub.BrokerCommand.Clock;
-import io.quorate.core.pubsub.BrokerCommand.Schedule;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Clock;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Schedule;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
 import io.quorate.core.storage.Storage;
 import java.time.Duration;
 import java.time.Instant;

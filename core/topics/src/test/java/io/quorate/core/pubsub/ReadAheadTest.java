@@ -2,6 +2,9 @@ package io.quorate.core.pubsub;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerCore;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

@@ -2,6 +2,8 @@ package io.quorate.core.pubsub;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerCore;
 import io.quorate.core.pubsub.host.FileBrokerHistory;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;

@@ -2,7 +2,7 @@ package io.quorate.s3;
 
 import io.quorate.core.Registration;
 import io.quorate.replication.data.DataFolder;
-import io.quorate.replication.data.TableFiles;
+import io.quorate.replication.data.listing.TableFiles;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Path;

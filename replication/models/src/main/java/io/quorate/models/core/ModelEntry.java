@@ -1,7 +1,7 @@
 package io.quorate.models.core;
 
 import io.quorate.core.RefusedException;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.models.ReleaseOptions;
 import io.quorate.replication.checkpoint.CheckpointId;
 import java.util.ArrayList;

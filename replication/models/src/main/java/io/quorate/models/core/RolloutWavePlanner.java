@@ -1,7 +1,7 @@
 package io.quorate.models.core;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.models.core.RegistryReplicaState.Stage;
 import java.util.Comparator;
 import java.util.List;

@@ -1,8 +1,8 @@
 package io.quorate.replication.quorum.core;
 
 import io.quorate.core.NodeId;
-import io.quorate.replication.local.Cell;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Cell;
+import io.quorate.replication.local.store.Key;
 import io.quorate.replication.merkle.MerkleTree;
 import io.quorate.replication.quorum.PlacementState;
 import io.quorate.replication.scan.KeyScanPage;

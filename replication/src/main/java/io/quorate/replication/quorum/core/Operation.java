@@ -2,8 +2,8 @@ package io.quorate.replication.quorum.core;
 
 import io.quorate.core.NodeId;
 import io.quorate.replication.Tag;
-import io.quorate.replication.local.Cell;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Cell;
+import io.quorate.replication.local.store.Key;
 import io.quorate.replication.quorum.Consistency;
 import java.util.LinkedHashMap;
 import java.util.Map;

@@ -3,8 +3,8 @@ package io.quorate.replication.quorum.core;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
-import io.quorate.replication.local.Cell;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Cell;
+import io.quorate.replication.local.store.Key;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -1,8 +1,8 @@
 package io.quorate.replication.quorum.core;
 
 import io.quorate.replication.Tag;
-import io.quorate.replication.local.Cell;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Cell;
+import io.quorate.replication.local.store.Key;
 
 /** Messages between coordinators and replicas about single keys. */
 public sealed interface QuorumMessage {

@@ -2,7 +2,7 @@ package io.quorate.replication.quorum.core;
 
 import io.quorate.replication.Tag;
 import io.quorate.replication.clock.TagClock;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Key;
 import java.util.LinkedHashMap;
 import java.util.Map;
 

@@ -1,7 +1,7 @@
 package io.quorate.replication.quorum.node;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.replication.clock.TagClock;
 import io.quorate.replication.quorum.core.PlacementTopology;
 import io.quorate.replication.quorum.core.QuorumMessage;

@@ -4,7 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.callback.CallbackRoutes;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.replication.quorum.PlacementRegister;
 import io.quorate.replication.quorum.PlacementState;
 import java.util.Optional;

@@ -2,12 +2,12 @@ package io.quorate.replication.quorum.node;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Scope;
 import io.quorate.core.flow.CongestionWindow;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.remote.BulkTraffic;
 import io.quorate.replication.calls.KeyValueConverter;
-import io.quorate.replication.local.Cell;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Cell;
+import io.quorate.replication.local.store.Key;
 import io.quorate.replication.quorum.core.QuorumMessage;
 import io.quorate.replication.replica.CellReadAhead;
 import java.util.ArrayDeque;

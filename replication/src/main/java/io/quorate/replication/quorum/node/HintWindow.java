@@ -4,7 +4,7 @@ import io.quorate.core.flow.CongestionWindow;
 import io.quorate.core.flow.RoundTripEstimator;
 import io.quorate.replication.Tag;
 import io.quorate.replication.calls.DiskCredit;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Key;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;

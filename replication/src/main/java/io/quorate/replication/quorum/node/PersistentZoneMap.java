@@ -2,9 +2,9 @@ package io.quorate.replication.quorum.node;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.replication.calls.PeerZoneExchange;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
 import io.quorate.replication.cluster.PeerFactFile;

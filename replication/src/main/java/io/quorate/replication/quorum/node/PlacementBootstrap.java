@@ -2,11 +2,11 @@ package io.quorate.replication.quorum.node;
 
 import io.quorate.core.AgreedValue;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Scope;
-import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
+import io.quorate.core.lifecycle.Scope;
+import io.quorate.core.lifecycle.StepRetryRule;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
 import io.quorate.replication.cluster.BackgroundStoreOpener;

@@ -10,7 +10,7 @@ import io.quorate.core.status.ComponentStatus;
 import io.quorate.core.status.HealthAspect;
 import io.quorate.core.status.HealthCondition;
 import io.quorate.replication.Tag;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Key;
 import io.quorate.replication.quorum.Consistency;
 import io.quorate.replication.quorum.Placement;
 import io.quorate.replication.quorum.PlacementState;

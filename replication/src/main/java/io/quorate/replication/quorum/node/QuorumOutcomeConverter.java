@@ -3,7 +3,7 @@ package io.quorate.replication.quorum.node;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.RefusedException;
 import io.quorate.replication.Tag;
-import io.quorate.replication.local.Cell;
+import io.quorate.replication.local.store.Cell;
 import io.quorate.replication.quorum.core.CoordinatorCore;
 import java.util.Optional;
 

@@ -1,7 +1,7 @@
 package io.quorate.replication.quorum.node;
 
 import io.quorate.core.Clock;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Key;
 import io.quorate.replication.quorum.Consistency;
 import io.quorate.replication.quorum.core.CoordinatorCore;
 import io.quorate.replication.quorum.core.Operation;

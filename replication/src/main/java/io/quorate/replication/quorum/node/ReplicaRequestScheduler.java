@@ -2,9 +2,9 @@ package io.quorate.replication.quorum.node;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Scope;
 import io.quorate.core.flow.AnswerSizeEstimator;
 import io.quorate.core.flow.BudgetClaim;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.remote.SendQueue;
 import io.quorate.replication.quorum.core.QuorumMessage;
 import java.util.ArrayDeque;

@@ -2,7 +2,7 @@ package io.quorate.replication.quorum.node;
 
 import io.quorate.core.Clock;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.future.FailureInspector;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;

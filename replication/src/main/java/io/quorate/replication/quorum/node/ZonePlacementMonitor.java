@@ -1,8 +1,8 @@
 package io.quorate.replication.quorum.node;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.partitioning.Member;
 import io.quorate.replication.calls.PeerZoneExchange;
 import io.quorate.replication.quorum.Placement;

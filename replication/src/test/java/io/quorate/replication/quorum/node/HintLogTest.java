@@ -8,10 +8,10 @@ import io.quorate.core.NodeId;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.replication.Tag;
-import io.quorate.replication.local.Cell;
-import io.quorate.replication.local.Key;
 import io.quorate.replication.local.LocalOptions;
-import io.quorate.replication.local.LocalStore;
+import io.quorate.replication.local.store.Cell;
+import io.quorate.replication.local.store.Key;
+import io.quorate.replication.local.store.LocalStore;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 

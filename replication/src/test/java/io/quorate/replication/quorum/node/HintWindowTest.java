@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.core.NodeId;
 import io.quorate.core.flow.CongestionWindow;
 import io.quorate.replication.Tag;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Key;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.NodeId;
 import io.quorate.replication.Tag;
-import io.quorate.replication.local.Cell;
-import io.quorate.replication.local.Key;
+import io.quorate.replication.local.store.Cell;
+import io.quorate.replication.local.store.Key;
 import io.quorate.replication.quorum.core.QuorumMessage;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;

@@ -1,6 +1,6 @@
 package io.quorate.replication.data;
 
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;

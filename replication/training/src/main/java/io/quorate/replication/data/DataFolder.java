@@ -2,6 +2,7 @@ package io.quorate.replication.data;
 
 import io.quorate.core.Registration;
 import io.quorate.core.storage.Storage;
+import io.quorate.replication.data.listing.TableFiles;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Path;

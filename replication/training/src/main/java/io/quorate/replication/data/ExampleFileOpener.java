@@ -1,5 +1,6 @@
 package io.quorate.replication.data;
 
+import io.quorate.replication.data.listing.TableFiles;
 import java.io.BufferedInputStream;
 import java.io.Closeable;
 import java.io.EOFException;

@@ -1,6 +1,7 @@
 package io.quorate.replication.data;
 
 import io.quorate.core.Registration;
+import io.quorate.replication.data.listing.TableFiles;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.List;

@@ -1,5 +1,6 @@
 package io.quorate.replication.data;
 
+import io.quorate.replication.data.listing.TableFiles;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.channels.Channels;

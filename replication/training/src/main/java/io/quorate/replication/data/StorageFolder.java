@@ -2,7 +2,7 @@ package io.quorate.replication.data;
 
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;
-import io.quorate.core.storage.StorageInput;
+import io.quorate.core.storage.io.StorageInput;
 import java.io.InputStream;
 import java.util.List;
 

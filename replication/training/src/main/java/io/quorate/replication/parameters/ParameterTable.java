@@ -1,7 +1,7 @@
 package io.quorate.replication.parameters;
 
-import io.quorate.core.Text;
 import io.quorate.core.argument.ArgumentBounds;
+import io.quorate.core.argument.Text;
 import java.util.Objects;
 
 /**

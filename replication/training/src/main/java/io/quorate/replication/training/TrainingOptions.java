@@ -1,6 +1,6 @@
 package io.quorate.replication.training;
 
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import java.time.Duration;
 
 /**

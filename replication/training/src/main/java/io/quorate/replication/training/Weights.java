@@ -1,6 +1,6 @@
 package io.quorate.replication.training;
 
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;

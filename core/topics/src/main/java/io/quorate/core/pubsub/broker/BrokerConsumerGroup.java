@@ -1,6 +1,6 @@
 package io.quorate.core.pubsub.broker;
 
-import io.quorate.core.pubsub.BrokerEffect;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;

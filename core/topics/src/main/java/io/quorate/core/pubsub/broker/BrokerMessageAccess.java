@@ -2,6 +2,8 @@ package io.quorate.core.pubsub.broker;
 
 import io.quorate.core.codec.Codec;
 import io.quorate.core.pubsub.Message;
+import io.quorate.core.pubsub.broker.protocol.ProducerSequence;
+import java.util.Optional;
 
 /**
  * Operations on messages that brokers need and users must not have, such as sharing payloads
@@ -19,6 +21,9 @@ public interface BrokerMessageAccess extends Codec<Message> {
    * sequence and its delivery time.
    */
   Message asStored(Message message);
+
+  /** The sequence that {@link Message#withProducer} has given to {@code message}. */
+  Optional<ProducerSequence> producerOf(Message message);
 
   /** The size of {@code message} as it is written, if its texts are ASCII. Others take more. */
   int minBytes(Message message);

@@ -1,10 +1,10 @@
 package io.quorate.core.pubsub.broker;
 
-import io.quorate.core.pubsub.BrokerCommand;
-import io.quorate.core.pubsub.Outcome;
-import io.quorate.core.pubsub.Refusal;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.TopicKind;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
+import io.quorate.core.pubsub.broker.protocol.Refusal;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;

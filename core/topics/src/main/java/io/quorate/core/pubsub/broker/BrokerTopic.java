@@ -2,17 +2,17 @@ package io.quorate.core.pubsub.broker;
 
 import io.quorate.core.pubsub.GroupStatus;
 import io.quorate.core.pubsub.Message;
-import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.Overflow;
-import io.quorate.core.pubsub.ProducerSequence;
 import io.quorate.core.pubsub.Receipt;
-import io.quorate.core.pubsub.Refusal;
 import io.quorate.core.pubsub.ReplyTo;
 import io.quorate.core.pubsub.Retention;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicStatus;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
+import io.quorate.core.pubsub.broker.protocol.ProducerSequence;
+import io.quorate.core.pubsub.broker.protocol.Refusal;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -206,7 +206,7 @@ final class BrokerTopic {
    * @param replyTo null if no answer is wanted
    */
   Outcome store(Message message, ProducerSequence stamp, ReplyTo replyTo) {
-    ProducerSequence id = message.producer().orElse(stamp);
+    ProducerSequence id = turn.messages.producerOf(message).orElse(stamp);
     boolean recognise = options.kind() == TopicKind.DEDUP && id != null;
     Outcome former = recognise ? dedup.former(id) : null;
     if (former == null) {
@@ -281,7 +281,7 @@ final class BrokerTopic {
     if (message.deliverAt().isEmpty()) {
       return store(message, stamp, null);
     }
-    ProducerSequence id = message.producer().orElse(stamp);
+    ProducerSequence id = turn.messages.producerOf(message).orElse(stamp);
     boolean recognise = options.kind() == TopicKind.DEDUP && id != null;
     Outcome former = recognise ? dedup.former(id) : null;
     if (former == null) {

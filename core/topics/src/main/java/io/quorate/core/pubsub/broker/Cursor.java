@@ -1,11 +1,11 @@
 package io.quorate.core.pubsub.broker;
 
-import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.DeadLetterReason;
 import io.quorate.core.pubsub.Gap;
 import io.quorate.core.pubsub.GroupStatus;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.TopicKind;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

@@ -1,9 +1,9 @@
 package io.quorate.core.pubsub.broker;
 
-import io.quorate.core.pubsub.Outcome;
-import io.quorate.core.pubsub.ProducerSequence;
 import io.quorate.core.pubsub.Receipt;
-import io.quorate.core.pubsub.Refusal;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
+import io.quorate.core.pubsub.broker.protocol.ProducerSequence;
+import io.quorate.core.pubsub.broker.protocol.Refusal;
 import java.util.LinkedHashMap;
 import java.util.Map;
 

@@ -2,8 +2,8 @@ package io.quorate.core.pubsub.broker;
 
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
-import io.quorate.core.pubsub.BrokerCommand;
-import io.quorate.core.pubsub.Outcome;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;

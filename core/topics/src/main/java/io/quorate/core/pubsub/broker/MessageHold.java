@@ -1,10 +1,10 @@
 package io.quorate.core.pubsub.broker;
 
 import io.quorate.core.RefusedException;
-import io.quorate.core.pubsub.BrokerCore;
 import io.quorate.core.pubsub.Overflow;
 import io.quorate.core.pubsub.Retention;
 import io.quorate.core.pubsub.TopicKind;
+import io.quorate.core.pubsub.broker.protocol.BrokerCore;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;

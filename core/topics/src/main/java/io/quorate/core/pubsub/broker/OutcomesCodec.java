@@ -3,10 +3,10 @@ package io.quorate.core.pubsub.broker;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.Receipt;
-import io.quorate.core.pubsub.Refusal;
 import io.quorate.core.pubsub.StartPosition;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
+import io.quorate.core.pubsub.broker.protocol.Refusal;
 import java.util.ArrayList;
 import java.util.List;
 

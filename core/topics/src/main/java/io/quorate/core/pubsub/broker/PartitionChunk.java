@@ -2,7 +2,7 @@ package io.quorate.core.pubsub.broker;
 
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
-import io.quorate.core.pubsub.BrokerHistory;
+import io.quorate.core.pubsub.broker.protocol.BrokerHistory;
 import java.util.Arrays;
 
 /**

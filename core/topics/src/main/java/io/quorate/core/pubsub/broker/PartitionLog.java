@@ -1,7 +1,7 @@
 package io.quorate.core.pubsub.broker;
 
-import io.quorate.core.pubsub.BrokerHistory;
 import io.quorate.core.pubsub.Message;
+import io.quorate.core.pubsub.broker.protocol.BrokerHistory;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;

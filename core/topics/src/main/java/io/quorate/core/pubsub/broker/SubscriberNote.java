@@ -1,6 +1,6 @@
 package io.quorate.core.pubsub.broker;
 
-import io.quorate.core.pubsub.Farewell;
+import io.quorate.core.pubsub.broker.protocol.Farewell;
 
 /**
  * A note from a bus to its broker about a subscriber, in addition to settlements. If the bus's

@@ -1,7 +1,7 @@
 package io.quorate.core.pubsub.broker;
 
-import io.quorate.core.pubsub.BrokerCommand.Settlement;
-import io.quorate.core.pubsub.BrokerCommand.Verdict;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Settlement;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Verdict;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;

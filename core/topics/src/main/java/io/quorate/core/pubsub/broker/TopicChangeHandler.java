@@ -1,9 +1,9 @@
 package io.quorate.core.pubsub.broker;
 
-import io.quorate.core.pubsub.BrokerCore;
-import io.quorate.core.pubsub.Outcome;
-import io.quorate.core.pubsub.Refusal.Code;
 import io.quorate.core.pubsub.TopicOptions;
+import io.quorate.core.pubsub.broker.protocol.BrokerCore;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
+import io.quorate.core.pubsub.broker.protocol.Refusal.Code;
 import java.util.List;
 
 /** Deletes or changes existing topics of a {@link BrokerCore}. */

@@ -1,12 +1,12 @@
 package io.quorate.core.pubsub.broker;
 
-import io.quorate.core.pubsub.BrokerCommand;
-import io.quorate.core.pubsub.BrokerCore;
 import io.quorate.core.pubsub.Message;
-import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.Receipt;
-import io.quorate.core.pubsub.Refusal.Code;
 import io.quorate.core.pubsub.StartPosition;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerCore;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
+import io.quorate.core.pubsub.broker.protocol.Refusal.Code;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,9 +1,9 @@
 package io.quorate.core.pubsub.broker;
 
-import io.quorate.core.pubsub.BrokerCore;
-import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.Message;
-import io.quorate.core.pubsub.Outcome;
+import io.quorate.core.pubsub.broker.protocol.BrokerCore;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;

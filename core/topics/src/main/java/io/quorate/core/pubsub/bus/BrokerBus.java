@@ -6,20 +6,16 @@ import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.CallbackObserver;
-import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.FutureCombinators;
-import io.quorate.core.callback.OwnedComponents;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.ResourceClaim;
-import io.quorate.core.callback.Scope;
-import io.quorate.core.pubsub.Broker;
-import io.quorate.core.pubsub.BrokerCommand;
-import io.quorate.core.pubsub.BrokerEffect;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.future.FutureCombinators;
+import io.quorate.core.lifecycle.ClosingStage;
+import io.quorate.core.lifecycle.OwnedComponents;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.pubsub.BusOptions;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
-import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.Receipt;
 import io.quorate.core.pubsub.ReplyTo;
 import io.quorate.core.pubsub.StartPosition;
@@ -29,6 +25,10 @@ import io.quorate.core.pubsub.Subscription;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
 import io.quorate.core.pubsub.host.BrokerMemoryLimiter;
 import io.quorate.core.pubsub.host.SessionNames;
 import io.quorate.core.pubsub.host.WindowedBroker;
@@ -64,7 +64,7 @@ public final class BrokerBus implements MessageBus {
 
   private final Environment environment;
   private final Scope scope;
-  private final Broker broker;
+  private final BrokerConnection broker;
   private final BusOptions options;
   private final BusSession session;
   private final BatchingPublisher publisher;
@@ -92,7 +92,7 @@ public final class BrokerBus implements MessageBus {
     final AtomicLong count = new AtomicLong();
   }
 
-  public BrokerBus(Environment environment, Broker broker, BusOptions options) {
+  public BrokerBus(Environment environment, BrokerConnection broker, BusOptions options) {
     this.environment = environment;
     EventLoop loop = environment.eventLoop("bus-" + options.name());
     this.scope = new Scope(loop, environment.clock(), "bus " + options.name());

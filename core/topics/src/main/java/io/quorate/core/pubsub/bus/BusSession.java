@@ -4,12 +4,12 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
-import io.quorate.core.pubsub.Broker;
-import io.quorate.core.pubsub.BrokerCommand;
-import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.BusOptions;
-import io.quorate.core.pubsub.Outcome;
-import io.quorate.core.pubsub.Refusal;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
+import io.quorate.core.pubsub.broker.protocol.Refusal;
 import io.quorate.core.pubsub.host.WindowedBroker;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
  * broker a sync; the next use opens another. Owned by the bus's loop, except for the methods that
  * the broker calls.
  */
-final class BusSession implements Broker.Listener {
+final class BusSession implements BrokerConnection.Listener {
   private static final Logger log = LoggerFactory.getLogger(BusSession.class);
 
   private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
@@ -40,7 +40,7 @@ final class BusSession implements Broker.Listener {
   private final BrokerBus bus;
   private final Environment environment;
   private final EventLoop loop;
-  private final Broker broker;
+  private final BrokerConnection broker;
   private final BusOptions options;
   private final Supplier<String> names;
   private final Deque<Opening> openings = new ArrayDeque<>();
@@ -66,7 +66,7 @@ final class BusSession implements Broker.Listener {
       BrokerBus bus,
       Environment environment,
       EventLoop loop,
-      Broker broker,
+      BrokerConnection broker,
       BusOptions options,
       Supplier<String> names) {
     this.bus = bus;

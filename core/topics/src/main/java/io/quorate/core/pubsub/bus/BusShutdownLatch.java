@@ -2,7 +2,7 @@ package io.quorate.core.pubsub.bus;
 
 import io.quorate.core.Environment;
 import io.quorate.core.callback.BlockingWaitGuard;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

@@ -1,13 +1,13 @@
 package io.quorate.core.pubsub.bus;
 
 import io.quorate.core.EventLoop;
-import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.Gap;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.broker.BrokerLimits;
 import io.quorate.core.pubsub.broker.SubscriberNote;
 import io.quorate.core.pubsub.broker.SubscriberNoteCodec;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;

@@ -1,10 +1,10 @@
 package io.quorate.core.pubsub.bus;
 
 import io.quorate.core.EventLoop;
-import io.quorate.core.pubsub.BrokerCommand.Settlement;
-import io.quorate.core.pubsub.BrokerCommand.Verdict;
-import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.Gap;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Settlement;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Verdict;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;

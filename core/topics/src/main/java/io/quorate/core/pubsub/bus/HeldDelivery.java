@@ -2,14 +2,14 @@ package io.quorate.core.pubsub.bus;
 
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.callback.ReplyFuture;
-import io.quorate.core.pubsub.BrokerCommand.Settlement;
-import io.quorate.core.pubsub.BrokerCommand.Verdict;
-import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.Delivery;
 import io.quorate.core.pubsub.FencedException;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.ReplyTo;
 import io.quorate.core.pubsub.TopicKind;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Settlement;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Verdict;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;

@@ -1,9 +1,9 @@
 package io.quorate.core.pubsub.bus;
 
 import io.quorate.core.callback.ReplyFuture;
-import io.quorate.core.pubsub.BrokerCommand.Settlement;
-import io.quorate.core.pubsub.BrokerCommand.Verdict;
-import io.quorate.core.pubsub.BrokerEffect;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Settlement;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Verdict;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;

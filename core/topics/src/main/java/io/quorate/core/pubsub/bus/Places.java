@@ -1,12 +1,12 @@
 package io.quorate.core.pubsub.bus;
 
-import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.Gap;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.broker.AscendingMap;
 import io.quorate.core.pubsub.broker.BrokerEffectCodec;
 import io.quorate.core.pubsub.broker.BrokerLimits;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import java.util.SortedMap;
 import java.util.TreeMap;
 

@@ -1,9 +1,9 @@
 package io.quorate.core.pubsub.bus;
 
 import io.quorate.core.EventLoop;
-import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.broker.SubscriberNote;
 import io.quorate.core.pubsub.broker.SubscriberNoteCodec;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.LinkedHashSet;

@@ -2,6 +2,7 @@ package io.quorate.core.pubsub.bus;
 
 import io.quorate.core.pubsub.BusOptions;
 import io.quorate.core.pubsub.Message;
+import io.quorate.core.pubsub.broker.MessageAccessHolder;
 import java.util.function.LongSupplier;
 
 /**
@@ -43,7 +44,9 @@ final class PublishBatchLimit {
   /** The most bytes of a message in a batch: a character takes up to three. */
   static long bytesOf(Message message) {
     int payloadBytes = message.unwrap().length;
-    boolean stamped = message.producer().isPresent() || message.deliverAt().isPresent();
+    boolean stamped =
+        MessageAccessHolder.get().producerOf(message).isPresent()
+            || message.deliverAt().isPresent();
     return payloadBytes
         + (stamped ? STAMPED_BYTES : PLAIN_BYTES)
         + 3L * (message.sizeBytes() - payloadBytes)

@@ -1,6 +1,6 @@
 package io.quorate.core.pubsub.bus;
 
-import io.quorate.core.callback.FailureInspector;
+import io.quorate.core.future.FailureInspector;
 
 /**
  * Calls users' code, one call at a time. An exception affects only that subscriber. Thread-safe.

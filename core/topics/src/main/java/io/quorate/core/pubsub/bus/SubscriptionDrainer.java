@@ -1,6 +1,6 @@
 package io.quorate.core.pubsub.bus;
 
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;

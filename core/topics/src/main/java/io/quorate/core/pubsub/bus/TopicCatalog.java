@@ -3,16 +3,16 @@ package io.quorate.core.pubsub.bus;
 import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.ReplyFuture;
-import io.quorate.core.pubsub.Broker;
-import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BusOptions;
-import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -31,14 +31,14 @@ final class TopicCatalog {
   private static final int MAX_DESCRIBED = 10_000;
 
   private final BrokerBus bus;
-  private final Broker broker;
+  private final BrokerConnection broker;
   private final BusOptions options;
   private final TopicKindCache kinds;
 
   /** Cached options by topic; owned by the loop. Outdated until the next session at most. */
   private final Map<String, TopicOptions> described = new HashMap<>();
 
-  TopicCatalog(BrokerBus bus, Broker broker, BusOptions options, TopicKindCache kinds) {
+  TopicCatalog(BrokerBus bus, BrokerConnection broker, BusOptions options, TopicKindCache kinds) {
     this.bus = bus;
     this.broker = broker;
     this.options = options;

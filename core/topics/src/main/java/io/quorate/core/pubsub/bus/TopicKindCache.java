@@ -1,8 +1,8 @@
 package io.quorate.core.pubsub.bus;
 
-import io.quorate.core.pubsub.BrokerCommand;
-import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.TopicKind;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
 import java.util.SortedMap;
 import java.util.TreeMap;
 

@@ -4,15 +4,15 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
-import io.quorate.core.pubsub.Broker;
-import io.quorate.core.pubsub.BrokerCommand;
-import io.quorate.core.pubsub.BrokerEffect;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.pubsub.BrokerHost;
 import io.quorate.core.pubsub.TopicStatus;
 import io.quorate.core.pubsub.broker.TopicStatusCodec;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.rights.ClientFacingHandler;
 import io.quorate.core.rights.PeerAuthorizer;
@@ -49,7 +49,7 @@ public final class BrokerService {
     final SortedMap<Long, CompletableFuture<byte[]>> answers = new TreeMap<>();
   }
 
-  private final Broker broker;
+  private final BrokerConnection broker;
   private final PeerAuthorizer rights;
   private final ClientSessionAuthorizer sessions;
   private final Scope scope;
@@ -63,7 +63,7 @@ public final class BrokerService {
   private final Map<String, Client> clients = new LinkedHashMap<>();
   private final SortedMap<String, SessionOutbox> outboxes = new TreeMap<>();
 
-  public BrokerService(Environment environment, Broker broker, String name) {
+  public BrokerService(Environment environment, BrokerConnection broker, String name) {
     this(environment, broker, name, Optional::empty);
     sessions.expectReaders();
   }
@@ -73,7 +73,10 @@ public final class BrokerService {
    * clients try another host.
    */
   public BrokerService(
-      Environment environment, Broker broker, String name, Supplier<Optional<String>> trouble) {
+      Environment environment,
+      BrokerConnection broker,
+      String name,
+      Supplier<Optional<String>> trouble) {
     this.broker = broker;
     this.rights = PeerAuthorizer.of(environment);
     this.trouble = trouble;
@@ -242,7 +245,7 @@ public final class BrokerService {
       outboxes.put(open.session(), outbox);
       broker.listen(
           open.session(),
-          new Broker.Listener() {
+          new BrokerConnection.Listener() {
             @Override
             public void heard(List<BrokerEffect> effects) {
               scope.finish(() -> heardFor(open.session(), effects));

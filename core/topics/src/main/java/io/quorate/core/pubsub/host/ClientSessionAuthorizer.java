@@ -1,10 +1,10 @@
 package io.quorate.core.pubsub.host;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.FutureCombinators;
-import io.quorate.core.callback.Scope;
-import io.quorate.core.pubsub.Broker;
-import io.quorate.core.pubsub.BrokerCommand;
+import io.quorate.core.future.FutureCombinators;
+import io.quorate.core.lifecycle.Scope;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
 import io.quorate.core.rights.AccessRules;
 import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.rights.RequiredRight;
@@ -52,7 +52,7 @@ public final class ClientSessionAuthorizer {
   private record Use(NodeId peer, AccessRules rules, long nanos) {}
 
   private final PeerAuthorizer rights;
-  private final Broker broker;
+  private final BrokerConnection broker;
   private final Scope scope;
   private final AtomicBoolean expectsReaders = new AtomicBoolean();
 
@@ -63,7 +63,7 @@ public final class ClientSessionAuthorizer {
   private boolean closed;
   private List<String> suggestions = List.of();
 
-  ClientSessionAuthorizer(PeerAuthorizer rights, Broker broker, Scope scope) {
+  ClientSessionAuthorizer(PeerAuthorizer rights, BrokerConnection broker, Scope scope) {
     this.rights = rights;
     this.broker = broker;
     this.scope = scope;

@@ -4,7 +4,7 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.lsm.RunFile;
 import io.quorate.core.lsm.RunFolder;
-import io.quorate.core.pubsub.BrokerHistory;
+import io.quorate.core.pubsub.broker.protocol.BrokerHistory;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;

@@ -2,10 +2,10 @@ package io.quorate.core.pubsub.host;
 
 import io.quorate.core.Metrics;
 import io.quorate.core.Registration;
-import io.quorate.core.pubsub.BrokerCore;
 import io.quorate.core.pubsub.GroupStatus;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
+import io.quorate.core.pubsub.broker.protocol.BrokerCore;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;

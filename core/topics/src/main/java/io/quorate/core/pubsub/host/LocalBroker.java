@@ -7,17 +7,18 @@ import io.quorate.core.MemoryBudget;
 import io.quorate.core.Metrics;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.LoopWakeup;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.ClosingStage;
+import io.quorate.core.lifecycle.LoopWakeup;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.pubsub.Broker;
-import io.quorate.core.pubsub.BrokerCommand;
-import io.quorate.core.pubsub.BrokerCore;
-import io.quorate.core.pubsub.BrokerEffect;
-import io.quorate.core.pubsub.Farewell;
-import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
+import io.quorate.core.pubsub.broker.protocol.BrokerCore;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
+import io.quorate.core.pubsub.broker.protocol.Farewell;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
 import io.quorate.core.wal.WriteAheadLog;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -45,7 +46,7 @@ import org.slf4j.LoggerFactory;
  * plus the downtime. A downtime of more than an hour does not count: it cannot be told from a wrong
  * clock, which would delete messages by their age.
  */
-public final class LocalBroker implements Broker, ClientSessionAuthorizer.Inspectable {
+public final class LocalBroker implements BrokerConnection, ClientSessionAuthorizer.Inspectable {
   /** Commands that may wait; more are refused. */
   static final int MAX_WAITING = 65_536;
 

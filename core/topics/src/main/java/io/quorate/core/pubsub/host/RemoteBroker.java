@@ -7,18 +7,18 @@ import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.InFlightTable;
-import io.quorate.core.callback.LoopWakeup;
-import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.flow.RoundTripEstimator;
-import io.quorate.core.pubsub.Broker;
-import io.quorate.core.pubsub.BrokerCommand;
-import io.quorate.core.pubsub.Outcome;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.lifecycle.ClosingStage;
+import io.quorate.core.lifecycle.InFlightTable;
+import io.quorate.core.lifecycle.LoopWakeup;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
 import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.remote.Result;
 import io.quorate.core.transport.Handler;
@@ -45,7 +45,7 @@ import java.util.random.RandomGenerator;
  * <p>A command fails as refused if it was never sent or the host never accepted it, and as
  * indeterminate if the host may have accepted it.
  */
-public final class RemoteBroker implements Broker {
+public final class RemoteBroker implements BrokerConnection {
   private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
   private static final int MAX_WAITING = 65_536;

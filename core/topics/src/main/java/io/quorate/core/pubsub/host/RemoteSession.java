@@ -1,8 +1,8 @@
 package io.quorate.core.pubsub.host;
 
 import io.quorate.core.codec.MalformedException;
-import io.quorate.core.pubsub.Broker;
-import io.quorate.core.pubsub.BrokerEffect;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -16,12 +16,12 @@ final class RemoteSession {
 
   private final RemoteBroker broker;
   private final String session;
-  private final Broker.Listener listener;
+  private final BrokerConnection.Listener listener;
   private long received;
   private Duration within;
   private boolean over;
 
-  RemoteSession(RemoteBroker broker, String session, Broker.Listener listener) {
+  RemoteSession(RemoteBroker broker, String session, BrokerConnection.Listener listener) {
     this.broker = broker;
     this.session = session;
     this.listener = listener;

@@ -1,11 +1,11 @@
 package io.quorate.core.pubsub.host;
 
-import io.quorate.core.pubsub.Broker;
-import io.quorate.core.pubsub.BrokerCommand;
-import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.Retention;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
@@ -22,7 +22,7 @@ public final class RetentionEnforcer {
 
   /** Trims {@code topic} if it exceeds its new limits; returns the outcomes of the change. */
   public static CompletableFuture<List<Outcome>> enforce(
-      Broker broker, String topic, List<Outcome> changed) {
+      BrokerConnection broker, String topic, List<Outcome> changed) {
     if (changed.get(0) != Outcome.DONE) {
       return CompletableFuture.completedFuture(changed);
     }

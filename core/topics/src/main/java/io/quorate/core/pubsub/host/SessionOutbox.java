@@ -1,12 +1,12 @@
 package io.quorate.core.pubsub.host;
 
 import io.quorate.core.EventLoop;
-import io.quorate.core.pubsub.Broker;
-import io.quorate.core.pubsub.BrokerCommand;
-import io.quorate.core.pubsub.BrokerCommand.Settlement;
-import io.quorate.core.pubsub.BrokerCommand.Verdict;
-import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.Gap;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Settlement;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Verdict;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import io.quorate.core.transport.Request;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -21,7 +21,7 @@ public final class SessionOutbox {
   private static final int MAX_BATCH = 1_024;
   private static final int MAX_BATCH_BYTES = 1 << 20;
 
-  private final Broker broker;
+  private final BrokerConnection broker;
   private final EventLoop loop;
   private final long incarnation;
   private final Deque<BrokerEffect> effects = new ArrayDeque<>();
@@ -34,7 +34,7 @@ public final class SessionOutbox {
 
   private EventLoop.Timer timer;
 
-  SessionOutbox(Broker broker, EventLoop loop, long incarnation) {
+  SessionOutbox(BrokerConnection broker, EventLoop loop, long incarnation) {
     this.broker = broker;
     this.loop = loop;
     this.incarnation = incarnation;
@@ -108,7 +108,7 @@ public final class SessionOutbox {
   }
 
   /** Rejects a delivery that the transport cannot carry, and returns the gap that replaces it. */
-  public static BrokerEffect rejected(Broker broker, BrokerEffect.Deliver large, String reason) {
+  public static BrokerEffect rejected(BrokerConnection broker, BrokerEffect.Deliver large, String reason) {
     Settlement reject =
         new Settlement(large.subscription(), large.tag(), 1, Verdict.REJECT, 0, reason);
     broker.submit(new BrokerCommand.Settle(large.session(), List.of(reject)));

@@ -1,9 +1,9 @@
 package io.quorate.core.pubsub.host;
 
-import io.quorate.core.pubsub.BrokerCommand;
-import io.quorate.core.pubsub.Outcome;
-import io.quorate.core.pubsub.Refusal;
 import io.quorate.core.pubsub.TopicOptions;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
+import io.quorate.core.pubsub.broker.protocol.Refusal;
 import io.quorate.core.rights.RequiredRight;
 import java.util.List;
 import java.util.Optional;

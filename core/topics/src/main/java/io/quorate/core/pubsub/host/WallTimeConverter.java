@@ -1,10 +1,10 @@
 package io.quorate.core.pubsub.host;
 
 import io.quorate.core.Clock;
-import io.quorate.core.pubsub.BrokerCommand;
-import io.quorate.core.pubsub.BrokerCore;
-import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.StartPosition;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerCore;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.OptionalLong;

@@ -2,8 +2,8 @@ package io.quorate.core.pubsub.broker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.quorate.core.pubsub.BrokerCommand.Settlement;
-import io.quorate.core.pubsub.BrokerCommand.Verdict;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Settlement;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Verdict;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;

@@ -1,7 +1,7 @@
 package io.quorate.core.pubsub.bus;
 
-import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.Delivery;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 
 /** Gives tests access to details of deliveries that are hidden from subscribers. */
 public final class Handed {

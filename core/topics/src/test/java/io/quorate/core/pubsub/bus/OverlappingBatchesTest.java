@@ -4,15 +4,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
-import io.quorate.core.pubsub.Broker;
-import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BusOptions;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
-import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.Receipt;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
 import io.quorate.core.pubsub.host.WindowedBroker;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
@@ -38,7 +38,7 @@ class OverlappingBatchesTest {
   }
 
   /** Leaves the answers to batches to the test. */
-  private final class ManualBroker implements Broker, WindowedBroker {
+  private final class ManualBroker implements BrokerConnection, WindowedBroker {
     @Override
     public CompletableFuture<List<Outcome>> submit(BrokerCommand command) {
       if (command.messages().isEmpty()) {

@@ -2,14 +2,14 @@ package io.quorate.core.pubsub.bus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.quorate.core.pubsub.BrokerCommand;
-import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.CoreBench;
 import io.quorate.core.pubsub.Gap;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

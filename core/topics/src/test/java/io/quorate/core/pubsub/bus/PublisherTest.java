@@ -6,13 +6,13 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.pubsub.Broker;
-import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BusOptions;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
-import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.Receipt;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
+import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
+import io.quorate.core.pubsub.broker.protocol.Outcome;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -25,7 +25,7 @@ class PublisherTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   /** Refuses each message after nine seconds, as a broker does that waits for memory. */
-  private static class FullBroker implements Broker {
+  private static class FullBroker implements BrokerConnection {
     final EventLoop loop;
 
     FullBroker(Environment environment) {

@@ -1,6 +1,6 @@
 package io.quorate.replication.parameters.node;
 
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.replication.data.BrokenExampleException;
 import io.quorate.replication.data.ExampleFormat;
 import io.quorate.replication.data.ExampleReader;

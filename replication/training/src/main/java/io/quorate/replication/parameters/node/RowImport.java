@@ -2,8 +2,8 @@ package io.quorate.replication.parameters.node;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.FutureCombinators;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.future.FutureCombinators;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.ParameterRequest;
 import io.quorate.replication.parameters.core.ParameterResponse;

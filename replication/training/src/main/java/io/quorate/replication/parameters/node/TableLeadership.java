@@ -1,7 +1,7 @@
 package io.quorate.replication.parameters.node;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 

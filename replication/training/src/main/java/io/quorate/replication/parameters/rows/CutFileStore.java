@@ -5,7 +5,7 @@ import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.storage.StorageFile;
-import io.quorate.core.storage.StorageInput;
+import io.quorate.core.storage.io.StorageInput;
 import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.ParameterResponse;

@@ -3,7 +3,7 @@ package io.quorate.replication.parameters.rows;
 import io.quorate.core.RefusedException;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;
-import io.quorate.core.storage.StorageInput;
+import io.quorate.core.storage.io.StorageInput;
 import io.quorate.replication.parameters.core.CutId;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;

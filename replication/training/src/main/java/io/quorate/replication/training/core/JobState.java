@@ -1,7 +1,7 @@
 package io.quorate.replication.training.core;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.Text;
+import io.quorate.core.argument.Text;
 import io.quorate.core.catalog.Phase;
 import io.quorate.replication.checkpoint.CheckpointId;
 import java.util.List;

@@ -2,10 +2,10 @@ package io.quorate.replication.training.node;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.FutureCombinators;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.transport.Request;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.codec.FloatVectorKernels;

@@ -1,9 +1,9 @@
 package io.quorate.replication.training.node;
 
 import io.quorate.core.IndeterminateException;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.FutureCombinators;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.future.FutureCombinators;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.training.TrainingException;

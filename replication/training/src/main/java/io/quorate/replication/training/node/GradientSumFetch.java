@@ -1,8 +1,8 @@
 package io.quorate.replication.training.node;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.flow.CongestionWindow;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.core.remote.SegmentWindow;
 import io.quorate.replication.training.core.ByteArraySlice;
 import io.quorate.replication.training.core.MasterCore;

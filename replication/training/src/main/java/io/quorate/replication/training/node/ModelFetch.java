@@ -1,8 +1,8 @@
 package io.quorate.replication.training.node;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Scope;
 import io.quorate.core.flow.CongestionWindow;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.replication.training.core.ParameterSegmentLayout;
 import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.TrainingMessage;

@@ -2,10 +2,10 @@ package io.quorate.replication.training.node;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.Scope;
 import io.quorate.core.catalog.Phase;
 import io.quorate.core.cluster.ClusterNode;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.status.HealthFinding;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
 import io.quorate.replication.training.TrainingException;

@@ -1,7 +1,7 @@
 package io.quorate.replication.training.node;
 
-import io.quorate.core.callback.FailureInspector;
 import io.quorate.core.catalog.Phase;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.core.DataDescription;
 import io.quorate.replication.training.core.JobState;

@@ -2,11 +2,11 @@ package io.quorate.replication.training.node;
 
 import io.quorate.core.Environment;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.Scope;
-import io.quorate.core.callback.StepRetryRule;
 import io.quorate.core.catalog.Phase;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.lifecycle.ClosingStage;
+import io.quorate.core.lifecycle.Scope;
+import io.quorate.core.lifecycle.StepRetryRule;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.cluster.CheckpointLostException;

@@ -2,8 +2,8 @@ package io.quorate.replication.training.node;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Scope;
 import io.quorate.core.catalog.Phase;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.replication.calls.StoreCallRunner;
 import io.quorate.replication.training.core.JobState;
 import java.time.Duration;

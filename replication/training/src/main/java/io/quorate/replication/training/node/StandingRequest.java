@@ -2,7 +2,7 @@ package io.quorate.replication.training.node;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.replication.training.core.JobState;
 import io.quorate.replication.training.core.RunRecord;
 import java.util.List;

@@ -1,8 +1,8 @@
 package io.quorate.replication.training.node;
 
 import io.quorate.core.Environment;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.remote.SegmentWindow;
 import io.quorate.replication.training.TrainingReport;
 import io.quorate.replication.training.core.ByteArraySlice;

@@ -4,7 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.ListenerRegistry;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.replication.training.TrainingListener;
 import io.quorate.replication.training.TrainingMaster;
 import io.quorate.replication.training.TrainingModel;

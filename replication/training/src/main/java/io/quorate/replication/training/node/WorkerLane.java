@@ -1,10 +1,10 @@
 package io.quorate.replication.training.node;
 
 import io.quorate.core.Environment;
-import io.quorate.core.Text;
-import io.quorate.core.callback.FailureInspector;
-import io.quorate.core.callback.FutureCombinators;
-import io.quorate.core.callback.Scope;
+import io.quorate.core.argument.Text;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.future.FutureCombinators;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.replication.training.GradientCodec;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.core.ByteArraySlice;

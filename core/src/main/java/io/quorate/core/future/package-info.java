@@ -1,0 +1,2 @@
+/** Combines futures, waits for them, and describes their failures. */
+package io.quorate.core.future;

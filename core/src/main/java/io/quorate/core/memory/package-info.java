@@ -1,0 +1,2 @@
+/** Divides the heap among the caches of a process. */
+package io.quorate.core.memory;

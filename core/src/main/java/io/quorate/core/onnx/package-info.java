@@ -1,0 +1,2 @@
+/** Finds the files that belong to an ONNX model. */
+package io.quorate.core.onnx;

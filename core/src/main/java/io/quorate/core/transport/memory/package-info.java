@@ -1,0 +1,2 @@
+/** The transport between nodes in one JVM. */
+package io.quorate.core.transport.memory;

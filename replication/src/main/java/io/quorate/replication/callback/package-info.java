@@ -1,2 +1,0 @@
-/** Calls of users' code that may throw, block or return null. */
-package io.quorate.replication.callback;
