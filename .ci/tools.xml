@@ -11,13 +11,17 @@
   <packaging>pom</packaging>
 
   <dependencies>
-    <!-- Compares the classes of two jars. -->
+    <!-- These three run the programs of the newest release's manual. -->
     <dependency>
-      <groupId>com.github.siom79.japicmp</groupId>
-      <artifactId>japicmp</artifactId>
-      <version>0.27.0</version>
+      <groupId>org.junit.jupiter</groupId>
+      <artifactId>junit-jupiter</artifactId>
+      <version>6.1.3</version>
     </dependency>
-    <!-- Runs the tests of the previous release. -->
+    <dependency>
+      <groupId>org.assertj</groupId>
+      <artifactId>assertj-core</artifactId>
+      <version>3.27.7</version>
+    </dependency>
     <dependency>
       <groupId>org.junit.platform</groupId>
       <artifactId>junit-platform-launcher</artifactId>

@@ -1,33 +1,45 @@
-# Upgrades clusters with closed stores, from the last release without a catalog, from the last one that left
-# closed stores alone, and from the newest one. Read by run.
+# Upgrades clusters with closed stores, and then replaces all their nodes. Read by run.
+#
+# The newest release is upgraded node by node. Older clusters stop all nodes: 0f55ed9, the last release without a
+# catalog, and c564213, the last one that the handshake refuses.
 
 check_catalog() {
-  local old unmaintained
-  unmaintained=$("$here/released" "$(grep ^3244aec .ci/released)")
-  old=$unmaintained
-  [ "$SCALE" = small ] || old=$("$here/released" "$(grep ^0f55ed9 .ci/released)")
-  javac --release 17 -d "$work/catalog" -cp "$old/jars/*:$old/lib/*" "$here"/catalog/io/quorate/compatibility/*.java
-  if [ "$SCALE" = full ]; then
-    gets_catalog import import "$old" "$work" || { tail -40 "$work/catalog-import.log"; fail "an upgrade to a catalog"; }
-    say "nodes: $(grep '^catalog imported' "$work/catalog-import.log")"
-    gets_catalog newest renew "$newest" "$work" ||
-      { tail -40 "$work/catalog-newest.log"; fail "an upgrade from $(short "$newest") with closed stores"; }
-    say "nodes: from $(short "$newest"): $(grep '^all nodes replaced' "$work/catalog-newest.log")"
-  fi
-  gets_catalog renew renew "$unmaintained" "$work" ||
-    { tail -40 "$work/catalog-renew.log"; fail "an upgrade with closed stores, and the replacement of all nodes"; }
-  say "nodes: $(grep '^all nodes replaced' "$work/catalog-renew.log")"
-  if gets_catalog control renew "$unmaintained" "$unmaintained" ||
-    ! grep -q 'closed stores are not maintained' "$work/catalog-control.log"; then
-    fail "control: closed stores without maintenance were not noticed"
-  fi
+  local uncatalogued refused
+  uncatalogued=$("$here/released" "$(grep ^0f55ed9 .ci/released)")
+  refused=$("$here/released" "$(grep ^c564213 .ci/released)")
+  javac --release 17 -d "$work/catalog" -cp "$uncatalogued/jars/*:$uncatalogued/lib/*" \
+    "$here"/catalog/io/quorate/compatibility/*.java
+  each replaces_all "stopped $uncatalogued" "stopped $refused" "rolling $newest"
+  each catalog_control \
+    "unmaintained stopped $uncatalogued $uncatalogued closed stores are not maintained" \
+    "lost damaged $refused $work monthly k0 is lost" \
+    "admitted refused $newest $work the old node has joined"
+
+  upgrade_cluster handshake refused "$refused" "$work" ||
+    { tail -40 "$work/catalog-handshake.log"; fail "a node of $(short "$refused") is not refused"; }
+  grep -m 1 -E 'upgrade to 0\.3\.0 first' "$work/catalog-handshake.log" || fail "the refusal does not name the step"
 }
 
-gets_catalog() { # gets_catalog NAME import|renew OLD NEW
+replaces_all() { # replaces_all 'stopped|rolling RELEASE'
+  local how=${1%% *} old=${1#* } name
+  name=$(short "$old")
+  upgrade_cluster "$name" "$how" "$old" "$work" ||
+    { tail -40 "$work/catalog-$name.log"; fail "a $how upgrade from $name, and the replacement of all nodes"; }
+  say "catalog: $how, from $name: $(grep '^all nodes replaced' "$work/catalog-$name.log")"
+}
+
+catalog_control() { # catalog_control 'NAME HOW OLD NEW COMPLAINT'
+  local name how old new complaint
+  read -r name how old new complaint <<<"$1"
+  ! upgrade_cluster "$name" "$how" "$old" "$new" 30 || fail "control: the check passed instead of reporting '$complaint'"
+  complained "$complaint" "$work/catalog-$name.log"
+}
+
+upgrade_cluster() { # upgrade_cluster NAME HOW OLD NEW [PATIENCE]
   local version paths=()
   for version in "$3" "$4"; do
     paths+=("$(printf '%s:' "$version"/{jars,lib}/*.jar)$work/catalog")
   done
-  timeout 900 "${java_small[@]}" -cp "$work/catalog" io.quorate.compatibility.CatalogUpgrade \
+  timeout 900 "${java_small[@]}" -Dpatience="${5:-180}" -cp "$work/catalog" io.quorate.compatibility.CatalogUpgrade \
     "$work/catalog-$1" "${paths[@]}" "$2" >"$work/catalog-$1.log" 2>&1
 }

@@ -1,7 +1,7 @@
 # Opens the data that released nodes have stored. Read by run.
 #
-# stored/COMMIT.tar.zst has the directories that one release wrote. At full scale, each release also writes new ones,
-# so that its nodes are killed at other moments.
+# stored/COMMIT.tar.zst has the directories that one release wrote. At full scale, the newest release also writes
+# new ones, so that its nodes are killed at other moments.
 
 check_data() {
   local commit names=()
@@ -17,11 +17,15 @@ check_data() {
   done
   each read_archive "${names[@]}"
   control_data 3244aec
-  [ "$SCALE" = small ] || each write_and_read "${releases[@]}"
+  each notices_loss \
+    'eventual of the store eventual is not' \
+    'raft/quorate-topics/run-* run-[0-9a-f]{16}' \
+    'half-done (resumed at step 0|TimeoutException)'
+  [ "$SCALE" = small ] || write_and_read "$newest"
 }
 
 unpack() { # unpack NAME FOLDER
-  [ -f "$here/stored/$1.tar.zst" ] || fail "release $1 has no archive; run 'SCALE=full .ci/compatibility/run store'"
+  [ -f "$here/stored/$1.tar.zst" ] || fail "release $1 has no archive; run '.ci/compatibility/run store'"
   mkdir "$2"
   tar --zstd --no-same-owner --warning=no-timestamp -xf "$here/stored/$1.tar.zst" -C "$2"
 }
@@ -48,9 +52,7 @@ store_data() { # store_data RELEASE
 
 # Writes one directory for each case. CASE.millis has the time at which its writer ended.
 write_all() ( # write_all RELEASE FOLDER
-  local case cases=(data-stopped data-killed data-halfway) code expected group
-  [[ " ${with_tables[*]} " != *" $1 "* ]] || cases+=(tables)
-  [[ " ${with_components[*]} " != *" $1 "* ]] || cases+=(components-stopped components-killed)
+  local case cases=(data-{stopped,killed,halfway} tables {components,cluster}-{stopped,killed}) code expected group
   mkdir "$2" && cd "$2"
   for case in "${cases[@]}"; do
     mkdir "$case"
@@ -65,6 +67,8 @@ write_all() ( # write_all RELEASE FOLDER
       [[ $case != components-* ]] || compgen -G "$case/a/raft/$group/run-*" >/dev/null ||
         fail "$(short "$1") has written no files of $group"
     done
+    [[ $case != cluster-* ]] || compgen -G "$case/a/raft/quorate-topics/run-*" >/dev/null ||
+      fail "$(short "$1") has written no message files"
   done
 )
 
@@ -75,6 +79,7 @@ write_case() { # write_case RELEASE CASE
     tables) "${java[@]}" io.quorate.compatibility.TableData "$2" 1 0 ;;
     # The heap is small enough that the topics move messages to files.
     components-*) "${java[@]}" -Xmx384m io.quorate.compatibility.ComponentData "$2" "${2#*-}" ;;
+    cluster-*) "${java[@]}" -Xmx384m io.quorate.compatibility.ClusterData "$2" "${2#*-}" ;;
   esac
 }
 
@@ -97,6 +102,8 @@ read_case() { # read_case VERSION DIRECTORY PATIENCE
     tables) "${java[@]}" io.quorate.compatibility.TableData "$2" 2 "$(<"$2.step")" ;;
     # A store and topics on disk, open transactions, scheduled messages, a limit, daily jobs, the list of nodes.
     components-*) "${java[@]}" -Xmx384m io.quorate.compatibility.ComponentData "$2" check ;;
+    # Every kind of store, unsettled deliveries, a model registry, a finished and a half-done training run.
+    cluster-*) "${java[@]}" -Xmx384m io.quorate.compatibility.ClusterData "$2" check ;;
   esac >"$2-read.log" 2>&1
 }
 
@@ -104,18 +111,29 @@ read_case() { # read_case VERSION DIRECTORY PATIENCE
 control_data() { # control_data NAME
   controlled=$1
   each reads_no_newer_form \
-    'consensus StoreCommand data-stopped store command of version 1, 2 expected' \
-    'replication CutFileStore tables has version 1, expected 2' \
-    'core SortedRun components-killed has version 1 at offset 4' \
-    'consensus ShardLock components-killed lock of a transaction of version 1' # needs a lock that the writer left
+    'StoreCommand data-stopped store command of version 1, 2 expected' \
+    'CutFileStore tables has version 1, expected 2' \
+    'SortedRun components-killed has version 1 at offset 4' \
+    'ShardLock components-killed lock of a transaction of version 1' # needs a lock that the writer left
 }
 
-reads_no_newer_form() { # reads_no_newer_form 'MODULE CLASS CASE COMPLAINT'
-  local module class case complaint version
-  read -r module class case complaint <<<"$1"
-  version=$(changed "$module" "$class" 's/int VERSION = 1;/int VERSION = 2;/')
+reads_no_newer_form() { # reads_no_newer_form 'CLASS CASE COMPLAINT'
+  local class case complaint version
+  read -r class case complaint <<<"$1"
+  version=$(changed "$class" 's/int VERSION = 1;/int VERSION = 2;/')
   unpack "$controlled" "$work/control-$class"
   ! read_case "$version" "$work/control-$class/$case" 15 || fail "control: the check passed instead of reporting '$complaint'"
   complained "$complaint" "$work/control-$class/$case-read.log"
   rm -r "$work/control-$class"
+}
+
+notices_loss() { # notices_loss 'FILES COMPLAINT': all nodes of a whole cluster have lost these files
+  local files complaint folder
+  read -r files complaint <<<"$1"
+  folder=$work/control-${files%%/*}
+  unpack b17df8a "$folder"
+  rm -r "$folder"/cluster-killed/[abc]/$files
+  ! read_case "$work" "$folder/cluster-killed" 30 || fail "control: nobody noticed the loss of $files"
+  complained "$complaint" "$folder/cluster-killed-read.log"
+  rm -r "$folder"
 }

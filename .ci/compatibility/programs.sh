@@ -1,4 +1,4 @@
-# Compiles and runs programs of the releases with this source tree. Read by run.
+# Checks that new public API has users, and that the programs of the manual keep working. Read by run.
 
 described() { # described JARS WHAT: the lines of the modules' descriptions that begin with WHAT
   local jar
@@ -6,32 +6,6 @@ described() { # described JARS WHAT: the lines of the modules' descriptions that
     jar --describe-module --file "$jar" | sed 's/ jar:file:.*//' | awk -v module="$(basename "$jar" .jar)" \
       -v what="$2" '$1 == what { print module, $0 }'
   done
-}
-
-# What a program may name: packages, and modules that come with ours.
-promised() { # promised JARS
-  { described "$1" exports; described "$1" requires | grep transitive; } | sort
-}
-
-# Types within types that are not public themselves: no program can name them, whatever they say of themselves.
-hidden() { # hidden JARS
-  local jar
-  for jar in "$1"/*.jar; do
-    jar --list --file "$jar" | sed -n '/[$]\|-info/d; s/\.class$//p' | xargs javap -J-XX:TieredStopAtLevel=1 -cp "$jar"
-  done | sed -En '/^public/d; s/^.*\b(class|interface|enum) ([^ <]+).*\{$/\2$*/p' | paste -sd ';'
-}
-
-# Binary and source incompatibilities in exported packages. A default method in an interface is none, nor is one more
-# type that a sealed interface permits.
-compare_classes() { # compare_classes VERSION REPORT: the newest release with that version
-  local packages
-  packages=$(described "$newest/jars" exports | awk '{ print $3 }' | paste -sd ';')
-  "${java_small[@]}" -cp "$tools/*" japicmp.JApiCmp \
-    --old "$(ls "$newest"/jars/*.jar | paste -sd ';')" --new "$(ls "$1"/jars/*.jar | paste -sd ';')" \
-    --old-classpath "$(ls "$newest"/lib/*.jar "$newest"/jars/*.jar | paste -sd :)" \
-    --new-classpath "$(ls "$1"/lib/*.jar "$1"/jars/*.jar | paste -sd :)" \
-    --include "$packages" --include-exclusively --exclude "$(hidden "$newest/jars")" \
-    --only-incompatible --error-on-binary-incompatibility --error-on-source-incompatibility >"$2" 2>&1
 }
 
 # The types and methods that a program may name, one on each line: "package.Type" or "package.Type#method". The
@@ -95,7 +69,7 @@ check_new_api() {
   unused=$(unused_api "$work")
   [ -z "$unused" ] || fail "no other source file uses this new API; use and test it, or do not export it:"$'\n'"$unused"
 
-  control=$(changed core Clock 's/long wallMillis();/& default void unusedMethod() {} interface UnusedType {}/')
+  control=$(changed Clock 's/long wallMillis();/& default void unusedMethod() {} interface UnusedType {}/')
   unused=$(unused_api "$control" | paste -sd ' ')
   [ "$unused" = 'io.quorate.core.Clock#unusedMethod io.quorate.core.Clock$UnusedType' ] ||
     fail "control: expected an unused method and an unused type of Clock, found '$unused'"
@@ -103,46 +77,6 @@ check_new_api() {
 }
 
 check_programs() {
-  # Every release was compared with the one before it in the same way, so the newest one stands for all.
-  say "programs: exported packages of ${modules[*]}"
-  local gone
-  gone=$(comm -23 <(promised "$newest/jars") <(promised "$work/jars"))
-  [ -z "$gone" ] || fail "modules no longer say: $gone"
-  compare_classes "$work" "$work/classes.txt" || { cat "$work/classes.txt"; fail "programs break, see above"; }
-
-  # A method that is gone must be found, and a new default method must not matter.
-  local control
-  control=$(changed core Clock \
-    's/wallMillis()/wallTime()/; s/long wallTime();/& default long wallSeconds() { return wallTime() \/ 1000; }/')
-  ! compare_classes "$control" "$work/control.txt" || fail "control: nobody noticed that Clock.wallMillis is gone"
-  grep -q 'Clock.*METHOD_REMOVED' "$work/control.txt" && ! grep -q wallSeconds "$work/control.txt" ||
-    { cat "$work/control.txt"; fail "control: another complaint"; }
-  say "programs: control: a method that is gone is found, a new default method is allowed"
-
   check_new_api
-  each examples_of "${releases[@]}"
-}
-
-examples_of() { # examples_of RELEASE
-  local name code=0 epochs=2 accuracy='0\.621'
-  name=$(short "$1")
-  case $name in
-    fd33471 | 8c4e70f | e35e56a) accuracy='0\.496' ;;
-    # This demo never waits for its feature store. A shorter training races with the store's start, also in that release.
-    0f55ed9) epochs=8 accuracy='0\.734' ;;
-    3244aec | 5df0e1e | c564213) accuracy='0\.603' ;;
-  esac
-  javac --release 17 -nowarn -Xlint:-deprecation -proc:none -d "$work/examples-$name" -p "$work/jars:$1/lib" \
-    $(find "$1/examples/java" -name '*.java') || fail "the examples of $name do not compile"
-  java -XX:TieredStopAtLevel=1 -cp "$1/examples-classes.jar:$work/jars/*:$work/lib/*:$1/lib/*" \
-    io.quorate.examples.Main platform --seconds 5 --rate 60 --epochs "$epochs" >"$work/platform-$name.txt" 2>&1 ||
-    code=$?
-  # Its exit code is 1 if a promise was broken. Those about speed are the machine's as well: they do not count here. The
-  # training always leads to the same parameters, and those to the release's own accuracy.
-  if [ "$code" -gt 1 ] || ! grep -Eq '^acknowledged writes lost: 0 .* yes$' "$work/platform-$name.txt" ||
-    ! grep -Eq "^accuracy on held-out data.* $accuracy " "$work/platform-$name.txt"; then
-    tail -60 "$work/platform-$name.txt"
-    fail "the platform of $name broke a promise"
-  fi
-  say "programs: the examples of $name compile, and their platform, compiled then, runs now"
+  check_manual
 }

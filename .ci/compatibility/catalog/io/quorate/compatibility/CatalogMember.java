@@ -4,7 +4,6 @@ import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.consensus.sharded.ShardedStore;
-import io.quorate.core.NodeId;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.codec.Codec;
@@ -65,7 +64,6 @@ public final class CatalogMember implements UnaryOperator<String> {
       case "open" -> stores.computeIfAbsent(words[1], this::open);
       case "ready" -> cluster.ready().join();
       case "put" -> put(stores.get(words[1]), words[2]);
-      case "remove" -> cluster.nodes().remove(NodeId.of(words[1]), TIMEOUT).join();
       case "replace" -> {
         Report arguments =
             Report.of("kind", "list")

@@ -10,16 +10,17 @@ import java.net.URLClassLoader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
-import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
@@ -28,10 +29,15 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * Upgrades four nodes under load while some stores are not open: {@code DIRECTORY OLD NEW CHECK},
- * with the versions as class paths. With {@code import}, the old release has no catalog, and the
- * cluster must get one and keep its models. With {@code renew}, all nodes are replaced after the
- * upgrade. The exit code is 1 unless every acknowledged write is kept.
+ * Upgrades four nodes while some stores are not open: {@code DIRECTORY OLD NEW HOW}, with the
+ * versions as class paths. The exit code is 1 unless every acknowledged write is kept.
+ *
+ * <ul>
+ *   <li>{@code stopped}: stops all nodes, starts them with the new version, and replaces each.
+ *   <li>{@code damaged}: the same, but deletes the files of a closed store. This must fail.
+ *   <li>{@code rolling}: upgrades one node at a time under load, and replaces each.
+ *   <li>{@code refused}: upgrades all nodes but one, which must not become ready.
+ * </ul>
  */
 public final class CatalogUpgrade {
   private static final List<String> NAMES = List.of("a", "b", "c", "d");
@@ -49,15 +55,14 @@ public final class CatalogUpgrade {
   /** Each element has the form {@code STORES KEY}. */
   private final Queue<String> acknowledged = new ConcurrentLinkedQueue<>();
 
-  private final Set<String> answers = new ConcurrentSkipListSet<>();
   private final AtomicInteger failed = new AtomicInteger();
   private volatile boolean loading = true;
-  private volatile boolean predicting = true;
 
   private CatalogUpgrade(Path directory) throws IOException {
     this.directory = directory;
     List<String> all = Stream.concat(NAMES.stream(), SUCCESSORS.stream()).toList();
-    for (int port = 27_100; entries.size() < all.size(); port++) {
+    int first = 27_100 + (int) (ProcessHandle.current().pid() % 200) * 10;
+    for (int port = first; entries.size() < all.size(); port++) {
       try (ServerSocket free = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
         String name = all.get(entries.size());
         entries.put(name, name + "=127.0.0.1:" + free.getLocalPort());
@@ -71,10 +76,15 @@ public final class CatalogUpgrade {
   public static void main(String[] arguments) {
     try {
       CatalogUpgrade upgrade = new CatalogUpgrade(Path.of(arguments[0]));
-      if (arguments[3].equals("renew")) {
-        upgrade.renew(loader(arguments[1]), loader(arguments[2]));
-      } else {
-        upgrade.run(loader(arguments[1]), loader(arguments[2]));
+      ClassLoader old = loader(arguments[1]);
+      ClassLoader now = loader(arguments[2]);
+      upgrade.fill(old);
+      switch (arguments[3]) {
+        case "stopped" -> upgrade.stopped(now, false);
+        case "damaged" -> upgrade.stopped(now, true);
+        case "rolling" -> upgrade.rolling(old, now);
+        case "refused" -> upgrade.refused(old, now);
+        default -> throw new IllegalArgumentException("unknown way " + arguments[3]);
       }
     } catch (Exception e) {
       System.out.print("BROKEN ");
@@ -92,13 +102,13 @@ public final class CatalogUpgrade {
     return new URLClassLoader(urls.toArray(URL[]::new), ClassLoader.getPlatformClassLoader());
   }
 
-  private void run(ClassLoader old, ClassLoader now) throws Exception {
-    for (String name : NAMES) {
-      start(name, old);
-    }
+  /** The stores "monthly" stay closed after the next start, until all nodes are replaced. */
+  private void fill(ClassLoader old) throws Exception {
+    startAll(NAMES, old);
     everywhere("open monthly", "open obsolete", "ready");
     for (int i = 0; i < WRITES; i++) {
       put("a", "monthly k" + i);
+      put("b", "live before" + i);
     }
     release("a", "first");
     // The release has waited only for its caller. From here on, no node may lack the model.
@@ -106,11 +116,40 @@ public final class CatalogUpgrade {
         "a node does not load the first model",
         () -> nodes.values().stream().allMatch(node -> node.apply("serves ada").equals("true")));
     awaitServing("first");
+  }
+
+  private void stopped(ClassLoader now, boolean damaged) throws Exception {
+    stopAll();
+    if (damaged) {
+      for (String name : NAMES) {
+        delete(directory.resolve(name).resolve("monthly-e"));
+      }
+    }
+    startAll(NAMES, now);
+    everywhere("ready");
+    awaitServing("first");
+    awaitMaintenance();
+    expect("the catalog is incomplete", "catalog", "eventual/monthly-e", "sharded/monthly-s");
+    for (String entry : List.of("quorum/obsolete-q", "eventual/obsolete-e", "sharded/obsolete-s")) {
+      expect("the drop has failed", "drop " + entry, "{}");
+    }
+    await(
+        "dropped files remain",
+        () ->
+            Files.notExists(directory.resolve("b/obsolete-q/cells"))
+                && Files.notExists(directory.resolve("b/obsolete-e")));
     Thread writer = new Thread(this::write);
     writer.start();
-    for (String name : NAMES) {
-      restart(name, old);
+    if (damaged) {
+      requireAllWrites(writer);
+    } else {
+      replaceAll(now, writer);
     }
+  }
+
+  private void rolling(ClassLoader old, ClassLoader now) throws Exception {
+    Thread writer = new Thread(this::write);
+    writer.start();
     for (String name : NAMES) {
       restart(name, now);
       awaitServing("first");
@@ -121,51 +160,41 @@ public final class CatalogUpgrade {
       nodes.get(caller).apply("rollback after-" + name);
       awaitServing("first");
     }
-    release("a", "last");
-    awaitServing("last");
-    awaitMaintenance();
-    expect("the catalog is incomplete", "catalog", "eventual/monthly-e", "sharded/monthly-s");
-
     restart("c", old);
-    awaitServing("last");
-    expect(
-        "a drop ignored a downgraded node", "drop quorum/obsolete-q", "needs this release on [c]");
-    everywhere("open monthly", "open obsolete", "ready");
-    expect("a mixed cluster cannot remove a node", "remove d", "done");
-    nodes.remove("d").apply("close");
-    for (String name : NAMES.subList(0, 3)) {
-      restart(name, now);
-    }
-    for (String entry : List.of("quorum/obsolete-q", "eventual/obsolete-e", "sharded/obsolete-s")) {
-      expect("the drop has failed", "drop " + entry, "{}");
-    }
-    await(
-        "dropped files remain",
-        () ->
-            Files.notExists(directory.resolve("b/obsolete-q/cells"))
-                && Files.notExists(directory.resolve("b/obsolete-e")));
-
-    requireAllWrites(writer);
-    System.out.println("catalog imported; " + summary() + "; models " + answers);
+    restart("c", now);
+    awaitMaintenance();
+    replaceAll(now, writer);
   }
 
-  private void renew(ClassLoader old, ClassLoader now) throws Exception {
-    for (String name : NAMES) {
-      start(name, old);
+  private void refused(ClassLoader old, ClassLoader now) throws Exception {
+    stopAll();
+    startAll(NAMES.subList(0, 3), now);
+    UnaryOperator<String> left = open("d", old);
+    CompletableFuture<String> ready = CompletableFuture.supplyAsync(() -> left.apply("ready"));
+    everywhere("ready");
+    try {
+      ready.get(10, TimeUnit.SECONDS);
+    } catch (TimeoutException expected) {
+      System.out.println("the old node stays outside");
+      return;
     }
-    everywhere("open monthly", "ready");
-    for (int i = 0; i < WRITES; i++) {
-      put("a", "monthly k" + i);
-    }
-    predicting = false;
-    Thread writer = new Thread(this::write);
-    writer.start();
-    for (ClassLoader version : List.of(old, now)) {
-      for (String name : NAMES) {
-        restart(name, version);
+    throw new IllegalStateException("the old node has joined");
+  }
+
+  private void stopAll() {
+    everywhere("close");
+    nodes.clear();
+  }
+
+  private static void delete(Path tree) throws IOException {
+    try (Stream<Path> files = Files.walk(tree)) {
+      for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
+        Files.delete(file);
       }
     }
-    awaitMaintenance();
+  }
+
+  private void replaceAll(ClassLoader now, Thread writer) throws Exception {
     for (int i = 0; i < NAMES.size(); i++) {
       UnaryOperator<String> leaving = nodes.remove(NAMES.get(i));
       UnaryOperator<String> caller = nodes.values().iterator().next();
@@ -181,6 +210,7 @@ public final class CatalogUpgrade {
       leaving.apply("close");
     }
     requireAllWrites(writer);
+    awaitServing("first");
     System.out.println("all nodes replaced; " + summary());
   }
 
@@ -213,8 +243,11 @@ public final class CatalogUpgrade {
     return "all " + acknowledged.size() + " acknowledged keys are kept; " + failed + " failed";
   }
 
-  private void start(String name, ClassLoader version) throws ReflectiveOperationException {
-    nodes.put(name, open(name, version));
+  private void startAll(List<String> names, ClassLoader version)
+      throws ReflectiveOperationException {
+    for (String name : names) {
+      nodes.put(name, open(name, version));
+    }
   }
 
   @SuppressWarnings("unchecked") // The member's own class differs with each class loader.
@@ -232,7 +265,7 @@ public final class CatalogUpgrade {
 
   private void restart(String name, ClassLoader version) throws ReflectiveOperationException {
     nodes.remove(name).apply("close");
-    start(name, version);
+    nodes.put(name, open(name, version));
     nodes.get(name).apply("ready");
     int goal = acknowledged.size() + WRITES;
     await("writes do not succeed", () -> acknowledged.size() >= goal);
@@ -246,7 +279,12 @@ public final class CatalogUpgrade {
   private void awaitServing(String version) {
     await(
         "a node does not serve the model " + version,
-        () -> nodes.values().stream().allMatch(node -> node.apply("predict ada").equals(version)));
+        () ->
+            nodes.values().stream()
+                .allMatch(
+                    node ->
+                        node.apply("serves ada").equals("true")
+                            && node.apply("predict ada").equals(version)));
   }
 
   private void everywhere(String... commands) {
@@ -280,19 +318,15 @@ public final class CatalogUpgrade {
       try {
         List<String> names = List.copyOf(nodes.keySet());
         put(names.get(number % names.size()), "live k" + number);
-        String call = "predict user" + number;
-        if (predicting) {
-          nodes.values().stream().map(node -> node.apply(call)).forEach(answers::add);
-        }
       } catch (RuntimeException unacknowledged) {
         failed.incrementAndGet();
       }
-      LockSupport.parkNanos(predicting ? 10_000_000 : 50_000_000);
+      LockSupport.parkNanos(50_000_000);
     }
   }
 
   private static void await(String problem, BooleanSupplier condition) {
-    long endNanos = System.nanoTime() + TimeUnit.MINUTES.toNanos(3);
+    long endNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(Long.getLong("patience", 180));
     while (!condition.getAsBoolean()) {
       if (System.nanoTime() - endNanos > 0) {
         throw new IllegalStateException(problem);

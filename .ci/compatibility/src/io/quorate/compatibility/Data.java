@@ -202,7 +202,7 @@ public final class Data {
           node.raft
               .group("half")
               .members(MEMBERS)
-              .start(group.isEmpty() ? machine : new Halfway(false), Codec.LONG, Codec.LONG));
+              .open(group.isEmpty() ? machine : new Halfway(false), Codec.LONG, Codec.LONG));
     }
     for (long amount = 1; amount <= 10; amount++) {
       acknowledged.note("sum", Services.await(group.get(1).submit(amount)));

@@ -159,7 +159,7 @@ public final class DataCheck {
           node.raft
               .group("half")
               .members(Data.MEMBERS)
-              .start(new Halfway(false), Codec.LONG, Codec.LONG));
+              .open(new Halfway(false), Codec.LONG, Codec.LONG));
     }
     long sum = Services.await(group.get(0).read(Halfway::sum, Read.LINEARIZABLE));
     List<String[]> sums = of(notes, "sum");

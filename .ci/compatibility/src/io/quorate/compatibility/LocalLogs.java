@@ -29,8 +29,8 @@ final class LocalLogs implements AutoCloseable {
             WriteAheadLog.open(
                 environment, "log", loop, WalOptions.of("local").withSegmentBytes(1 << 20)));
     log = wal.log(7);
-    broker = Services.await(Broker.durable(environment, "local", wal, 1, 16 << 10));
-    bus = MessageBus.on(environment, broker, BusOptions.defaults().withName("local"));
+    broker = Services.await(Broker.openDurable(environment, "local", wal, 1, 16 << 10));
+    bus = MessageBus.open(environment, broker, BusOptions.defaults().withName("local"));
     Services.await(bus.create(Services.TOPIC, TopicOptions.of(TopicKind.DURABLE)));
   }
 

@@ -104,7 +104,7 @@ public final class Node {
               Services.TOPIC,
               SubscribeOptions.group("readers").withStart(StartPosition.EARLIEST),
               delivery -> say("! read " + delivery.message().text())));
-      services.election.onChange(token -> leading.execute(() -> lead(token)));
+      services.election.listen(token -> leading.execute(() -> lead(token)));
       workers.transport().setPeer(environment.self(), environment.transport().address());
       training.work(workers, services.election::leader);
       say("! ready");
@@ -196,11 +196,7 @@ public final class Node {
   private CompletableFuture<String> lock(String name) {
     DistributedLock lock =
         new DistributedLock(
-            services.strong,
-            environment.eventLoop("locks"),
-            name,
-            environment.self().value(),
-            Duration.ofSeconds(10));
+            services.strong, name, environment.self().value(), Duration.ofSeconds(10));
     return lock.tryAcquire()
         .thenApply(
             held -> {

@@ -69,7 +69,7 @@ final class Services implements AutoCloseable {
             RaftOptions.defaults().withOperationTimeout(PATIENCE).withSnapshotLogBytes(96 << 10));
     strong = ConsistentStore.open(raft, "strong", members, Codec.STRING, Codec.STRING);
     register = ConsistentStore.open(raft, "register", members, Codec.STRING, Codec.BYTES);
-    election = LeaderElection.join(raft, "trainer", members);
+    election = LeaderElection.open(raft, "trainer", members);
     topics =
         ReplicatedTopics.open(
             raft,

@@ -9,9 +9,9 @@ import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.training.BatchSource;
 import io.quorate.replication.training.GradientCodec;
 import io.quorate.replication.training.Loss;
+import io.quorate.replication.training.MasterBuilder;
 import io.quorate.replication.training.Optimizer;
 import io.quorate.replication.training.StepContext;
-import io.quorate.replication.training.TrainingListener;
 import io.quorate.replication.training.TrainingMaster;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.TrainingWorker;
@@ -45,20 +45,21 @@ final class Training {
   volatile long pace;
 
   TrainingMaster lead(Environment environment, long term, Optional<CheckpointStore> checkpoints) {
-    return TrainingMaster.start(
-        environment,
-        options(),
-        Optimizer.momentum(0.05, 0.9),
-        term,
-        new float[PARAMETERS],
-        STEPS,
-        checkpoints,
-        TrainingListener.NONE);
+    MasterBuilder master =
+        TrainingMaster.builder(environment, options(), Optimizer.momentum(0.05, 0.9))
+            .term(term)
+            .initial(new float[PARAMETERS])
+            .steps(STEPS);
+    checkpoints.ifPresent(master::checkpoints);
+    return master.open();
   }
 
   TrainingWorker work(Environment environment, Supplier<Optional<NodeId>> master) {
-    return TrainingWorker.start(
-        environment, options(), PARAMETERS, this::gradient, BATCHES, master, 1);
+    return TrainingWorker.builder(environment, options(), this::gradient, BATCHES)
+        .parameters(PARAMETERS)
+        .master(master)
+        .parallelism(1)
+        .open();
   }
 
   /** The final digest of a job without interruptions. */

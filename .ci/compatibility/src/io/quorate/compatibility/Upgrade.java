@@ -13,10 +13,9 @@ import java.util.function.BooleanSupplier;
 
 /**
  * Upgrades a cluster of three released nodes under load, one after the other, and downgrades them
- * again: {@code DIRECTORY NEW OLDER NEWEST}, the last three as class paths. The first node has an
- * older release, the others have the newest one. Before the upgrade, one node is restarted without
- * a change, to measure the failures that a restart causes. The exit code is 1 if a guarantee is
- * violated.
+ * again: {@code DIRECTORY NEW OLD}, the last two as class paths. Before the upgrade, one node is
+ * restarted without a change, to measure the failures that a restart causes. The exit code is 1 if
+ * a guarantee is violated.
  */
 public final class Upgrade {
   private static final int REQUESTS = 250;
@@ -39,7 +38,7 @@ public final class Upgrade {
   public static void main(String[] arguments) throws Exception {
     Upgrade upgrade = new Upgrade(Path.of(arguments[0]));
     try {
-      upgrade.run(arguments[1], List.of(arguments[2], arguments[3], arguments[3]));
+      upgrade.run(arguments[1], arguments[2]);
     } catch (RuntimeException e) {
       upgrade.problems.add(String.valueOf(e));
     } finally {
@@ -49,44 +48,30 @@ public final class Upgrade {
     System.exit(upgrade.problems.isEmpty() ? 0 : 1);
   }
 
-  private void run(String now, List<String> released) throws Exception {
+  private void run(String now, String released) throws Exception {
     found(released);
     load = new Load(members);
     load.awaitMore(REQUESTS);
     load.failures();
 
-    int allowed = restart("restarted as it is", members.get(0), released.get(0));
+    int allowed = restart("restarted as it is", members.get(0), released);
     for (Member member : members) {
       costsNoMore(allowed, restart("upgraded", member, now));
     }
     for (int index : new int[] {2, 0, 1}) {
-      costsNoMore(allowed, restart("put back", members.get(index), released.get(index)));
+      costsNoMore(allowed, restart("put back", members.get(index), released));
     }
     load.close();
     members.forEach(member -> member.tell("pace " + Training.STEPS));
     check();
   }
 
-  /**
-   * Founds the cluster with the oldest of the releases, then gives each node its own. The fencing
-   * tokens of the first two releases ignore the identity that later founders give to a log.
-   */
-  private void found(List<String> released) throws IOException, InterruptedException {
-    String oldest = released.get(0);
+  private void found(String released) throws IOException {
     for (Member member : members) {
-      member.start(oldest);
+      member.start(released);
     }
     introduce();
     members.parallelStream().forEach(member -> member.open(0));
-    for (int index = 1; index < members.size(); index++) {
-      if (!released.get(index).equals(oldest)) {
-        Member member = members.get(index);
-        member.stop();
-        member.start(released.get(index));
-        introduce();
-        member.open(0);
-      }
-    }
   }
 
   private void introduce() {

@@ -68,13 +68,13 @@ public final class OpenedTables implements TableNode {
               .initial(new float[1])
               .steps(Long.MAX_VALUE)
               .checkpoints(store.lead(term, checkpoints))
-              .start();
+              .open();
     } else {
       part =
           TrainingWorker.staged(environment, TRAINING, store.gradients(new Uses()), new Uses())
               .parameters(1)
               .master(master)
-              .start();
+              .open();
     }
   }
 
