@@ -126,7 +126,8 @@ module io.quorate.core {
   exports io.quorate.core.maintenance to
       io.quorate.consensus,
       io.quorate.replication,
-      io.quorate.training;
+      io.quorate.training,
+      io.quorate.spring;
   exports io.quorate.core.status to
       io.quorate.cli,
       io.quorate.consensus,

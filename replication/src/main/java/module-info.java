@@ -10,7 +10,8 @@ module io.quorate.replication {
       io.quorate.training;
   exports io.quorate.replication.checkpoint;
   exports io.quorate.replication.cluster to
-      io.quorate.training;
+      io.quorate.training,
+      io.quorate.spring;
   exports io.quorate.replication.crdt;
   exports io.quorate.replication.eventual;
   exports io.quorate.replication.local;

@@ -16,7 +16,6 @@ import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.replication.eventual.EventualStore;
 import io.quorate.replication.quorum.QuorumStore;
 import io.quorate.spring.QuorateAutoConfiguration;
-import io.quorate.spring.QuorateStores;
 import jakarta.annotation.PreDestroy;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -92,9 +91,11 @@ class ShutdownOrderTest {
     }
 
     @Bean
-    @SuppressWarnings("deprecation") // Existing applications keep such beans.
-    ConsistentStore<String, String> older(QuorateStores stores) {
-      return stores.strong("older", Codec.STRING, Codec.STRING);
+    ConsistentStore<String, String> ownGroup() {
+      var store =
+          ConsistentStore.open(cluster.raft(), "own", List.of(), Codec.STRING, Codec.STRING);
+      cluster.follow(store.node());
+      return store;
     }
 
     @Bean
@@ -103,27 +104,25 @@ class ShutdownOrderTest {
     }
 
     /** Returns a task that writes to all stores, and fails if the pool is closed. */
-    @SuppressWarnings("deprecation")
-    Supplier<CompletableFuture<Void>> writer(QuorateStores stores) {
+    Supplier<CompletableFuture<Void>> writer() {
       ConsistentStore<String, String> prices = prices();
-      ConsistentStore<String, String> older = older(stores);
+      ConsistentStore<String, String> own = ownGroup();
       QuorumStore<String, String> carts = carts();
       EventualStore<String, String> seen = seen();
       Pool pool = pool();
-      CompletableFuture.allOf(cluster.ready(), older.ready(), carts.ready(), seen.ready()).join();
+      CompletableFuture.allOf(cluster.ready(), own.ready(), carts.ready(), seen.ready()).join();
       return () ->
           CompletableFuture.allOf(
                   prices.put("tea", "9"),
-                  older.put("tea", "9"),
+                  own.put("tea", "9"),
                   carts.put("ada", "tea"),
                   seen.put("ada", "tea"))
               .thenRun(() -> assertThat(pool.closed).as("the pool is closed").isFalse());
     }
   }
 
-  @SuppressWarnings("deprecation") // Existing applications keep such beans.
   private static Supplier<CompletableFuture<Void>> writer(ApplicationContext context) {
-    return context.getBean(Stores.class).writer(context.getBean(QuorateStores.class));
+    return context.getBean(Stores.class).writer();
   }
 
   /** Completes when closing begins to wait for the running work. */

@@ -350,6 +350,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
 
   /** The strongly consistent store called {@code name}; see {@link Coordination#store}. */
   public <K, V> ConsistentStore<K, V> store(String name, Codec<K> keys, Codec<V> values) {
+    components.checkStrong(Text.requireName("store", name));
     return coordination.store(name, keys, values);
   }
 

@@ -13,6 +13,7 @@ import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.maintenance.StoreClaims;
+import io.quorate.core.maintenance.StoreOpeningCheck;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
@@ -24,6 +25,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -43,6 +45,12 @@ final class OpenComponents {
 
   /** The last refusal of each component that the catalog has refused since it was opened. */
   private final SortedMap<ComponentId, String> refusals = new ConcurrentSkipListMap<>();
+
+  /**
+   * The check of each store of {@link Cluster#store}; empty without a {@link StoreOpeningCheck}.
+   */
+  private final SortedMap<String, CompletableFuture<Void>> strongChecks =
+      new ConcurrentSkipListMap<>();
 
   /** Completes when this node is a member. */
   private final CompletableFuture<Void> joined = new CompletableFuture<>();
@@ -173,9 +181,12 @@ final class OpenComponents {
     }
     refusals.remove(id);
     FutureCombinators.pipe(
-        context
-            .catalog()
-            .declare(id, spec, added::accepted)
+        refusalOf(check -> check.refusalOf(id, spec))
+            .thenCompose(
+                refusal ->
+                    refusal.isPresent()
+                        ? CompletableFuture.completedFuture(refusal)
+                        : context.catalog().declare(id, spec, added::accepted))
             .thenCompose(
                 refusal ->
                     refusal.map(reason -> refuse(added, reason)).orElse(CompletableFuture.allOf())),
@@ -184,9 +195,55 @@ final class OpenComponents {
   }
 
   private CompletableFuture<Void> refuse(Open refused, String reason) {
-    log.error("component refused by the catalog reason={}", reason);
-    refusals.put(refused.id, reason);
+    noteRefusal(refused.id, reason);
     return refused.shutdown();
+  }
+
+  private void noteRefusal(ComponentId id, String reason) {
+    log.error("component refused by the catalog reason={}", reason);
+    refusals.put(id, reason);
+  }
+
+  private CompletableFuture<Optional<String>> refusalOf(
+      Function<StoreOpeningCheck, CompletableFuture<Optional<String>>> question) {
+    return StoreOpeningCheck.of(context.environment())
+        .map(
+            check ->
+                context
+                    .scope()
+                    .call(() -> joined)
+                    .thenCompose(
+                        member ->
+                            context
+                                .scope()
+                                .repeat(() -> question.apply(check), ComponentStartup.RULE)))
+        .orElse(CompletableFuture.completedFuture(Optional.empty()));
+  }
+
+  /**
+   * Checks a store of {@link Cluster#store}, unless the application also uses the group of that
+   * name. A refusal that needs other nodes fails the readiness, and each later opening.
+   */
+  void checkStrong(String name) {
+    ComponentId group = new ComponentId("group", name);
+    Optional<StoreOpeningCheck> check = StoreOpeningCheck.of(context.environment());
+    if (check.isEmpty() || isUsed(group)) {
+      return;
+    }
+    check.get().requireStrong(name);
+    ComponentId id = new ComponentId("store", name);
+    strongChecks.computeIfAbsent(
+        name,
+        first ->
+            refusalOf(its -> its.refusalOfStrong(name))
+                .thenAccept(
+                    refusal ->
+                        refusal
+                            .filter(any -> !isUsed(group))
+                            .ifPresent(it -> noteRefusal(id, it))));
+    if (refusals.containsKey(id)) {
+      throw new IllegalStateException(refusals.get(id));
+    }
   }
 
   /** As {@link #declare}, for a group, which an application may follow twice or open again. */
@@ -298,8 +355,9 @@ final class OpenComponents {
     List<ComponentStartup> present = startups();
     return () ->
         declarations()
+            .thenCompose(declared -> FutureCombinators.each(strongChecks.values(), each -> each))
             .thenCompose(
-                declared ->
+                checked ->
                     refusals.isEmpty()
                         ? FutureCombinators.each(present, ComponentStartup::await)
                         : CompletableFuture.failedFuture(

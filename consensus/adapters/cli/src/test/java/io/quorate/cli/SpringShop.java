@@ -6,7 +6,6 @@ import io.quorate.consensus.sharded.ShardedStore;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.pubsub.MessageBus;
-import io.quorate.spring.QuorateStores;
 import java.util.Optional;
 import org.springframework.boot.ApplicationRunner;
 import org.springframework.boot.SpringApplication;
@@ -15,7 +14,6 @@ import org.springframework.context.annotation.Bean;
 
 /** {@link Shop} as a Spring service, again without code for operations. */
 @EnableAutoConfiguration
-@SuppressWarnings("deprecation") // The commands must keep working for the stores of QuorateStores.
 public class SpringShop {
   /** Runs until the process is ended. */
   public static void main(String[] arguments) {
@@ -23,8 +21,8 @@ public class SpringShop {
   }
 
   @Bean
-  ConsistentStore<String, Long> prices(QuorateStores stores) {
-    return stores.strong("prices", Codec.STRING, Codec.LONG);
+  ConsistentStore<String, Long> prices(Cluster cluster) {
+    return cluster.store("prices", Codec.STRING, Codec.LONG);
   }
 
   @Bean

@@ -18,10 +18,8 @@ import org.springframework.boot.LazyInitializationExcludeFilter;
  * member that waits for its first request would be missing from the majority of the others.
  */
 final class EagerBeanFilter implements LazyInitializationExcludeFilter {
-  @SuppressWarnings("deprecation") // Existing applications keep their QuorateStores.
   private static final List<Class<?>> SHARED =
-      List.of(
-          QuorateStores.class, MessageBus.class, Coordination.class, NodeList.class, Cluster.class);
+      List.of(MessageBus.class, Coordination.class, NodeList.class, Cluster.class);
 
   private final ConfigurableListableBeanFactory beans;
 

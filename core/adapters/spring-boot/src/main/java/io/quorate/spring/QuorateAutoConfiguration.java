@@ -177,6 +177,7 @@ public class QuorateAutoConfiguration {
     Coordination coordination =
         given.orElseGet(() -> Coordination.openOrShare(raft, settings.stores()));
     Cluster cluster = Cluster.open(raft, coordination, settings.options(raft, members));
+    new FormerStoreCheck(cluster).install(raft.environment());
     admin.started(raft.environment());
     shutdown.noteCluster(cluster);
     return new MemberSettingsReconciler(cluster, members, given.isEmpty(), shutdown::finishWork);
@@ -206,16 +207,6 @@ public class QuorateAutoConfiguration {
   @Lazy
   Cluster quorateCluster(MemberSettingsReconciler members) {
     return members.cluster();
-  }
-
-  /** Opens the stores of applications that were written for 0.2.0 or earlier. */
-  @SuppressWarnings("deprecation")
-  @Bean
-  @Lazy
-  @ConditionalOnMissingBean
-  QuorateStores quorateStores(
-      MemberSettingsReconciler members, ClusterProperties settings, ListableBeanFactory beans) {
-    return new QuorateStores(members, settings.stores(), beans);
   }
 
   /**

@@ -71,7 +71,6 @@ import org.springframework.context.SmartLifecycle;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 
-@SuppressWarnings("deprecation") // The stores of QuorateStores must keep working.
 class QuorateAutoConfigurationTest {
   @TempDir private Path directory;
   private ApplicationContextRunner application;
@@ -89,9 +88,7 @@ class QuorateAutoConfigurationTest {
   void without_settings_a_node_keeps_a_value_by_itself() {
     application.run(
         context -> {
-          QuorateStores stores = context.getBean(QuorateStores.class);
-          try (ConsistentStore<String, String> store =
-              stores.strong("prices", Codec.STRING, Codec.STRING)) {
+          try (ConsistentStore<String, String> store = prices(context)) {
             store.put("tea", "9.50").get(1, TimeUnit.MINUTES);
             assertThat(store.get("tea").get(1, TimeUnit.MINUTES).orElseThrow().value())
                 .isEqualTo("9.50");
@@ -140,23 +137,23 @@ class QuorateAutoConfigurationTest {
   @Configuration
   static class Shop {
     @Bean
-    QuorumStore<String, String> profiles(QuorateStores stores) {
-      return stores.quorum("profiles", Codec.STRING, Codec.STRING);
+    QuorumStore<String, String> profiles(Cluster cluster) {
+      return QuorumStore.open(cluster, "profiles", Codec.STRING, Codec.STRING);
     }
 
     @Bean
-    QuorumStore<String, String> carts(QuorateStores stores) {
-      return stores.quorum("carts", Codec.STRING, Codec.STRING);
+    QuorumStore<String, String> carts(Cluster cluster) {
+      return QuorumStore.open(cluster, "carts", Codec.STRING, Codec.STRING);
     }
 
     @Bean
-    EventualStore<String, String> seen(QuorateStores stores) {
-      return stores.eventual("seen", Codec.STRING, Codec.STRING);
+    EventualStore<String, String> seen(Cluster cluster) {
+      return EventualStore.open(cluster, "seen", Codec.STRING, Codec.STRING);
     }
 
     @Bean
-    EventualStore<String, String> liked(QuorateStores stores) {
-      return stores.eventual("liked", Codec.STRING, Codec.STRING);
+    EventualStore<String, String> liked(Cluster cluster) {
+      return EventualStore.open(cluster, "liked", Codec.STRING, Codec.STRING);
     }
   }
 
@@ -183,7 +180,11 @@ class QuorateAutoConfigurationTest {
   }
 
   private static ConsistentStore<String, String> prices(ApplicationContext context) {
-    return context.getBean(QuorateStores.class).strong("prices", Codec.STRING, Codec.STRING);
+    Cluster cluster = context.getBean(Cluster.class);
+    ConsistentStore<String, String> store =
+        ConsistentStore.open(cluster.raft(), "prices", List.of(), Codec.STRING, Codec.STRING);
+    cluster.follow(store.node());
+    return store;
   }
 
   @Test
@@ -249,7 +250,7 @@ class QuorateAutoConfigurationTest {
     application.run(
         context -> {
           if (storeFirst) {
-            context.getBean(QuorateStores.class);
+            context.getBean(Cluster.class);
           }
           Raft raft = context.getBean(Raft.class);
           Coordination own = Coordination.open(raft, List.of(raft.self()));
@@ -392,7 +393,7 @@ class QuorateAutoConfigurationTest {
   }
 
   private static QuorumStore<String, String> profiles(ApplicationContext context) {
-    return context.getBean(QuorateStores.class).quorum("profiles", Codec.STRING, Codec.STRING);
+    return QuorumStore.open(context.getBean(Cluster.class), "profiles", Codec.STRING, Codec.STRING);
   }
 
   @Test
@@ -432,25 +433,6 @@ class QuorateAutoConfigurationTest {
             assertThat(profiles(context).placement().get(1, TimeUnit.MINUTES).nodes())
                 .as("without the settings of the grown cluster")
                 .hasSize(3));
-  }
-
-  @Test
-  void a_single_store_keeps_the_name_that_nodes_of_earlier_releases_know() {
-    application
-        .withBean(
-            "profiles",
-            QuorumStore.class,
-            () -> {
-              throw new AssertionError("only counted");
-            },
-            definition -> definition.setLazyInit(true))
-        .run(
-            context -> {
-              QuorateStores stores = context.getBean(QuorateStores.class);
-              stores.quorum("profiles", Codec.STRING, Codec.STRING);
-              context.getBean(Cluster.class).ready().get(1, TimeUnit.MINUTES);
-              assertThat(quorumHints(context)).containsExactly("");
-            });
   }
 
   private static List<String> quorumHints(ApplicationContext context) {
@@ -530,7 +512,7 @@ class QuorateAutoConfigurationTest {
               "quorate.members.b=127.0.0.1:" + silent.getLocalPort())
           .run(
               context -> {
-                context.getBean(QuorateStores.class).strong("prices", Codec.STRING, Codec.STRING);
+                prices(context);
                 AvailabilityChangeEvent.publish(context, ReadinessState.ACCEPTING_TRAFFIC);
                 assertThat(readiness(context.getBean(ApplicationAvailabilityBean.class)))
                     .isEqualTo(ReadinessState.REFUSING_TRAFFIC);

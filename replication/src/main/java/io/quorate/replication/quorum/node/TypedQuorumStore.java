@@ -187,7 +187,10 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     Spec spec =
         Spec.of(Spec.Data.LOCAL)
             .withDirectories(directory, directory + "-hints")
-            .withValues(name.service("quorum-placement"), shared);
+            .withValues(
+                register.isPresent()
+                    ? new String[] {shared}
+                    : new String[] {name.service("quorum-placement"), shared});
     Operable operations =
         new QuorumOperations<>(store, keys, values, QuorumOperations.Nodes.CLUSTER);
     ClusterNode.Component component = store.new Adopted(spec, operations);
