@@ -18,7 +18,7 @@ check_manual() {
   done
   # The tests and their helpers are no programs of the manual, so they are compiled against their own release.
   javac --release 17 -nowarn -proc:none -d "$manual/classes" -cp "$newest/jars/*:$newest/lib/*:$tools/*" \
-    -sourcepath "$(source_path)" "$here"/manual/io/quorate/compatibility/*.java "$manual_tests"/readme/settings/*.java \
+    -sourcepath "$(source_path)" "$here"/manual/io/quorate/compatibility/*.java $(manual_programs) \
     $(printf '%s\n' "${tests[@]}" | tr . / | sed "s#.*#$manual_tests/&.java#")
 
   try_manual manual "$work" "${tests[@]}"
@@ -31,6 +31,12 @@ check_manual() {
 
 exported() { described "$1/jars" exports | awk '{ print $3 }' | sort; } # exported VERSION
 
+# The programs that pages link to or import, and the declarations that blocks take for granted.
+manual_programs() {
+  find "$manual_tests"/{firstprograms,services,readme/settings} "$manual"/examples/src/main/java/io/quorate/examples/wire \
+    -name "*.java" ! -name "*Test.java"
+}
+
 # Without its module-info.java, a folder of sources is an ordinary source path.
 source_path() {
   find "$manual" -name module-info.java -delete
@@ -41,7 +47,7 @@ source_path() {
 try_manual() { # try_manual NAME VERSION TEST...
   local log=$work/$1.log classes=$manual/classes-$1 path sources=() broken
   path="$classes:$manual/classes:$2/jars/*:$newest/lib/*:$tools/*"
-  mapfile -t sources < <(find "$manual_tests"/{firstprograms,services,readme/settings} -name '*.java' ! -name '*Test.java')
+  mapfile -t sources < <(manual_programs)
   : >"$log"
   until javac --release 17 -nowarn -proc:none -Xmaxerrs 10000 -d "$classes" -cp "$path" "${sources[@]}" 2>"$log.javac"; do
     broken=$(sed -n 's/:[0-9]*: error: .*//p' "$log.javac" | sort -u)
