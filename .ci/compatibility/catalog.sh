@@ -4,7 +4,7 @@
 # catalog, and c564213, the last one that the handshake refuses.
 
 check_catalog() {
-  local uncatalogued refused
+  local uncatalogued refused width=3 # These clusters mostly wait.
   uncatalogued=$("$here/released" "$(grep ^0f55ed9 .ci/released)")
   refused=$("$here/released" "$(grep ^c564213 .ci/released)")
   javac --release 17 -d "$work/catalog" -cp "$uncatalogued/jars/*:$uncatalogued/lib/*" \
@@ -31,7 +31,7 @@ replaces_all() { # replaces_all 'stopped|rolling RELEASE'
 catalog_control() { # catalog_control 'NAME HOW OLD NEW COMPLAINT'
   local name how old new complaint
   read -r name how old new complaint <<<"$1"
-  ! upgrade_cluster "$name" "$how" "$old" "$new" 30 || fail "control: the check passed instead of reporting '$complaint'"
+  ! upgrade_cluster "$name" "$how" "$old" "$new" 20 || fail "control: the check passed instead of reporting '$complaint'"
   complained "$complaint" "$work/catalog-$name.log"
 }
 

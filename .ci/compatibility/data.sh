@@ -15,12 +15,12 @@ check_data() {
   for commit in "${commits[@]}"; do
     names+=("${commit:0:7}")
   done
-  each read_archive "${names[@]}"
+  width=3 each read_archive "${names[@]}"
   control_data 3244aec
-  each notices_loss \
+  width=3 each notices_loss \
     'eventual of the store eventual is not' \
     'raft/quorate-topics/run-* run-[0-9a-f]{16}' \
-    'half-done (resumed at step 0|TimeoutException)'
+    'half-done resumed at step 0'
   [ "$SCALE" = small ] || write_and_read "$newest"
 }
 
