@@ -14,10 +14,8 @@ import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.cluster.Reconfiguration;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.lifecycle.StepRetryRule;
-import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.cluster.DecommissionProtocol;
-import io.quorate.replication.cluster.SharedOptions;
-import io.quorate.replication.cluster.StoreComponent;
+import io.quorate.replication.cluster.StoreHost;
 import io.quorate.replication.cluster.StoreNodeListCodec;
 import io.quorate.replication.cluster.StoreOpeningGate;
 import java.io.InputStream;
@@ -42,6 +40,9 @@ final class CheckpointOperations implements Operable.Movable, WriteHandoff {
   private final ReplicatedCheckpointStore store;
   private final Copies copies;
   private final CheckpointFiles files;
+  private final StoreHost host;
+
+  /** Opens once the nodes that keep copies are known. */
   private final StoreOpeningGate gate;
 
   /** Empty for a store without peers. */
@@ -58,7 +59,7 @@ final class CheckpointOperations implements Operable.Movable, WriteHandoff {
   CheckpointOperations(
       Environment environment,
       EventLoop loop,
-      StoreName name,
+      StoreHost host,
       ReplicatedCheckpointStore store,
       Copies copies,
       CheckpointFiles files) {
@@ -67,17 +68,13 @@ final class CheckpointOperations implements Operable.Movable, WriteHandoff {
     this.store = store;
     this.copies = copies;
     this.files = files;
-    this.gate = new StoreOpeningGate(environment, loop, "the checkpoint store");
-    String service = name.service("checkpoint-handover");
+    this.host = host;
+    this.gate = host.gate();
+    String service = host.valueName("handover");
     this.handOver =
         copies
             .upkeep()
             .map(its -> new DecommissionProtocol(environment, service, loop, this::finish));
-  }
-
-  /** Opens once the nodes that keep copies are known. */
-  StoreOpeningGate gate() {
-    return gate;
   }
 
   /**
@@ -104,25 +101,12 @@ final class CheckpointOperations implements Operable.Movable, WriteHandoff {
   }
 
   /** The store as its cluster drives it. */
-  StoreComponent component(CheckpointOptions options) {
+  StoreHost.Part part(CheckpointOptions options) {
     Spec spec =
         Spec.of(Spec.Data.LOCAL)
             .withDirectories(options.directory())
-            .withValues(
-                SharedOptions.valueName("checkpoint", options.name()),
-                NewestCheckpointRecord.valueName(options));
-    return new StoreComponent(
-        store, spec, new StoreName(options.name()).service("checkpoint-nodes"), this) {
-      @Override
-      public CompletableFuture<Void> ready() {
-        return hasData();
-      }
-
-      @Override
-      public CompletableFuture<Handoff> converge(Reconfiguration change) {
-        return moveTo(change.nodes(), change.former());
-      }
-    };
+            .withValues(host.valueName("options"), NewestCheckpointRecord.valueName(options));
+    return new StoreHost.Part(spec, this, this::hasData, this::moveTo);
   }
 
   /** Receives each list of the cluster. */
@@ -197,11 +181,11 @@ final class CheckpointOperations implements Operable.Movable, WriteHandoff {
             });
   }
 
-  private CompletableFuture<Handoff> moveTo(List<ListedNode> nodes, List<NodeId> former) {
+  private CompletableFuture<Handoff> moveTo(Reconfiguration change) {
     return scope.call(
         () -> {
-          handOver.orElseThrow().beginFrom(former);
-          return handOver.get().await(StoreNodeListCodec.idsOf(nodes));
+          handOver.orElseThrow().beginFrom(change.former());
+          return handOver.get().await(StoreNodeListCodec.idsOf(change.nodes()));
         });
   }
 
@@ -247,7 +231,6 @@ final class CheckpointOperations implements Operable.Movable, WriteHandoff {
 
   void close() {
     scope.close();
-    gate.refuse(new RefusedException("the checkpoint store is closed"));
     handOver.ifPresent(DecommissionProtocol::close);
   }
 }

@@ -9,22 +9,18 @@ import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
-import io.quorate.core.admin.Admin;
-import io.quorate.core.admin.Operable;
 import io.quorate.core.argument.Text;
 import io.quorate.core.callback.ReplyFuture;
-import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.ClosingStage;
 import io.quorate.core.lifecycle.Scope;
-import io.quorate.core.maintenance.StoreClaims;
 import io.quorate.core.storage.StorageException;
 import io.quorate.replication.calls.StoreCallRunner;
-import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
 import io.quorate.replication.cluster.JobStoreRegistry;
+import io.quorate.replication.cluster.StoreHost;
 import java.io.OutputStream;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -37,7 +33,6 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
@@ -71,7 +66,6 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   private final Set<CheckpointId> writing = new TreeSet<>();
   private final Copies copies;
   private final CheckpointOperations operations;
-  private final List<Registration> registrations = new CopyOnWriteArrayList<>();
   private final Optional<ArchiveScheduler> archiver;
   private final CheckpointPinner pinner;
   private final CheckpointSaveMetrics figures;
@@ -81,7 +75,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   private final boolean followsList;
 
   private final Registration environmentEnd;
-  private final StoreClaims.Claim claim;
+  private final StoreHost host;
   private long highestSequence;
   private final List<CompletableFuture<?>> saves = new ArrayList<>();
   private boolean released;
@@ -98,8 +92,8 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
       CheckpointFiles files,
       boolean readOnly,
       Optional<ClusterNode> cluster,
-      StoreClaims.Claim claim) {
-    this.claim = claim;
+      StoreHost host) {
+    this.host = host;
     this.followsList = cluster.isPresent();
     this.environment = environment;
     this.options = options;
@@ -115,12 +109,11 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     this.saveLanes = new StreamThreadAllocator(environment, name + "-save-");
     this.readLanes = new StreamThreadAllocator(environment, name + (readOnly ? "-view-" : "-read-"));
     CheckpointHolderRoles roles =
-        new CheckpointHolderRoles(environment, idOf(options), cluster, files);
+        new CheckpointHolderRoles(environment, host.id(), cluster, files);
     this.copies =
         new Copies(environment, files, options, loop, directory, followsList, roles, this::heardOf);
     this.operations =
-        new CheckpointOperations(
-            environment, loop, new StoreName(options.name()), this, copies, files);
+        new CheckpointOperations(environment, loop, host, this, copies, files);
     this.archiver = archive.map(its -> new ArchiveScheduler(environment, options, scope, its, files));
     this.pinner = new CheckpointPinner(this, scope, files, copies, archiver);
     this.environmentEnd = ClosingStage.COMPONENTS.add(environment, this::stop);
@@ -130,7 +123,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
       Environment environment, CheckpointOptions options, Optional<CheckpointArchive> archive) {
     ReplicatedCheckpointStore store =
         open(environment, withoutSelf(environment, options), archive, Optional.empty());
-    store.register(store.operations.withFixedPeers());
+    store.host.register(store.operations.withFixedPeers());
     store.offerToJobs(new JobPlacement(store.copies, Optional.empty()));
     return store;
   }
@@ -139,18 +132,15 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
       ClusterNode cluster, CheckpointOptions options, Optional<CheckpointArchive> archive) {
     ReplicatedCheckpointStore store =
         open(cluster.environment(), options, archive, Optional.of(cluster));
-    String name = StoreName.forOperators(options.name(), options.directory());
-    store.registrations.add(
-        store.claim.during(
-            () -> cluster.adopt("checkpoints", name, store.operations.component(options))));
-    store.registrations.add(cluster.watchNodes(store.operations::follow));
-    ComponentId id = new ComponentId("checkpoints", name);
-    SharedRetention shared = new SharedRetention(cluster, options, store.copies);
-    if (store.claim.isForMaintenance()) {
-      shared.follow(store.registrations);
+    StoreHost host = store.host;
+    host.adopt(cluster, store, store.operations.part(options));
+    host.ownLast(cluster.watchNodes(store.operations::follow));
+    SharedRetention shared = new SharedRetention(cluster, host, options, store.copies);
+    if (host.isForMaintenance()) {
+      host.ownLast(shared.follow());
     } else {
       store.shareRetention = shared.publish();
-      store.offerToJobs(new JobPlacement(store.copies, Optional.of(() -> cluster.holders(id))));
+      store.offerToJobs(new JobPlacement(store.copies, Optional.of(() -> cluster.holders(host.id()))));
     }
     return store;
   }
@@ -160,8 +150,8 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
       CheckpointOptions options,
       Optional<CheckpointArchive> archive,
       Optional<ClusterNode> cluster) {
-    StoreClaims.Claim claim = StoreClaims.of(environment).claim(idOf(options), options.directory());
-    return claim.during(
+    StoreHost host = hostOf(environment, options);
+    return host.claim().during(
         () -> {
           CheckpointDirectoryState shared =
               CheckpointDirectoryState.of(environment, options.directory());
@@ -169,29 +159,22 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
           CheckpointFiles files =
               new CheckpointFiles(
                   environment.storage(), options.directory(), new Busy(shared.backups()));
-          if (!claim.isForMaintenance()) {
+          if (!host.isForMaintenance()) {
             files.adopt();
           }
           files.sweep(Set.of());
           return new ReplicatedCheckpointStore(
-              environment, options, archive, files, false, cluster, claim);
+              environment, options, archive, files, false, cluster, host);
         });
   }
 
-  private static ComponentId idOf(CheckpointOptions options) {
-    return new ComponentId(
-        "checkpoints", StoreName.forOperators(options.name(), options.directory()));
+  private static StoreHost hostOf(Environment environment, CheckpointOptions options) {
+    return new StoreHost(environment, "checkpoints", options.name(), options.directory());
   }
 
   private void offerToJobs(JobPlacement placement) {
-    String name = StoreName.forOperators(options.name(), options.directory());
-    registrations.add(JobStoreRegistry.of(environment).add(new JobStoreRegistry.Entry(name, this, placement)));
-  }
-
-  /** Shows this store to operators until it closes. */
-  private void register(Operable operable) {
-    String name = StoreName.forOperators(options.name(), options.directory());
-    registrations.add(Admin.of(environment).register("checkpoints", name, operable));
+    JobStoreRegistry.Entry entry = new JobStoreRegistry.Entry(host.id().name(), this, placement);
+    host.ownLast(JobStoreRegistry.of(environment).add(entry));
   }
 
   /** All nodes are given the same list; a copy of a node's own would count twice. */
@@ -213,14 +196,14 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
             new CheckpointFiles(environment.storage(), options.directory()),
             true,
             Optional.empty(),
-            new StoreClaims.Claim(false, CompletableFuture.allOf(), () -> {}));
-    store.operations.gate().open();
+            hostOf(environment, options));
+    store.host.gate().open();
     return store;
   }
 
   /** Starts an operation that needs to know the peers. */
   private <T> CompletableFuture<T> beginFormed(StoreCallRunner.Work<T> work) {
-    return operations.gate().pass(FORMING, left -> calls.begin(StoreCallRunner.NO_LIMIT, work));
+    return host.gate().pass(FORMING, left -> calls.begin(StoreCallRunner.NO_LIMIT, work));
   }
 
   /** Runs {@code work} on the loop, once the peers are known. */
@@ -601,7 +584,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
 
   /** Lets what is under way end, for a second at most; what is being written then leaves nothing. */
   private CompletableFuture<Void> stop() {
-    if (claim.isForMaintenance()) {
+    if (host.isForMaintenance()) {
       // The application's instance opens the same services as soon as this method has returned.
       releaseNames();
     } else if (!readOnly && !namesReleased.get()) {
@@ -618,7 +601,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   private synchronized void releaseNames() {
     if (!namesReleased.getAndSet(true)) {
       figures.close();
-      registrations.forEach(Registration::close);
+      host.withdraw();
       operations.close();
       copies.close();
     }
@@ -644,7 +627,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
                 if (failure != null) {
                   log.warn("locks of unfinished saves remain", failure);
                 }
-                claim.end().close();
+                host.endClaim();
                 ended.complete(null);
               });
     }

@@ -7,7 +7,7 @@ import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.lifecycle.StepRetryRule;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
 import io.quorate.replication.cluster.SharedOptions;
-import java.util.List;
+import io.quorate.replication.cluster.StoreHost;
 
 /**
  * Passes a store's retention from the application's nodes to those that only maintain the store.
@@ -18,11 +18,11 @@ final class SharedRetention {
   private final Copies copies;
   private final String valueName;
 
-  SharedRetention(ClusterNode cluster, CheckpointOptions options, Copies copies) {
+  SharedRetention(ClusterNode cluster, StoreHost host, CheckpointOptions options, Copies copies) {
     this.cluster = cluster;
     this.options = options;
     this.copies = copies;
-    this.valueName = SharedOptions.valueName("checkpoint", options.name());
+    this.valueName = host.valueName("options");
   }
 
   /**
@@ -43,7 +43,7 @@ final class SharedRetention {
   }
 
   /** Keeps as many checkpoints and copies as the application has last asked for on any node. */
-  void follow(List<Registration> registrations) {
+  Registration follow() {
     AgreedValue<byte[]> shared = cluster.agreed(valueName);
     Scope open = copies.scope();
     // A watch may replay former values, by which this node would delete too much.
@@ -62,7 +62,8 @@ final class SharedRetention {
                                         copies.retain(
                                             (int) its.get("keepLast", Integer.MAX_VALUE),
                                             (int) its.get("copies", 1)))));
-    registrations.add(shared.watch(unconfirmed -> read.run()));
+    Registration watch = shared.watch(unconfirmed -> read.run());
     read.run();
+    return watch;
   }
 }

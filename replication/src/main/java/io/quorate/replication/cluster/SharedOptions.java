@@ -8,7 +8,6 @@ import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.lifecycle.StepRetryRule;
 import io.quorate.core.maintenance.StoreDefinition;
-import io.quorate.replication.calls.StoreName;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.Optional;
@@ -43,11 +42,6 @@ public record SharedOptions(String directory, SortedMap<String, Long> numbers) {
   /** Options that state only a directory. */
   public static SharedOptions in(String directory) {
     return new SharedOptions(directory, new TreeMap<>());
-  }
-
-  /** The name of the agreed value of a store. */
-  public static String valueName(String kind, String store) {
-    return new StoreName(store).service(kind + "-options");
   }
 
   /** Reads the options of a store. A store that has shared none gets its first directory. */

@@ -19,8 +19,8 @@ import io.quorate.replication.calls.StoreCallRunner;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.clock.TagClock;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
-import io.quorate.replication.cluster.BackgroundStoreOpener;
 import io.quorate.replication.cluster.DecommissionProtocol;
+import io.quorate.replication.cluster.StoreHost;
 import io.quorate.replication.local.store.Cell;
 import io.quorate.replication.local.store.Key;
 import io.quorate.replication.quorum.Consistency;
@@ -57,7 +57,7 @@ import org.slf4j.LoggerFactory;
  * One member: a table of cells, the news of its own writes to the others, and repair for whatever
  * news did not arrive. All state belongs to the event loop.
  */
-final class EventualNode implements MemberListExchange.Steps, BackgroundStoreOpener.Node {
+final class EventualNode implements MemberListExchange.Steps, StoreHost.Node {
   private static final Logger log = LoggerFactory.getLogger(EventualNode.class);
 
   /** Of operations that are begun without one. */

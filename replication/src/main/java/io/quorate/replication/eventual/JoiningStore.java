@@ -9,7 +9,6 @@ import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.future.FutureCombinators;
-import io.quorate.core.maintenance.StoreClaims;
 import io.quorate.replication.Tag;
 import io.quorate.replication.calls.StoreCallRunner;
 import io.quorate.replication.crdt.Actor;
@@ -82,18 +81,10 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
       EventualOptions options) {
     required("keys", keys);
     required("values", values);
-    required("empty", empty);
-    required("merge", merge);
-    StoreClaims.Claim claim = claim(environment, KIND, options);
-    return claim
-        .whenFree(() -> EventualNode.open(environment, members, options, KIND))
-        .thenApply(
-            node -> {
-              JoiningStore<K, V> store =
-                  new JoiningStore<>(environment, keys, values, empty, merge, options);
-              store.serve(node, claim, new EventualOperations.Merging<>(store, keys, values));
-              return store;
-            });
+    JoiningStore<K, V> store = new JoiningStore<>(environment, keys, values, empty, merge, options);
+    return store
+        .serve(members, new EventualOperations.Merging<>(store, keys, values))
+        .thenApply(open -> store);
   }
 
   @Override

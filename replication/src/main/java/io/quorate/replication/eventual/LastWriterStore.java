@@ -7,7 +7,6 @@ import io.quorate.core.NodeId;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.future.FutureCombinators;
-import io.quorate.core.maintenance.StoreClaims;
 import io.quorate.replication.Tag;
 import io.quorate.replication.Versioned;
 import io.quorate.replication.calls.StoreCallRunner;
@@ -39,16 +38,10 @@ final class LastWriterStore<K, V> extends MemberStore<K, V> implements EventualS
       EventualOptions options) {
     required("keys", keys);
     required("values", values);
-    StoreClaims.Claim claim = claim(environment, KIND, options);
-    return claim
-        .whenFree(() -> EventualNode.open(environment, members, options, KIND))
-        .thenApply(
-            node -> {
-              LastWriterStore<K, V> store =
-                  new LastWriterStore<>(environment, keys, values, options);
-              store.serve(node, claim, new EventualOperations.LastWriter<>(store, keys, values));
-              return store;
-            });
+    LastWriterStore<K, V> store = new LastWriterStore<>(environment, keys, values, options);
+    return store
+        .serve(members, new EventualOperations.LastWriter<>(store, keys, values))
+        .thenApply(open -> store);
   }
 
   static <K, V> EventualStore<K, V> open(

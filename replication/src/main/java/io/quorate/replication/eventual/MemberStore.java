@@ -6,27 +6,22 @@ import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.ReplyFuture;
-import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.Handoff;
 import io.quorate.core.cluster.Reconfiguration;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.future.FutureCombinators;
-import io.quorate.core.maintenance.StoreClaims;
 import io.quorate.core.status.ComponentDetail;
 import io.quorate.core.status.ComponentStatus;
 import io.quorate.core.status.HealthAspect;
 import io.quorate.replication.calls.KeyValueConverter;
 import io.quorate.replication.calls.StoreCallRunner;
-import io.quorate.replication.calls.StoreName;
-import io.quorate.replication.cluster.BackgroundStoreOpener;
 import io.quorate.replication.cluster.SharedOptions;
-import io.quorate.replication.cluster.StoreComponent;
+import io.quorate.replication.cluster.StoreHost;
 import io.quorate.replication.cluster.StoreNodeListCodec;
 import io.quorate.replication.cluster.StoreOpeningGate;
 import io.quorate.replication.local.store.Cell;
@@ -53,7 +48,7 @@ abstract class MemberStore<K, V> implements Lifecycle {
   private final Environment environment;
   private final String kind;
   private final EventualOptions options;
-  private final BackgroundStoreOpener opener;
+  private final StoreHost host;
   private final StoreOpeningGate gate;
   private volatile boolean standalone;
 
@@ -69,28 +64,25 @@ abstract class MemberStore<K, V> implements Lifecycle {
       Codec<K> keys,
       Codec<V> values,
       EventualOptions options) {
-    this.environment = environment;
+    this.environment = required("environment", environment);
     this.kind = kind;
-    this.options = options;
+    this.options = required("options", options);
     this.values = new KeyValueConverter<>(keys, values, options.maxValueBytes(), Integer.MAX_VALUE);
-    this.opener = new BackgroundStoreOpener(environment, kind);
-    this.gate = opener.gate();
+    this.host = new StoreHost(environment, kind, options.name(), options.local().directory());
+    this.gate = host.gate();
   }
 
-  /** Begins to serve on {@code opened}, and lets the list of any cluster change the members. */
-  final void serve(EventualNode opened, StoreClaims.Claim claim, Operable operations) {
-    opener.own(claim);
-    opener.begin(CompletableFuture.completedFuture(opened), this::opened);
-    standalone = true;
-    opener.own(backupSource().offer(environment));
-    opener.own(Admin.of(environment).register(kind, nameForOperators(), operations));
-  }
-
-  static StoreClaims.Claim claim(Environment environment, String kind, EventualOptions options) {
-    String name =
-        StoreName.forOperators(required("options", options).name(), options.local().directory());
-    return StoreClaims.of(required("environment", environment))
-        .claim(new ComponentId(kind, name), options.local().directory());
+  /** Opens the node without a cluster, and lets the list of any cluster change the members. */
+  final CompletableFuture<Void> serve(Collection<NodeId> members, Operable operations) {
+    return host.claim()
+        .whenFree(() -> EventualNode.open(environment, members, options, kind))
+        .thenAccept(
+            opened -> {
+              host.begin(CompletableFuture.completedFuture(opened), this::opened);
+              standalone = true;
+              host.own(backupSource().offer(environment));
+              host.register(operations);
+            });
   }
 
   /** Completes once other nodes have all writes of this one. */
@@ -107,54 +99,33 @@ abstract class MemberStore<K, V> implements Lifecycle {
   final void serve(ClusterNode cluster, Operable operations) {
     Supplier<CompletableFuture<List<NodeId>>> listed =
         () ->
-            opener
-                .awaitCluster(opener.scope().call(cluster::listedNodes))
+            host.awaitCluster(host.scope().call(cluster::listedNodes))
                 .thenApply(StoreNodeListCodec::idsOf);
-    String shared = SharedOptions.valueName(kind, options.name());
+    String directory = options.local().directory();
     Spec spec =
-        Spec.of(Spec.Data.LOCAL).withDirectories(options.local().directory()).withValues(shared);
-    String record = new StoreName(options.name()).service(kind + "-nodes");
-    StoreComponent component =
-        new StoreComponent(this, spec, record, operations) {
-          @Override
-          public CompletableFuture<Void> ready() {
-            return MemberStore.this.ready();
-          }
+        Spec.of(Spec.Data.LOCAL).withDirectories(directory).withValues(host.valueName("options"));
+    host.adopt(cluster, this, new StoreHost.Part(spec, operations, this::ready, this::converge));
+    host.own(backupSource().offer(environment));
+    Supplier<CompletableFuture<EventualNode>> opening =
+        () ->
+            EventualNode.open(
+                environment,
+                List.of(),
+                listed,
+                host::generation,
+                options,
+                kind,
+                host.isForMaintenance());
+    host.begin(host.claim().whenFree(opening), this::opened);
+    host.share(
+        cluster,
+        SharedOptions.in(directory)
+            .with("maxDriftNanos", StoreCallRunner.nanosOf(options.maxDrift()))
+            .with("repairIntervalNanos", StoreCallRunner.nanosOf(options.repairInterval())));
+  }
 
-          @Override
-          public void onDeclared(long generation) {
-            opener.declared(generation, spec());
-          }
-
-          @Override
-          public CompletableFuture<Handoff> converge(Reconfiguration change) {
-            return whenOpen(
-                () -> node.follow(StoreNodeListCodec.idsOf(change.nodes()), change.former()));
-          }
-        };
-    StoreClaims.Claim claim = claim(environment, kind, options);
-    opener.own(claim);
-    // The cluster refuses a second store of this name, so no file may be open yet.
-    opener.own(claim.during(() -> cluster.adopt(kind, nameForOperators(), component)));
-    opener.own(backupSource().offer(environment));
-    opener.begin(
-        claim.whenFree(
-            () ->
-                EventualNode.open(
-                    environment,
-                    List.of(),
-                    listed,
-                    opener::generation,
-                    options,
-                    kind,
-                    claim.isForMaintenance())),
-        this::opened);
-    if (!claim.isForMaintenance()) {
-      SharedOptions.in(options.local().directory())
-          .with("maxDriftNanos", StoreCallRunner.nanosOf(options.maxDrift()))
-          .with("repairIntervalNanos", StoreCallRunner.nanosOf(options.repairInterval()))
-          .publish(cluster, shared, opener.scope());
-    }
+  private CompletableFuture<Handoff> converge(Reconfiguration change) {
+    return whenOpen(() -> node.follow(StoreNodeListCodec.idsOf(change.nodes()), change.former()));
   }
 
   /** Receives the node before any operation begins. */
@@ -204,12 +175,8 @@ abstract class MemberStore<K, V> implements Lifecycle {
         });
   }
 
-  private String nameForOperators() {
-    return StoreName.forOperators(options.name(), options.local().directory());
-  }
-
   final CompletableFuture<Report> report() {
-    return opener.report(
+    return host.report(
         () -> begin(StoreCallRunner.NO_LIMIT, 0, result -> result.complete(describe())));
   }
 
@@ -250,8 +217,7 @@ abstract class MemberStore<K, V> implements Lifecycle {
   }
 
   private ResumableBackup.Source backupSource() {
-    return new ResumableBackup.Source(
-        new ComponentId(kind, nameForOperators()), opener.scope(), this::scanAfterRepair);
+    return new ResumableBackup.Source(host.id(), host.scope(), this::scanAfterRepair);
   }
 
   /**
@@ -308,16 +274,16 @@ abstract class MemberStore<K, V> implements Lifecycle {
 
   @Override
   public CompletableFuture<Void> shutdown() {
-    return ReplyFuture.ofEnd(environment, opener.shutdown());
+    return ReplyFuture.ofEnd(environment, host.shutdown());
   }
 
   @Override
   public CompletableFuture<Void> ended() {
-    return opener.ended();
+    return host.ended();
   }
 
   @Override
   public void close() {
-    opener.shutdown();
+    host.shutdown();
   }
 }

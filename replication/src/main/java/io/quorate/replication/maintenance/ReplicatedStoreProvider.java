@@ -10,10 +10,10 @@ import io.quorate.core.maintenance.StoreDefinition;
 import io.quorate.core.maintenance.StoreProvider;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;
-import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.checkpoint.CheckpointOptions;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.cluster.SharedOptions;
+import io.quorate.replication.cluster.StoreHost;
 import io.quorate.replication.eventual.EventualOptions;
 import io.quorate.replication.eventual.EventualStore;
 import io.quorate.replication.local.LocalOptions;
@@ -50,10 +50,11 @@ public final class ReplicatedStoreProvider implements StoreProvider {
   @Override
   public CompletableFuture<Optional<Supplier<Lifecycle>>> prepare(
       ComponentId id, Spec spec, ClusterNode cluster) {
-    String kind = prefixOf(id);
+    String kind = id.kind();
     String name = nameOf(id, spec);
     // A store without the record was opened without the cluster.
-    boolean hasRecord = name.isEmpty() || spec.values().contains(kind + "-nodes." + name);
+    boolean hasRecord =
+        name.isEmpty() || spec.values().contains(StoreHost.valueName(kind, name, "nodes"));
     if (kind.equals("merging") || !hasRecord || spec.directories().isEmpty()) {
       return CompletableFuture.completedFuture(Optional.empty());
     }
@@ -71,17 +72,13 @@ public final class ReplicatedStoreProvider implements StoreProvider {
             });
   }
 
-  private static String prefixOf(ComponentId id) {
-    return id.kind().equals("checkpoints") ? "checkpoint" : id.kind();
-  }
-
   /** A store without a name has values without a suffix. */
   private static String nameOf(ComponentId id, Spec spec) {
-    return spec.values().contains(prefixOf(id) + "-nodes") ? "" : id.name();
+    return spec.values().contains(StoreHost.valueName(id.kind(), "", "nodes")) ? "" : id.name();
   }
 
   private static String optionsName(ComponentId id, Spec spec) {
-    return SharedOptions.valueName(prefixOf(id), nameOf(id, spec));
+    return StoreHost.valueName(id.kind(), nameOf(id, spec), "options");
   }
 
   @Override
@@ -122,7 +119,7 @@ public final class ReplicatedStoreProvider implements StoreProvider {
   private static CompletableFuture<Optional<Supplier<Lifecycle>>> prepareQuorum(Entry entry) {
     return entry
         .cluster
-        .agreed(new StoreName(entry.name).service("quorum-placement"))
+        .agreed(StoreHost.valueName("quorum", entry.name, "placement"))
         .read()
         .thenApply(
             placement ->

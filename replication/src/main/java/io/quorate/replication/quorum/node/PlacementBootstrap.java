@@ -2,14 +2,12 @@ package io.quorate.replication.quorum.node;
 
 import io.quorate.core.AgreedValue;
 import io.quorate.core.RefusedException;
-import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.lifecycle.StepRetryRule;
-import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
-import io.quorate.replication.cluster.BackgroundStoreOpener;
+import io.quorate.replication.cluster.StoreHost;
 import io.quorate.replication.cluster.StoreNodeListCodec;
 import io.quorate.replication.quorum.Placement;
 import io.quorate.replication.quorum.PlacementRegister;
@@ -30,7 +28,7 @@ final class PlacementBootstrap {
   private static final long ABSENCE_NANOS = 2_000_000_000L;
 
   private final ClusterNode cluster;
-  private final BackgroundStoreOpener opener;
+  private final StoreHost host;
   private final Scope scope;
   private final PlacementRegister register;
 
@@ -38,18 +36,14 @@ final class PlacementBootstrap {
   private final Optional<AgreedValue<byte[]>> value;
 
   /** Creates the forming of a store; it ends when the store closes. */
-  PlacementBootstrap(
-      ClusterNode cluster,
-      BackgroundStoreOpener opener,
-      StoreName name,
-      Optional<PlacementRegister> own) {
+  PlacementBootstrap(ClusterNode cluster, StoreHost host, Optional<PlacementRegister> own) {
     this.cluster = cluster;
-    this.opener = opener;
-    this.scope = opener.scope();
+    this.host = host;
+    this.scope = host.scope();
     this.value =
         own.isPresent()
             ? Optional.empty()
-            : Optional.of(cluster.agreed(name.service("quorum-placement")));
+            : Optional.of(cluster.agreed(host.valueName("placement")));
     this.register = own.orElseGet(() -> PlacementRegister.on(value.orElseThrow()));
   }
 
@@ -59,7 +53,7 @@ final class PlacementBootstrap {
 
   /** The generation of the store; known once {@link #form} has completed. */
   long generation() {
-    return opener.generation();
+    return host.generation();
   }
 
   /** Returns {@code source} with notifications that a read has confirmed. */
@@ -100,7 +94,7 @@ final class PlacementBootstrap {
    */
   CompletableFuture<PlacementState> form(boolean hasFiles) {
     // The list answers only once the catalog names this node as a holder of the store.
-    return opener.awaitCluster(
+    return host.awaitCluster(
         scope.repeat(
             () -> cluster.listedNodes().thenCompose(nodes -> form(nodes, hasFiles)), INSISTING));
   }
@@ -174,22 +168,22 @@ final class PlacementBootstrap {
    *
    * @param node empty while the store is opening
    */
-  void excuseAbsent(String name, Supplier<Optional<QuorumNode>> node) {
+  void excuseAbsent(Supplier<Optional<QuorumNode>> node) {
     scope.later(
         ABSENCE_NANOS,
         () -> {
           if (node.get().isEmpty()) {
-            excuseAbsent(name, node);
+            excuseAbsent(node);
           } else if (!node.get().get().servesItsKeys()) {
             // The next round repeats a read that fails.
             scope.then(
-                cluster.holders(new ComponentId("quorum", name)),
+                cluster.holders(host.id()),
                 (holders, failure) -> {
                   QuorumNode own = node.get().orElseThrow();
                   if (failure == null && !scope.isClosed() && own.topology().epoch() == 1) {
                     own.repair().openedOnlyBy(holders);
                   }
-                  excuseAbsent(name, node);
+                  excuseAbsent(node);
                 });
           }
         });

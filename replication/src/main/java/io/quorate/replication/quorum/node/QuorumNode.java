@@ -19,7 +19,7 @@ import io.quorate.replication.calls.StoreAdmissionLimiter;
 import io.quorate.replication.calls.StoreCallRunner;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.clock.TagClock;
-import io.quorate.replication.cluster.BackgroundStoreOpener;
+import io.quorate.replication.cluster.StoreHost;
 import io.quorate.replication.local.store.Cell;
 import io.quorate.replication.local.store.Key;
 import io.quorate.replication.quorum.Consistency;
@@ -59,7 +59,7 @@ import org.slf4j.LoggerFactory;
  * Drives one node's coordinator and replica: accepts operations from any thread, delivers messages,
  * and schedules ticks. All state belongs to the event loop.
  */
-final class QuorumNode implements CoordinatorCore.Effects, Handler, BackgroundStoreOpener.Node {
+final class QuorumNode implements CoordinatorCore.Effects, Handler, StoreHost.Node {
   private static final Logger log = LoggerFactory.getLogger(QuorumNode.class);
   private static final long TICK_NANOS = 5_000_000;
 

@@ -5,12 +5,10 @@ import static io.quorate.replication.calls.KeyValueConverter.required;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.argument.ArgumentBounds;
 import io.quorate.core.callback.ReplyFuture;
-import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.checksum.SplitMix;
 import io.quorate.core.cluster.ClusterNode;
@@ -19,7 +17,6 @@ import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.cluster.Reconfiguration;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.future.FutureCombinators;
-import io.quorate.core.maintenance.StoreClaims;
 import io.quorate.core.status.ComponentStatus;
 import io.quorate.replication.Tag;
 import io.quorate.replication.Versioned;
@@ -28,10 +25,8 @@ import io.quorate.replication.calls.BulkOperationRunner;
 import io.quorate.replication.calls.ClosingStoreTracker;
 import io.quorate.replication.calls.KeyValueConverter;
 import io.quorate.replication.calls.StoreCallRunner;
-import io.quorate.replication.calls.StoreName;
-import io.quorate.replication.cluster.BackgroundStoreOpener;
 import io.quorate.replication.cluster.SharedOptions;
-import io.quorate.replication.cluster.StoreComponent;
+import io.quorate.replication.cluster.StoreHost;
 import io.quorate.replication.cluster.StoreNodeListCodec;
 import io.quorate.replication.cluster.StoreOpeningGate;
 import io.quorate.replication.local.store.Cell;
@@ -84,7 +79,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   private final QuorumOptions options;
   private final Codec<K> keyCodec;
   private final Codec<V> valueCodec;
-  private final BackgroundStoreOpener opener;
+  private final StoreHost host;
   private final StoreOpeningGate gate;
 
   /** The zones of the last list of the cluster. */
@@ -104,8 +99,8 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
         new KeyValueConverter<>(keys, values, options.limits().maxValueBytes(), Integer.MAX_VALUE);
     this.keyCodec = keys;
     this.valueCodec = values;
-    this.opener = new BackgroundStoreOpener(environment, "quorum");
-    this.gate = opener.gate();
+    this.host = new StoreHost(environment, "quorum", options.name(), options.local().directory());
+    this.gate = host.gate();
   }
 
   public static <K, V> CompletableFuture<QuorumStore<K, V>> open(
@@ -121,14 +116,8 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     }
     required("keys", keys);
     required("values", values);
-    StoreClaims.Claim claim = claim(environment, options);
-    return ClosingStoreTracker.untilClosed(
-            environment,
-            () -> claim.whenFree(() -> new QuorumNodeOpener(environment, options).fixed(placement)))
-        .thenApply(
-            node ->
-                new TypedQuorumStore<>(environment, keys, values, options)
-                    .over(node, claim, QuorumOperations.Nodes.FIXED));
+    return new TypedQuorumStore<>(environment, keys, values, options)
+        .serve(opener -> opener.fixed(placement), QuorumOperations.Nodes.FIXED);
   }
 
   public static <K, V> CompletableFuture<QuorumStore<K, V>> open(
@@ -142,22 +131,8 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     required("keys", keys);
     required("values", values);
     required("options", options);
-    StoreClaims.Claim claim = claim(environment, options);
-    return ClosingStoreTracker.untilClosed(
-            environment,
-            () ->
-                claim.whenFree(
-                    () -> new QuorumNodeOpener(environment, options).following(register)))
-        .thenApply(
-            node ->
-                new TypedQuorumStore<>(environment, keys, values, options)
-                    .over(node, claim, QuorumOperations.Nodes.REGISTER));
-  }
-
-  private static StoreClaims.Claim claim(Environment environment, QuorumOptions options) {
-    String name = StoreName.forOperators(options.name(), options.local().directory());
-    return StoreClaims.of(environment)
-        .claim(new ComponentId("quorum", name), options.local().directory());
+    return new TypedQuorumStore<>(environment, keys, values, options)
+        .serve(opener -> opener.following(register), QuorumOperations.Nodes.REGISTER);
   }
 
   private SharedOptions shared(boolean hasOwnRegister) {
@@ -180,63 +155,58 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
       Optional<PlacementRegister> register) {
     Environment environment = required("cluster", cluster).environment();
     TypedQuorumStore<K, V> store = new TypedQuorumStore<>(environment, keys, values, options);
-    StoreName name = new StoreName(options.name());
-    PlacementBootstrap forming = new PlacementBootstrap(cluster, store.opener, name, register);
+    store.serve(cluster, register);
+    return store;
+  }
+
+  private void serve(ClusterNode cluster, Optional<PlacementRegister> register) {
+    PlacementBootstrap forming = new PlacementBootstrap(cluster, host, register);
     String directory = options.local().directory();
-    String shared = SharedOptions.valueName("quorum", options.name());
     Spec spec =
         Spec.of(Spec.Data.LOCAL)
             .withDirectories(directory, directory + "-hints")
             .withValues(
                 register.isPresent()
-                    ? new String[] {shared}
-                    : new String[] {name.service("quorum-placement"), shared});
+                    ? new String[] {host.valueName("options")}
+                    : new String[] {host.valueName("placement"), host.valueName("options")});
     Operable operations =
-        new QuorumOperations<>(store, keys, values, QuorumOperations.Nodes.CLUSTER);
-    ClusterNode.Component component = store.new Adopted(spec, operations);
-    StoreClaims.Claim claim = claim(environment, options);
-    store.opener.own(claim);
-    // The cluster refuses a second store of this name, so no file may be open yet.
-    store.opener.own(
-        claim.during(() -> cluster.adopt("quorum", store.nameForOperators(), component)));
-    store.begin(
-        ClosingStoreTracker.untilClosed(
-            environment,
-            () ->
-                claim.whenFree(() -> new QuorumNodeOpener(environment, options).forming(forming))));
-    if (!claim.isForMaintenance()) {
-      store.shared(register.isPresent()).publish(cluster, shared, store.opener.scope());
-    }
-    store.opener.own(cluster.watchNodes(store::rememberZones));
-    forming.excuseAbsent(store.nameForOperators(), () -> Optional.ofNullable(store.node));
-    return store;
+        new QuorumOperations<>(this, keyCodec, valueCodec, QuorumOperations.Nodes.CLUSTER);
+    host.adopt(cluster, this, new StoreHost.Part(spec, operations, this::hasData, this::converge));
+    begin(openNode(opener -> opener.forming(forming)));
+    host.share(cluster, shared(register.isPresent()));
+    host.own(cluster.watchNodes(this::rememberZones));
+    forming.excuseAbsent(() -> Optional.ofNullable(node));
   }
 
-  private QuorumStore<K, V> over(
-      QuorumNode opened, StoreClaims.Claim claim, QuorumOperations.Nodes nodes) {
-    opener.own(claim);
-    begin(CompletableFuture.completedFuture(opened));
-    register(new QuorumOperations<>(this, keyCodec, valueCodec, nodes));
-    return this;
+  private CompletableFuture<QuorumStore<K, V>> serve(
+      Function<QuorumNodeOpener, CompletableFuture<QuorumNode>> opening,
+      QuorumOperations.Nodes nodes) {
+    return openNode(opening)
+        .thenApply(
+            opened -> {
+              begin(CompletableFuture.completedFuture(opened));
+              host.register(new QuorumOperations<>(this, keyCodec, valueCodec, nodes));
+              return this;
+            });
+  }
+
+  private CompletableFuture<QuorumNode> openNode(
+      Function<QuorumNodeOpener, CompletableFuture<QuorumNode>> opening) {
+    return ClosingStoreTracker.untilClosed(
+        environment,
+        () ->
+            host.claim().whenFree(() -> opening.apply(new QuorumNodeOpener(environment, options))));
   }
 
   private void begin(CompletableFuture<QuorumNode> opening) {
-    opener.own(backupSource().offer(environment));
-    opener.begin(
+    host.own(backupSource().offer(environment));
+    host.begin(
         opening,
         opened -> {
           node = opened;
           opened.loop().execute(() -> opened.zones().remember(listedZones));
           values = values.within(opened.maxPayloadBytes());
         });
-  }
-
-  private String nameForOperators() {
-    return StoreName.forOperators(options.name(), options.local().directory());
-  }
-
-  private void register(Operable operations) {
-    opener.own(Admin.of(environment).register("quorum", nameForOperators(), operations));
   }
 
   private void rememberZones(List<ListedNode> nodes) {
@@ -247,36 +217,18 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     }
   }
 
-  /** This store as its cluster drives it. */
-  private final class Adopted extends StoreComponent {
-    Adopted(Spec spec, Operable operations) {
-      super(
-          TypedQuorumStore.this,
-          spec,
-          new StoreName(options.name()).service("quorum-nodes"),
-          operations);
-    }
+  private CompletableFuture<Void> hasData() {
+    return gate.pass(
+        () ->
+            node.calls()
+                .begin(
+                    StoreCallRunner.NO_LIMIT,
+                    has -> QuorumReadinessMonitor.awaitData(node, environment.clock(), has)));
+  }
 
-    @Override
-    public CompletableFuture<Void> ready() {
-      return gate.pass(
-          () ->
-              node.calls()
-                  .begin(
-                      StoreCallRunner.NO_LIMIT,
-                      has -> QuorumReadinessMonitor.awaitData(node, environment.clock(), has)));
-    }
-
-    @Override
-    public void onDeclared(long generation) {
-      opener.declared(generation, spec());
-    }
-
-    @Override
-    public CompletableFuture<Handoff> converge(Reconfiguration change) {
-      rememberZones(change.nodes());
-      return onLoop(() -> node.nodeChanges().converge(change));
-    }
+  private CompletableFuture<Handoff> converge(Reconfiguration change) {
+    rememberZones(change.nodes());
+    return onLoop(() -> node.nodeChanges().converge(change));
   }
 
   /** As {@link Operable.Movable#use}, for a store that was opened with a register. */
@@ -287,7 +239,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
 
   /** Describes this node's part by {@code description}, which runs on the loop. */
   CompletableFuture<Report> report(Function<QuorumNode, ComponentStatus> description) {
-    return opener.report(
+    return host.report(
         () -> onLoop(() -> CompletableFuture.completedFuture(description.apply(node))));
   }
 
@@ -559,8 +511,8 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
 
   private ResumableBackup.Source backupSource() {
     return new ResumableBackup.Source(
-        new ComponentId("quorum", nameForOperators()),
-        opener.scope(),
+        host.id(),
+        host.scope(),
         unread ->
             gate.pass(TIMEOUT, left -> CompletableFuture.completedFuture(scan(true, unread))));
   }
@@ -680,16 +632,16 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
 
   @Override
   public CompletableFuture<Void> shutdown() {
-    return ReplyFuture.of(environment, opener.shutdown());
+    return ReplyFuture.of(environment, host.shutdown());
   }
 
   @Override
   public CompletableFuture<Void> ended() {
-    return opener.ended();
+    return host.ended();
   }
 
   @Override
   public void close() {
-    opener.shutdown();
+    host.shutdown();
   }
 }

@@ -1,12 +1,19 @@
 package io.quorate.replication.cluster;
 
 import io.quorate.core.Environment;
+import io.quorate.core.Lifecycle;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.admin.Admin;
+import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.ReplyFuture;
+import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Spec;
+import io.quorate.core.cluster.ClusterNode;
+import io.quorate.core.cluster.Handoff;
+import io.quorate.core.cluster.Reconfiguration;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.maintenance.StoreClaims;
@@ -17,18 +24,28 @@ import io.quorate.core.status.HealthCondition;
 import io.quorate.core.status.StatusReportCodec;
 import io.quorate.core.storage.StorageException;
 import io.quorate.replication.calls.ClosingStoreTracker;
+import io.quorate.replication.calls.StoreName;
 import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * Manages the life cycle of a store whose node opens in the background. The store can be called,
- * and closed, before its node exists. Thread-safe.
+ * Hosts one store on this node, for the application or for the cluster's maintenance. It owns the
+ * store's claim, its gate, its entry in the catalog, its shared options and its registrations.
+ * Thread-safe.
+ *
+ * <p>A store opens with {@link #adopt} on a cluster, or with {@link #register} without one. A store
+ * whose node opens in the background passes that node to {@link #begin}, and can be called and
+ * closed before the node exists. {@link #shutdown} then closes it in this order: the registrations,
+ * the gate, the node, the claim. A store that opens its files at once calls {@link #withdraw} and
+ * {@link #endClaim} itself, after its running calls have ended.
  */
-public final class BackgroundStoreOpener {
+public final class StoreHost {
   private static final long IDLE_NANOS = 5_000_000_000L;
 
   /** The part of a store that exists once its files are open. */
@@ -46,23 +63,44 @@ public final class BackgroundStoreOpener {
     void releaseIdleMemory();
   }
 
+  /**
+   * The parts of a store that its cluster drives.
+   *
+   * @param hasData completes once this node has its data
+   * @param converge see {@link ClusterNode.Component#converge}
+   */
+  public record Part(
+      Spec spec,
+      Operable operations,
+      Supplier<CompletableFuture<Void>> hasData,
+      Function<Reconfiguration, CompletableFuture<Handoff>> converge) {}
+
   private final Environment environment;
+  private final ComponentId id;
+  private final String name;
+  private final String directory;
+  private final String title;
   private final Scope scope;
   private final StoreOpeningGate gate;
   private final CompletableFuture<Node> opened = new CompletableFuture<>();
-  private final Deque<Registration> registrations =
-      new java.util.concurrent.ConcurrentLinkedDeque<>();
+  private final Deque<Registration> registrations = new ConcurrentLinkedDeque<>();
 
   private volatile Optional<String> stoppedBy = Optional.empty();
   private volatile HealthCondition.Reason phase = HealthCondition.Reason.OPENING;
   private volatile long generation = 1;
-  private volatile Registration claimEnd = () -> {};
 
-  /** Creates the opener of a store that runs on the event loop called {@code loop}. */
-  public BackgroundStoreOpener(Environment environment, String loop) {
+  /** Null until the store opens a file or a service, and for a store that only reads files. */
+  private volatile StoreClaims.Claim claim;
+
+  /** Creates the host of a store, whose {@code name} may be empty. Claims nothing yet. */
+  public StoreHost(Environment environment, String kind, String name, String directory) {
     this.environment = environment;
-    this.scope = new Scope(environment.eventLoop(loop), environment.clock(), "the store");
-    this.gate = new StoreOpeningGate(environment, scope, "the store");
+    this.id = new ComponentId(kind, StoreName.forOperators(name, directory));
+    this.name = name;
+    this.directory = directory;
+    this.title = kind.equals("checkpoints") ? "the checkpoint store" : "the store";
+    this.scope = new Scope(environment.eventLoop(kind), environment.clock(), title);
+    this.gate = new StoreOpeningGate(environment, scope, title);
     opened
         .thenCompose(Node::outcome)
         .whenComplete(
@@ -70,7 +108,72 @@ public final class BackgroundStoreOpener {
                 stoppedBy = Optional.ofNullable(failure).map(FailureInspector::reason));
   }
 
-  /** Holds calls until the node is open. */
+  /** The name of a store's agreed value with this {@code purpose}, such as {@code options}. */
+  public static String valueName(String kind, String name, String purpose) {
+    String prefix = kind.equals("checkpoints") ? "checkpoint" : kind;
+    return new StoreName(name).service(prefix + "-" + purpose);
+  }
+
+  /** The name of this store's agreed value with this {@code purpose}. */
+  public String valueName(String purpose) {
+    return valueName(id.kind(), name, purpose);
+  }
+
+  public ComponentId id() {
+    return id;
+  }
+
+  /** Claims the store at the first call, which only the opening thread makes. */
+  public StoreClaims.Claim claim() {
+    if (claim == null) {
+      claim = StoreClaims.of(environment).claim(id, directory);
+    }
+    return claim;
+  }
+
+  /** Returns whether the cluster has opened the store, instead of the application. */
+  public boolean isForMaintenance() {
+    return claim != null && claim.isForMaintenance();
+  }
+
+  /** Shows a store without a cluster to operators. */
+  public void register(Operable operations) {
+    own(Admin.of(environment).register(id.kind(), id.name(), operations));
+  }
+
+  /**
+   * Hands {@code store} over to {@code cluster}, which refuses a second store of this name. A node
+   * that opens in the background must not have opened a file yet.
+   */
+  public void adopt(ClusterNode cluster, Lifecycle store, Part part) {
+    StoreComponent component =
+        new StoreComponent(store, part.spec, valueName("nodes"), part.operations) {
+          @Override
+          public CompletableFuture<Void> ready() {
+            return part.hasData.get();
+          }
+
+          @Override
+          public void onDeclared(long current) {
+            declared(current, part.spec);
+          }
+
+          @Override
+          public CompletableFuture<Handoff> converge(Reconfiguration change) {
+            return part.converge.apply(change);
+          }
+        };
+    own(claim().during(() -> cluster.adopt(id.kind(), id.name(), component)));
+  }
+
+  /** Publishes the application's options, with which other nodes maintain the store. */
+  public void share(ClusterNode cluster, SharedOptions options) {
+    if (!isForMaintenance()) {
+      options.publish(cluster, valueName("options"), scope);
+    }
+  }
+
+  /** Holds calls until the store can serve them. */
   public StoreOpeningGate gate() {
     return gate;
   }
@@ -88,7 +191,7 @@ public final class BackgroundStoreOpener {
   /**
    * Takes the catalog's generation, and stops the store if its files are those of a dropped one.
    */
-  public void declared(long current, Spec spec) {
+  private void declared(long current, Spec spec) {
     generation = current;
     BackgroundFailureLogger.watch(
         scope,
@@ -111,7 +214,7 @@ public final class BackgroundStoreOpener {
             }));
   }
 
-  /** Closes {@code registration} when the store closes. */
+  /** Closes {@code registration} when the store closes, before the earlier ones. */
   public void own(Registration registration) {
     registrations.push(registration);
     if (scope.isClosed()) {
@@ -119,20 +222,11 @@ public final class BackgroundStoreOpener {
     }
   }
 
-  /**
-   * Ends {@code claim} when the store has released its files. A maintained store also frees its
-   * heap whenever it is idle.
-   */
-  public void own(StoreClaims.Claim claim) {
-    claimEnd = claim.end();
-    if (claim.isForMaintenance()) {
-      scope.every(
-          IDLE_NANOS,
-          () -> {
-            if (opened.isDone() && !opened.isCompletedExceptionally()) {
-              opened.join().releaseIdleMemory();
-            }
-          });
+  /** As {@link #own}, but closes {@code registration} after the earlier ones. */
+  public void ownLast(Registration registration) {
+    registrations.addLast(registration);
+    if (scope.isClosed()) {
+      release();
     }
   }
 
@@ -145,8 +239,14 @@ public final class BackgroundStoreOpener {
     return answer.whenComplete((value, failure) -> phase = HealthCondition.Reason.OPENING);
   }
 
-  /** Gives the node to {@code onOpen}, and then opens the gate. */
+  /**
+   * Gives the node to {@code onOpen}, and then opens the gate. A maintained store frees its heap
+   * whenever it is idle.
+   */
   public <N extends Node> void begin(CompletableFuture<N> opening, Consumer<N> onOpen) {
+    if (isForMaintenance()) {
+      opened.thenAccept(node -> scope.every(IDLE_NANOS, node::releaseIdleMemory));
+    }
     opening.whenComplete(
         (node, failure) -> {
           if (failure == null) {
@@ -184,17 +284,29 @@ public final class BackgroundStoreOpener {
 
   /** Closes the store; completes once it has released its files. */
   public CompletableFuture<Void> shutdown() {
-    scope.close();
-    release();
-    gate.refuse(new RefusedException("the store is closed"));
+    withdraw();
     boolean isOpening = !opened.isDone();
     CompletableFuture<Void> done =
-        opened.handle((node, failure) -> node).thenCompose(BackgroundStoreOpener::shutdown);
+        opened.handle((node, failure) -> node).thenCompose(StoreHost::shutdown);
     if (isOpening) {
       ClosingStoreTracker.of(environment).begun(done);
     }
-    scope.then(done, (closed, failure) -> claimEnd.close());
+    scope.then(done, (closed, failure) -> endClaim());
     return done;
+  }
+
+  /** Closes the registrations, and then refuses the calls at the gate. */
+  public void withdraw() {
+    scope.close();
+    release();
+    gate.refuse(new RefusedException(title + " is closed"));
+  }
+
+  /** Lets the cluster maintain the store. Call this once the files are released. */
+  public void endClaim() {
+    if (claim != null) {
+      claim.end().close();
+    }
   }
 
   private static CompletableFuture<Void> shutdown(Node nodeOrNull) {
