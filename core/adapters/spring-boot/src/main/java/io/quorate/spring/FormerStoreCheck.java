@@ -7,6 +7,7 @@ import io.quorate.core.catalog.Spec;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.maintenance.StoreOpeningCheck;
 import io.quorate.replication.cluster.SharedOptions;
+import io.quorate.replication.cluster.StoreHost;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -91,7 +92,8 @@ final class FormerStoreCheck implements StoreOpeningCheck {
       return NONE;
     }
     String directory = spec.directories().get(0);
-    String name = spec.values().contains(SharedOptions.valueName(id.kind(), "")) ? "" : id.name();
+    String name =
+        spec.values().contains(StoreHost.valueName(id.kind(), "", "options")) ? "" : id.name();
     return lastOpening(id, directory)
         .thenCompose(
             last -> {
@@ -129,7 +131,7 @@ final class FormerStoreCheck implements StoreOpeningCheck {
       return CompletableFuture.completedFuture(Optional.empty());
     }
     return cluster
-        .agreed(SharedOptions.valueName(kind, name))
+        .agreed(StoreHost.valueName(kind, name, "options"))
         .read()
         .thenApply(
             found ->
