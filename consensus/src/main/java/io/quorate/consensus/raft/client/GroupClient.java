@@ -47,7 +47,7 @@ public final class GroupClient<C, R> {
   private static final int SMALL_BYTES = 512;
 
   private final MemberRouter router;
-  private final LargeReadRotation rotation;
+  private final LargeReadRouter largeReads;
   private final RaftOptions options;
   private final Scope scope;
   private final Codec<R> results;
@@ -76,7 +76,7 @@ public final class GroupClient<C, R> {
     Environment environment = router.environment();
     EventLoop loop = environment.eventLoop(ClientService.LOOP);
     this.router = router;
-    this.rotation = new LargeReadRotation(router);
+    this.largeReads = router.largeReads();
     this.options = router.options();
     this.scope = router.scope();
     this.results = Objects.requireNonNull(results, "results");
@@ -237,7 +237,7 @@ public final class GroupClient<C, R> {
     }
 
     private boolean isServedHere() {
-      return linkBytes > 0 && router.hasOwnReplica();
+      return linkBytes > 0 && largeReads.hasOwnReplica();
     }
 
     /** Weaker reads stay with one member, so that they do not go back in time. */
@@ -249,7 +249,7 @@ public final class GroupClient<C, R> {
       if (isServedHere()) {
         return self;
       }
-      return takesTurns() ? rotation.next() : router.choose();
+      return takesTurns() ? largeReads.next() : router.choose();
     }
 
     void transmit() {
@@ -280,7 +280,7 @@ public final class GroupClient<C, R> {
             if (error == null) {
               answers.saw(answer.length);
               if (takesTurns() && !host.equals(self)) {
-                rotation.answered(host, sentNanos, 2L * answer.length >= linkBytes);
+                largeReads.answered(host, sentNanos, 2L * answer.length >= linkBytes);
               }
               router.answered(host, mode instanceof Read.Linearizable);
               answered(answer);
@@ -292,7 +292,7 @@ public final class GroupClient<C, R> {
               router.failed(host, error);
             }
             if (takesTurns()) {
-              rotation.pause();
+              largeReads.pause();
             }
             scope.later(tickNanos, this::send);
           });

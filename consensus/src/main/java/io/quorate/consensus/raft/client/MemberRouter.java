@@ -38,13 +38,6 @@ public final class MemberRouter {
   /** The time after a time-out in which late answers are accepted. */
   private static final long SLOW_NANOS = 60_000_000_000L;
 
-  /**
-   * The pause in the use of this node's replica after a failure; it doubles with each further one.
-   */
-  private static final long MIN_OWN_PAUSE_NANOS = 1_000_000_000L;
-
-  private static final long MAX_OWN_PAUSE_NANOS = 60_000_000_000L;
-
   private final Environment environment;
   private final RaftOptions options;
   private final Scope scope;
@@ -52,6 +45,7 @@ public final class MemberRouter {
   private final long groupId;
   private final ClientService service;
   private final ReadBundler reads;
+  private final LargeReadRouter largeReads;
   private final Registration following;
   private volatile EventLoop.Timer learning = () -> {};
 
@@ -91,11 +85,6 @@ public final class MemberRouter {
   /** The last search of {@link #ready}; guarded by this. */
   private CompletableFuture<Void> search = CompletableFuture.completedFuture(null);
 
-  /** The last pause in the use of this node's replica, and its end; 0 if the replica answers. */
-  private long ownPauseNanos;
-
-  private long ownResumeNanos;
-
   private int at;
 
   private String failure = "";
@@ -120,6 +109,7 @@ public final class MemberRouter {
             environment.eventLoop(ClientService.LOOP), environment.clock(), "client of " + group);
     this.service = ClientService.of(environment);
     this.reads = new ReadBundler(scope, service.channel(), service.bundles());
+    this.largeReads = new LargeReadRouter(this);
     this.first = List.copyOf(members);
     this.members = first;
     // Distributes clients over the members.
@@ -201,15 +191,6 @@ public final class MemberRouter {
     return leader != null && !service.isSilent(leader) ? leader : choose();
   }
 
-  /** Returns whether this node is a member that can answer, so that values need no link. */
-  boolean hasOwnReplica() {
-    return (confirmed.isEmpty() ? first : confirmed).contains(environment.self()) && !isOwnPaused();
-  }
-
-  private boolean isOwnPaused() {
-    return ownPauseNanos > 0 && nowNanos() - ownResumeNanos < 0;
-  }
-
   /** Makes the next answer start the search for the leader, which single reads do not need. */
   void seekLeader() {
     if (!seeksLeader) {
@@ -281,6 +262,15 @@ public final class MemberRouter {
     return first;
   }
 
+  LargeReadRouter largeReads() {
+    return largeReads;
+  }
+
+  /** The confirmed voters, or else the named members. */
+  Collection<NodeId> presumedVoters() {
+    return confirmed.isEmpty() ? first : confirmed;
+  }
+
   /** Returns whether {@code member} is a confirmed voter without a recent time-out. */
   boolean isResponsiveVoter(NodeId member) {
     return confirmed.contains(member) && !service.isSilent(member);
@@ -299,9 +289,7 @@ public final class MemberRouter {
    */
   public void answered(NodeId host, boolean current) {
     tried.clear();
-    if (ownPauseNanos > 0 && host.equals(environment.self())) {
-      ownPauseNanos = 0;
-    }
+    largeReads.memberAnswered(host);
     if (!learned || !announcing.contains(host)) {
       refresh(host, current);
     }
@@ -409,11 +397,7 @@ public final class MemberRouter {
     if (host.equals(leader)) {
       leader = null;
     }
-    if (host.equals(environment.self()) && !isOwnPaused()) {
-      ownPauseNanos =
-          Math.min(MAX_OWN_PAUSE_NANOS, Math.max(MIN_OWN_PAUSE_NANOS, 2 * ownPauseNanos));
-      ownResumeNanos = nowNanos() + ownPauseNanos;
-    }
+    largeReads.memberFailed(host);
     tried.add(host);
     if (host.equals(host())) {
       if (tried.containsAll(members)) {

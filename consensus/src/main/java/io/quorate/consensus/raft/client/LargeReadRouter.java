@@ -7,11 +7,12 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Spreads large linearizable reads over the voters of a group that answer equally fast, so that the
- * answers use all their links. Uses only voters that the caller has named: others may be
- * unreachable. Owned by the loop of Raft.
+ * Chooses the member for a large read. Prefers this node's replica, and otherwise spreads
+ * linearizable reads over the voters of a group that answer equally fast, so that the answers use
+ * all their links. Uses only voters that the caller has named: others may be unreachable. Owned by
+ * the loop of Raft.
  */
-final class LargeReadRotation {
+final class LargeReadRouter {
   /** Each return to a member that is still silent or slow delays some reads by a second or more. */
   private static final long PAUSE_NANOS = 1_800_000_000_000L;
 
@@ -27,6 +28,13 @@ final class LargeReadRotation {
    * path such mixed times cause refusals.
    */
   private static final long NEAR_NANOS = 30_000_000;
+
+  /**
+   * The pause in the use of this node's replica after a failure; it doubles with each further one.
+   */
+  private static final long MIN_OWN_PAUSE_NANOS = 1_000_000_000L;
+
+  private static final long MAX_OWN_PAUSE_NANOS = 60_000_000_000L;
 
   /** The times of a voter's last answers. */
   private static final class Pace {
@@ -72,10 +80,40 @@ final class LargeReadRotation {
   /** Reads stay with the router's member until this time. */
   private long resumeNanos;
 
-  LargeReadRotation(MemberRouter router) {
+  /** The last pause in the use of this node's replica, and its end; 0 if the replica answers. */
+  private long ownPauseNanos;
+
+  private long ownResumeNanos;
+
+  LargeReadRouter(MemberRouter router) {
     this.router = router;
     this.resumeNanos = router.scope().nowNanos();
     this.clearedNanos = resumeNanos;
+  }
+
+  /** Returns whether this node is a member that can answer, so that values need no link. */
+  boolean hasOwnReplica() {
+    return router.presumedVoters().contains(router.environment().self()) && !isOwnPaused();
+  }
+
+  private boolean isOwnPaused() {
+    return ownPauseNanos > 0 && router.scope().nowNanos() - ownResumeNanos < 0;
+  }
+
+  /** Records that {@code member} has answered a request of any kind. */
+  void memberAnswered(NodeId member) {
+    if (ownPauseNanos > 0 && member.equals(router.environment().self())) {
+      ownPauseNanos = 0;
+    }
+  }
+
+  /** Records that a request of any kind to {@code member} has failed. */
+  void memberFailed(NodeId member) {
+    if (member.equals(router.environment().self()) && !isOwnPaused()) {
+      ownPauseNanos =
+          Math.min(MAX_OWN_PAUSE_NANOS, Math.max(MIN_OWN_PAUSE_NANOS, 2 * ownPauseNanos));
+      ownResumeNanos = router.scope().nowNanos() + ownPauseNanos;
+    }
   }
 
   /** Returns the next usable voter in turn, or else the router's member. */
