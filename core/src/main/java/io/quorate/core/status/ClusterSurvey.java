@@ -138,6 +138,22 @@ public final class ClusterSurvey {
     return openers(id).stream().filter(name -> !node(name).maintains(id)).toList();
   }
 
+  /**
+   * Names the artifact that {@code id} needs, and the reachable members that lack it. No node opens
+   * a closed store while there is such a member.
+   */
+  Optional<String> missingArtifact(ComponentId id) {
+    List<String> lacking =
+        up().stream()
+            .filter(node -> node.membership().isPresent() && !node.closed().kinds().isEmpty())
+            .filter(node -> !node.hasOpened(id) && !node.closed().kinds().contains(id.kind()))
+            .map(NodeStatus::name)
+            .toList();
+    return ComponentKinds.artifactOf(id.kind())
+        .filter(artifact -> !lacking.isEmpty())
+        .map(artifact -> artifact + " is missing on " + PhraseFormatter.names(lacking));
+  }
+
   /** The entries with data that no reachable node has open. */
   public List<ComponentId> unopened() {
     return entries().entrySet().stream()

@@ -2,6 +2,7 @@ package io.quorate.core.status;
 
 import io.quorate.core.catalog.ComponentId;
 import java.util.List;
+import java.util.Optional;
 
 /** The library's own kinds of components. */
 public final class ComponentKinds {
@@ -20,6 +21,13 @@ public final class ComponentKinds {
   /** Returns whether a node can maintain stores of this kind without holding any of their data. */
   public static boolean hasStandbys(String kind) {
     return kind.equals("checkpoints");
+  }
+
+  /** The artifact that a member needs to open stores of this kind without the application. */
+  static Optional<String> artifactOf(String kind) {
+    return WEAK.contains(kind)
+        ? Optional.of(kind.equals("tables") ? "quorate-training" : "quorate-replication")
+        : Optional.empty();
   }
 
   /** The sharded store to which {@code group} belongs if it is a shard. */

@@ -47,9 +47,16 @@ final class ComponentRules {
   }
 
   private void noteUnopened(ComponentId id) {
+    String problem =
+        "The " + id.kind() + " " + id.name() + " is not open on any node that answers.";
+    Optional<HealthFinding> artifact = missingArtifact(problem, id);
+    if (artifact.isPresent()) {
+      findings.add(artifact.get());
+      return;
+    }
     HealthFinding finding =
         new HealthFinding(
-            "The " + id.kind() + " " + id.name() + " is not open on any node that answers.",
+            problem,
             "Only the application can open it, so its data can be neither moved nor saved.",
             "Open it on all nodes.");
     // An unreachable node may be using the component.
@@ -61,6 +68,16 @@ final class ComponentRules {
                     finding.cause(),
                     finding.remedy() + " If its data is no longer needed, delete it:")
                 .run("drop", id.toString()));
+  }
+
+  private Optional<HealthFinding> missingArtifact(String problem, ComponentId id) {
+    return now.missingArtifact(id)
+        .map(
+            missing ->
+                new HealthFinding(
+                    problem,
+                    "The artifact " + missing + ", so the data can be neither moved nor saved.",
+                    "Add that artifact to the application, and restart these nodes."));
   }
 
   /** A component that has not begun has no members, so it leaves no gap. */
@@ -125,11 +142,14 @@ final class ComponentRules {
     List<String> nodes = new ArrayList<>(gap.unopened());
     nodes.retainAll(before.gap(gap.id()).unopened());
     if (!nodes.isEmpty()) {
+      String artifact =
+          now.missingArtifact(gap.id()).map(missing -> " The artifact " + missing + ".").orElse("");
       findings.add(
           new HealthFinding(
               "The " + component + " is not open on " + PhraseFormatter.names(nodes) + ".",
               (gap.outage() ? "It has no quorum. " : "")
-                  + "The application does not open it on these members, or an update is adding it.",
+                  + "The application does not open it on these members, or an update is adding it."
+                  + artifact,
               "Open the same components on all nodes, or finish the update."));
     }
   }

@@ -204,7 +204,11 @@ public final class HealthEvaluator {
                 id
                     + " is not open on "
                     + PhraseFormatter.names(closed)
-                    + ", so its data cannot move; open it there, or drop it");
+                    + ", so its data cannot move; "
+                    + survey
+                        .missingArtifact(id)
+                        .map(missing -> "the artifact " + missing + ", so add it there")
+                        .orElse("open it there, or drop it"));
           }
         });
     return obstacles;

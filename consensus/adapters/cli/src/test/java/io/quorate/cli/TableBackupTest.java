@@ -3,28 +3,10 @@ package io.quorate.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.cluster.Cluster;
-import io.quorate.core.Environment;
-import io.quorate.replication.checkpoint.CheckpointStore;
-import io.quorate.replication.parameters.ParameterOptions;
-import io.quorate.replication.parameters.ParameterStore;
-import io.quorate.replication.parameters.ParameterTable;
-import io.quorate.replication.parameters.RowGradientFunction;
-import io.quorate.replication.parameters.RowKeys;
-import io.quorate.replication.parameters.Rows;
-import io.quorate.replication.training.BatchSource;
-import io.quorate.replication.training.Loss;
-import io.quorate.replication.training.Optimizer;
-import io.quorate.replication.training.StepContext;
-import io.quorate.replication.training.TrainingJob;
-import io.quorate.replication.training.TrainingMaster;
-import io.quorate.replication.training.TrainingOptions;
-import io.quorate.replication.training.TrainingWorker;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
-import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -32,106 +14,39 @@ import org.junit.jupiter.api.io.TempDir;
 /** The parameter tables of a training job, in an archive. */
 @Tag("slow")
 class TableBackupTest {
-  private static final int STEPS = 20;
-  private static final ParameterTable ITEMS = ParameterTable.of("items", 1);
-  private static final TrainingOptions OPTIONS =
-      TrainingOptions.of("ranker", "v1", 2, 1)
-          .withLimits(
-              new TrainingOptions.Limits(Duration.ofMinutes(2), Duration.ofSeconds(2), 10, 3));
-
   @TempDir private Path directory;
-  private final List<Node> nodes = new ArrayList<>();
-
-  private record Node(Cluster cluster, ParameterStore tables, CheckpointStore checkpoints) {}
-
-  /** Each step changes the row with its number. */
-  private static final class Model implements BatchSource<Long>, RowGradientFunction<Long> {
-    @Override
-    public Long batch(long epoch, long step, int shard, int shards) {
-      return step;
-    }
-
-    @Override
-    public long stepsPerEpoch() {
-      return STEPS;
-    }
-
-    @Override
-    public void keys(Long step, RowKeys keys) {
-      keys.add(ITEMS, step);
-    }
-
-    @Override
-    public Loss compute(
-        float[] parameters, Long step, Rows rows, float[] sum, StepContext context) {
-      rows.gradientSums(ITEMS)[rows.offset(ITEMS, 0)] += 10 + step;
-      return new Loss(1, 1);
-    }
-  }
-
-  private void open(Cluster cluster) {
-    nodes.add(
-        new Node(
-            cluster,
-            ParameterStore.open(cluster, OPTIONS, ParameterOptions.of(ITEMS).withSlots(16)),
-            CheckpointStore.open(cluster, "ranker")));
-  }
-
-  private static TrainingJob train(Node node) {
-    Environment environment = node.cluster.environment();
-    return TrainingJob.open(
-        node.cluster,
-        OPTIONS,
-        TrainingMaster.builder(environment, OPTIONS, Optimizer.sgd(1))
-            .initial(new float[1])
-            .steps(STEPS),
-        TrainingWorker.staged(environment, OPTIONS, node.tables.gradients(new Model()), new Model())
-            .parameters(1),
-        term -> node.tables.lead(term, node.checkpoints));
-  }
-
-  private float[] served(Simulated cluster) {
-    Node node = nodes.get(0);
-    cluster.await(node.tables.serve(0, node.checkpoints));
-    return cluster
-        .await(
-            node.tables.lookup(ITEMS, LongStream.range(0, STEPS).toArray(), Duration.ofSeconds(20)))
-        .values();
-  }
+  private final RankerJob job = new RankerJob();
 
   @Test
   void a_smaller_cluster_serves_the_trained_rows() {
     String restore =
         "restore " + directory.resolve("archive") + " --from-cluster quorate --execute";
     float[] trained;
-    try (Simulated source = new Simulated(1, 4, this::open)) {
-      nodes.stream()
-          .map(TableBackupTest::train)
-          .toList()
-          .forEach(job -> source.await(job.report()));
-      trained = served(source);
+    try (Simulated source = new Simulated(1, 4, job::open)) {
+      job.train(source);
+      trained = job.served(source);
       // Initial rows have both signs, and training lowers each of them.
-      assertThat(IntStream.range(0, STEPS)).allMatch(row -> trained[row] < 0);
+      assertThat(IntStream.range(0, RankerJob.STEPS)).allMatch(row -> trained[row] < 0);
       assertThat(source.quorate("backup " + directory.resolve("archive")).text())
           .contains("tables/ranker")
           .doesNotContain("Not saved");
       assertThat(source.quorate(restore + " --replace").text(Main.FAILED))
           .contains("tables of job ranker are in use");
     }
-    nodes.clear();
-    try (Simulated target = new Simulated(2, 3, this::open)) {
+    job.clear();
+    try (Simulated target = new Simulated(2, 3, job::open)) {
       target.quorate(restore).text();
       target.quorate(restore + " --replace").text();
 
-      assertThat(served(target)).containsExactly(trained);
+      assertThat(job.served(target)).containsExactly(trained);
     }
-    nodes.clear();
+    job.clear();
     List<Cluster> bare = new ArrayList<>();
     try (Simulated target = new Simulated(3, 3, bare::add)) {
       assertThat(target.quorate(restore).text())
           .contains("creates checkpoints/ranker, tables/ranker");
-      bare.forEach(this::open);
-      assertThat(served(target)).containsExactly(trained);
+      bare.forEach(job::open);
+      assertThat(job.served(target)).containsExactly(trained);
     }
   }
 }
