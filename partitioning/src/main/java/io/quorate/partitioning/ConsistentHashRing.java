@@ -52,6 +52,16 @@ public final class ConsistentHashRing<N> extends CellPlacement<N> {
   }
 
   /**
+   * The ring of nodes with these names, of equal weight and with the default options.
+   *
+   * @throws PlacementException if there is no name, or a name is empty or repeated
+   * @since 0.4.0
+   */
+  public static ConsistentHashRing<String> of(Collection<String> names) {
+    return of(Member.all(PlacementException.present(names, "names")), RingOptions.defaults());
+  }
+
+  /**
    * The ring of the members.
    *
    * @throws PlacementException if no member has weight, ids repeat, there are fewer members than

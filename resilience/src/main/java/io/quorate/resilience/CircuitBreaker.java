@@ -7,8 +7,11 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.BiConsumer;
 import java.util.function.LongSupplier;
+import kotlin.internal.LowPriorityInOverloadResolution;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -16,8 +19,8 @@ import org.slf4j.LoggerFactory;
  * Stops calls to what keeps failing, and lets a few through from time to time to see whether it has
  * recovered. Safe for use by many threads; lock free; calls allocate nothing.
  *
- * <p>Prefer {@link Guard.Builder#breaker(CircuitBreakerOptions)}, which acquires and settles the
- * tokens. Create a breaker yourself to share it among guards, or for calls that no guard can wrap.
+ * <p>{@link #call(Guard.Work)} runs work through the breaker. For time limits, retries and
+ * asynchronous work, use a {@link Guard} with {@link Guard.Builder#breaker(CircuitBreaker)}.
  *
  * <p>An admission is a token, {@code [start 42 | probe 4 | epoch 17 | 1]}. Each token should be
  * settled once, by {@link #success}, {@link #failure} or {@link #ignore}:
@@ -89,6 +92,9 @@ public final class CircuitBreaker implements Measured {
   private final LongAdder rejected = new LongAdder();
   private volatile Phase phase;
 
+  /** Null until the first {@code call}. Racing callers may each create an equivalent guard. */
+  private volatile Guard guard;
+
   /** The type of a recent failure, for the log; a name, which keeps nothing else in memory. */
   private String latestFailure = "unknown";
 
@@ -137,6 +143,55 @@ public final class CircuitBreaker implements Measured {
 
   public String name() {
     return name;
+  }
+
+  /**
+   * Runs {@code work} on this thread and counts its outcome, as a {@link Guard} with only this
+   * breaker does. Throws the exceptions of {@code work} unchanged.
+   *
+   * @throws RejectedException.CircuitOpen if the breaker is open; {@code work} has not run
+   * @since 0.4.0
+   */
+  @LowPriorityInOverloadResolution
+  public <R, X extends Exception> R call(Guard.Work<R, X> work) throws X {
+    return guard().call(work);
+  }
+
+  /**
+   * As {@link #call(Guard.Work)}, but {@code fallback} answers after a failure or a refusal.
+   *
+   * @since 0.4.0
+   */
+  @LowPriorityInOverloadResolution
+  public <R, X extends Exception> R call(Guard.Work<R, X> work, Fallback<R> fallback) throws X {
+    return guard().call(work, fallback);
+  }
+
+  /**
+   * As {@link #call(Guard.Work)}, for Kotlin, which cannot infer the exception type.
+   *
+   * @since 0.4.0
+   */
+  public <R> R call(Callable<R> work) throws Exception {
+    return guard().call(work);
+  }
+
+  /**
+   * As {@link #call(Guard.Work, Fallback)}, for Kotlin.
+   *
+   * @since 0.4.0
+   */
+  public <R> R call(Callable<R> work, Fallback<R> fallback) throws Exception {
+    return guard().call(work, fallback);
+  }
+
+  private Guard guard() {
+    Guard known = guard;
+    if (known == null) {
+      known = Guard.named(name).clock(clock).breaker(this).build();
+      guard = known;
+    }
+    return known;
   }
 
   /** Asks for admission; the token, or {@link #REFUSED}. */
@@ -566,6 +621,15 @@ public final class CircuitBreaker implements Measured {
     public Builder listener(Listener listener) {
       this.listener = Objects.requireNonNull(listener, "listener");
       return this;
+    }
+
+    /**
+     * Sets a listener that receives only the former and the new state when the breaker changes.
+     *
+     * @since 0.4.0
+     */
+    public Builder listener(BiConsumer<State, State> changes) {
+      return listener(new StateChangeListener(changes));
     }
 
     public CircuitBreaker build() {

@@ -11,6 +11,7 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.function.BiConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import kotlin.internal.LowPriorityInOverloadResolution;
@@ -607,6 +608,15 @@ public final class Guard implements Measured {
     public Builder listener(Listener listener) {
       this.listener = Objects.requireNonNull(listener, "listener");
       return this;
+    }
+
+    /**
+     * Sets a listener that receives only the former and the new state when the breaker changes.
+     *
+     * @since 0.4.0
+     */
+    public Builder listener(BiConsumer<CircuitBreaker.State, CircuitBreaker.State> changes) {
+      return listener(new StateChangeListener(changes));
     }
 
     /**

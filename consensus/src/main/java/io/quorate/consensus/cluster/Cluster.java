@@ -8,6 +8,7 @@ import io.quorate.consensus.election.LeaderElection;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.RaftStatus;
+import io.quorate.consensus.raft.StateMachine;
 import io.quorate.consensus.replica.FinalFailureClassifier;
 import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.consensus.sharded.ShardedStore;
@@ -411,6 +412,21 @@ public final class Cluster implements ClusterNode, Lifecycle {
               + " to ClusterOptions.withTopics");
     }
     return topics;
+  }
+
+  /**
+   * Replicates {@code machine} in the Raft group called {@code name}, and {@linkplain #follow
+   * follows} that group. Call this once on each node. Returns at once.
+   *
+   * @param machine this node's replica, in its initial state
+   * @throws IllegalStateException if this node has the group open already, or is closed
+   * @since 0.4.0
+   */
+  public <C, R, M extends StateMachine<C, R>> RaftNode<C, R, M> group(
+      String name, M machine, Codec<C> commands, Codec<R> results) {
+    RaftNode<C, R, M> group = raft.group(name).open(machine, commands, results);
+    follow(group);
+    return group;
   }
 
   /**

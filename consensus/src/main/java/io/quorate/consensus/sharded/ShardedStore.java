@@ -415,6 +415,16 @@ public final class ShardedStore<K, V> implements Lifecycle {
   }
 
   /**
+   * All items whose keys begin with {@code prefix}, by a linearizable read. The result is in memory
+   * as a whole; {@link #scanPrefix(Object, int, Read)} limits it.
+   *
+   * @since 0.4.0
+   */
+  public CompletableFuture<Scan<K, V>> scanPrefix(K prefix) {
+    return scanPrefix(prefix, Integer.MAX_VALUE, Read.LINEARIZABLE);
+  }
+
+  /**
    * The items of one group whose keys begin with {@code prefix}, in the order of their bytes.
    *
    * @param prefix must contain the separator of {@link ShardOptions#groupedBy}, as {@code "ada/"}

@@ -264,6 +264,16 @@ public final class ConsistentStore<K, V> implements Lifecycle {
     return scan(encode(from), encode(to), limit, mode);
   }
 
+  /**
+   * All items whose keys begin with {@code prefix}, by a linearizable read. The result is in memory
+   * as a whole; {@link #scanPrefix(Object, int, Read)} limits it.
+   *
+   * @since 0.4.0
+   */
+  public CompletableFuture<Scan<K, V>> scanPrefix(K prefix) {
+    return scanPrefix(prefix, Integer.MAX_VALUE, Read.LINEARIZABLE);
+  }
+
   /** The items whose keys begin with the bytes of {@code prefix}, at most {@code limit}. */
   public CompletableFuture<Scan<K, V>> scanPrefix(K prefix, int limit, Read mode) {
     byte[] from = encode(prefix);

@@ -82,6 +82,7 @@ class ShardedStoreTest {
     Scan<String, Long> scan = await(store(2).scanPrefix("ada/", 10, Read.LINEARIZABLE));
 
     assertThat(scan.items()).extracting(Scan.Item::key).containsExactly("ada/a", "ada/b");
+    assertThat(await(store(2).scanPrefix("ada/")).items()).isEqualTo(scan.items());
     assertThat(await(store(2).scanPrefix("ada/", 1, Read.LINEARIZABLE)).items()).hasSize(1);
     assertThatThrownBy(() -> await(store(2).scanPrefix("ada", 10, Read.LINEARIZABLE)))
         .hasCauseInstanceOf(IllegalArgumentException.class)

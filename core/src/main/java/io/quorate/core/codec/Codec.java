@@ -58,6 +58,24 @@ public interface Codec<T> {
         }
       };
 
+  /**
+   * One byte: 1 for true, 0 for false.
+   *
+   * @since 0.4.0
+   */
+  Codec<Boolean> BOOLEAN =
+      new Codec<>() {
+        @Override
+        public void write(ByteWriter out, Boolean value) {
+          out.bool(value);
+        }
+
+        @Override
+        public Boolean read(ByteReader in) {
+          return in.bool();
+        }
+      };
+
   /** Appends {@code value}. */
   void write(ByteWriter out, T value);
 

@@ -26,9 +26,10 @@ final class Counter implements StateMachine<Long, Long> {
 
   public static void main(String... args) throws Exception {
     var nodes = Cluster.local(Files.createTempDirectory("nodes"), 3, "a", "b", "c");
-    var groups = nodes.stream().map(node -> node.raft().group("counter"));
-    var counters = groups.map(its -> its.open(new Counter(), Codec.LONG, Codec.LONG)).toList();
-    nodes.forEach(node -> node.follow(counters.get(nodes.indexOf(node))));
+    var counters =
+        nodes.stream()
+            .map(node -> node.group("counter", new Counter(), Codec.LONG, Codec.LONG))
+            .toList();
     nodes.forEach(node -> node.ready().join());
     System.out.println(counters.get(0).submit(40L).get());
     System.out.println(counters.get(1).submit(2L).get());
