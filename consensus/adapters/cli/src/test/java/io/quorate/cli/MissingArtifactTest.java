@@ -78,7 +78,7 @@ class MissingArtifactTest {
         assertThat(cluster.quorate("doctor").text(Main.NO))
             .contains("The artifact quorate-training is missing on n1, n2, n3, n4")
             .doesNotContain("drop tables/ranker");
-        assertThat(cluster.quorate("remove n4 --execute").text(Main.NO))
+        assertThat(cluster.quorate("remove n4 --execute").text(Main.FAILED))
             .contains("quorate-training is missing");
 
         hidesTraining.set(false);
