@@ -6,6 +6,8 @@ module io.quorate.consensus {
   requires io.quorate.partitioning;
   requires org.slf4j;
 
+  exports io.quorate.consensus.assembly to
+      io.quorate.spring;
   exports io.quorate.consensus.cluster;
   exports io.quorate.consensus.coordination;
   exports io.quorate.consensus.election;

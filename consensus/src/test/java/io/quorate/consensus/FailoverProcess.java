@@ -99,7 +99,7 @@ final class FailoverProcess {
         case "add" -> "sum " + node.submit(1L).get();
         case "write" -> write();
         case "gap" -> "gap " + writer.gapNanos();
-        case "transfer" -> "transferred " + node.transferTo(NodeId.of(line[1])).get();
+        case "transfer" -> "transferred " + node.transferLeadership(NodeId.of(line[1])).get();
         case "close" -> close();
         case "threads" -> threads();
         default -> node.status().role() == Role.LEADER ? "leader" : "follower";

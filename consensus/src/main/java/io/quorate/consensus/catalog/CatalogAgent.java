@@ -4,19 +4,21 @@ import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.replica.FinalFailureClassifier;
 import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.core.AgreedValue;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.Registration;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.Catalog.Entry;
 import io.quorate.core.catalog.ComponentId;
+import io.quorate.core.catalog.JobRecord;
 import io.quorate.core.catalog.Phase;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.lifecycle.StepRetryRule;
-import io.quorate.core.maintenance.StoreHolders;
+import io.quorate.core.maintenance.CatalogAccess;
 import io.quorate.core.status.ComponentKinds;
 import java.util.Collections;
 import java.util.List;
@@ -40,7 +42,7 @@ import org.slf4j.LoggerFactory;
  * <p>Files are deleted only after a linearizable read has shown a tombstone that names this node as
  * a holder. This node cannot open the next generation until it has removed its name.
  */
-public final class CatalogAgent implements StoreHolders {
+public final class CatalogAgent implements CatalogAccess {
   private static final Logger log = LoggerFactory.getLogger(CatalogAgent.class);
 
   /** The time for the application to open the stores that it still uses. */
@@ -212,7 +214,12 @@ public final class CatalogAgent implements StoreHolders {
     return insist(() -> store.change(id, CatalogTransitions::activated));
   }
 
-  /** The nodes that may have opened {@code id}; all members if it has no entry. */
+  @Override
+  public AgreedValue<JobRecord> job(ComponentId id) {
+    return store.job(id);
+  }
+
+  @Override
   public CompletableFuture<SortedSet<NodeId>> holders(ComponentId id) {
     return store.entry(id).thenApply(found -> found.map(Entry::holders).orElseGet(this::members));
   }

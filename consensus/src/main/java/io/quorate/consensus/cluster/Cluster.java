@@ -28,7 +28,6 @@ import io.quorate.core.callback.BlockingWaitGuard;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.ComponentId;
-import io.quorate.core.catalog.JobRecord;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.codec.Codec;
@@ -44,13 +43,11 @@ import io.quorate.core.status.ComponentKinds;
 import io.quorate.core.transport.Address;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Collection;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.SortedMap;
-import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedDeque;
@@ -107,6 +104,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
   private TopicsOptions topicsOptions;
   private volatile boolean ownsEnvironment;
 
+  /** {@code ClusterAssembler} also calls this constructor. */
   private Cluster(Raft raft, Coordination coordination, ClusterOptions options) {
     Environment environment = raft.environment();
     Identity identity = Identity.of(environment);
@@ -277,29 +275,6 @@ public final class Cluster implements ClusterNode, Lifecycle {
     cluster.context.catalog().searchDisk();
 
     return cluster;
-  }
-
-  /**
-   * Builds a cluster on the parts of an application, which also closes them and the topics. Only
-   * the components that this cluster opens or {@linkplain #follow follows} change with its list.
-   *
-   * @param coordination opened on {@code raft}, best without members
-   * @param founders a new cluster begins once a majority of them runs, and no node has its data
-   * @param nodes the known nodes besides the founders, which are asked for that data too
-   */
-  public static Cluster open(
-      Raft raft, Coordination coordination, Collection<NodeId> founders, Collection<NodeId> nodes) {
-    return open(raft, coordination, ClusterOptions.of(raft, founders).withMajorityBootstrap(nodes));
-  }
-
-  /**
-   * As {@link #open(Raft, Coordination, Collection, Collection)}, with the founders, the bootstrap
-   * rule, the settings of sharded stores and the removal time of {@code options}.
-   *
-   * @since 0.2.0
-   */
-  public static Cluster open(Raft raft, Coordination coordination, ClusterOptions options) {
-    return new Cluster(raft, coordination, Objects.requireNonNull(options, "options"));
   }
 
   /**
@@ -498,17 +473,6 @@ public final class Cluster implements ClusterNode, Lifecycle {
     Objects.requireNonNull(id, "id");
     DurationClamp.requirePositive("timeout", timeout);
     return ReplyFuture.ofSteps(environment(), () -> operations.requests().drop(id, false, timeout));
-  }
-
-  @Override
-  public AgreedValue<JobRecord> job(ComponentId id) {
-    return context.catalog().store().job(Objects.requireNonNull(id, "id"));
-  }
-
-  @Override
-  public CompletableFuture<SortedSet<NodeId>> holders(ComponentId id) {
-    return ReplyFuture.ofSteps(
-        environment(), () -> context.catalog().holders(Objects.requireNonNull(id, "id")));
   }
 
   /**

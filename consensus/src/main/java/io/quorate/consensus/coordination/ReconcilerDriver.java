@@ -342,7 +342,7 @@ final class ReconcilerDriver {
                 heir.isEmpty()
                     ? CompletableFuture.allOf()
                     : group
-                        .transferTo(heir.get(0))
+                        .transferLeadership(heir.get(0))
                         .thenRun(
                             () -> {
                               throw new RefusedException("the next leader continues the change");

@@ -186,7 +186,7 @@ public final class Raft implements Lifecycle {
               Objects.requireNonNull(results, "results"));
       RaftDriver<C, R> driver = host.start(group);
       RaftNode<C, R, M> node = new RaftNode<>(host, driver, machine);
-      GroupOperations.register(node, driver.inspection(), host.environment());
+      GroupOperations.register(node, node::changeMembers, driver.inspection(), host.environment());
       return node;
     }
   }

@@ -45,9 +45,6 @@ import java.util.function.UnaryOperator;
  * @param <M> the state machine
  */
 public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifecycle {
-  private static final long CHANGE_RETRY_NANOS = 20_000_000;
-  private static final List<Refusal> PASSING = List.of(Refusal.NOT_READY, Refusal.NO_MAJORITY);
-
   private final RaftGroupHost host;
   private final RaftDriver<C, R> driver;
   private final M machine;
@@ -126,81 +123,29 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
   }
 
   /**
-   * Changes the membership through a joint configuration; on the leader only. Succeeds when the
-   * change is committed. New voters should be learners first, until they have caught up. Refused
-   * unless a majority of the new voters answers.
+   * Makes {@code node} a learner, which receives the log and does not vote. May be called on any
+   * member, even while {@code node} is down. {@link #addMember} makes a learner a voter.
    *
-   * @param expectedIndex {@link RaftStatus#configurationIndex} that the change was made up from, so
-   *     that of two changes made up at a time one is refused; -1 for any
+   * @param patience the time after which the future fails
    */
-  public CompletableFuture<Void> change(long expectedIndex, Configuration target) {
-    if (target.voters().isEmpty()) {
-      throw new IllegalArgumentException("a group needs at least one voter");
-    }
-    Duration timeout = host.options().operationTimeout();
-    long deadlineNanos = driver.scope().nowNanos() + timeout.toNanos();
-    // The change of a leader may need as long again as one that is not ready yet.
-    return begin(
-        "the change of members",
-        timeout.multipliedBy(2),
-        reply -> change(expectedIndex, new Electorate(target).settled(), deadlineNanos, reply));
-  }
-
-  /** Asks again while the leader is new, or has not heard enough of the new voters. */
-  private void change(
-      long expectedIndex,
-      Electorate target,
-      long deadlineNanos,
-      ReplyFuture<Void> reply) {
-    driver.calls().change(
-        expectedIndex,
-        target,
-        refusal -> {
-          if (refusal.filter(PASSING::contains).isPresent()
-              && driver.scope().nowNanos() - deadlineNanos < 0) {
-            Runnable again = () -> change(expectedIndex, target, deadlineNanos, reply);
-            driver.scope().later(CHANGE_RETRY_NANOS, again);
-          } else {
-            complete(reply, refusal);
-          }
-        });
-  }
-
-  /** Makes {@code node} a learner: it receives the log and does not count. On the leader only. */
-  public CompletableFuture<Void> addLearner(NodeId node) {
-    RaftStatus now = status();
-    SortedSet<NodeId> voters = new TreeSet<>(now.configuration().voters());
-    SortedSet<NodeId> learners = new TreeSet<>(now.configuration().learners());
-    voters.remove(node);
-    learners.add(node);
-    return change(now.configurationIndex(), Configuration.of(voters, learners));
-  }
-
-  /** Makes {@code node}, a learner, a voter. On the leader only. */
-  public CompletableFuture<Void> addVoter(NodeId node) {
-    RaftStatus now = status();
-    SortedSet<NodeId> voters = new TreeSet<>(now.configuration().voters());
-    SortedSet<NodeId> learners = new TreeSet<>(now.configuration().learners());
-    voters.add(node);
-    learners.remove(node);
-    return change(now.configurationIndex(), Configuration.of(voters, learners));
-  }
-
-  /** Removes {@code node}, voter or learner. On the leader only. */
-  public CompletableFuture<Void> remove(NodeId node) {
-    RaftStatus now = status();
-    SortedSet<NodeId> voters = new TreeSet<>(now.configuration().voters());
-    SortedSet<NodeId> learners = new TreeSet<>(now.configuration().learners());
-    voters.remove(node);
-    learners.remove(node);
-    return change(now.configurationIndex(), Configuration.of(voters, learners));
+  public CompletableFuture<Void> addLearner(NodeId node, Duration patience) {
+    Objects.requireNonNull(node, "node");
+    return change(
+        now -> {
+          SortedSet<NodeId> voters = new TreeSet<>(now.voters());
+          SortedSet<NodeId> learners = new TreeSet<>(now.learners());
+          voters.remove(node);
+          learners.add(node);
+          return Electorate.of(voters, learners);
+        },
+        patience);
   }
 
   /**
    * Makes {@code node} a voter, unless it is one. May be called on any member. It first catches up
    * without a vote. It has to run the group, opened without members of its own. If the group
-   * follows a list of nodes, this call changes the list, as do {@link #removeMember}, {@link
-   * #replaceMember} and {@link #changeMembers}.
+   * follows a list of nodes, this call changes the list, as do {@link #removeMember} and
+   * {@link #replaceMember}.
    *
    * @param patience how long that may take; then the future fails, and {@code node} may be left as a
    *     learner, until this is called again or {@link #removeMember}
@@ -226,7 +171,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
   }
 
   /** Brings all of {@code joining} in and all of {@code leaving} out, as {@link #addMember} does. */
-  public CompletableFuture<Void> changeMembers(
+  CompletableFuture<Void> changeMembers(
       Collection<NodeId> joining, Collection<NodeId> leaving, Duration patience) {
     SortedSet<NodeId> in = new TreeSet<>(joining);
     SortedSet<NodeId> out = new TreeSet<>(leaving);
@@ -278,7 +223,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
   }
 
   /** Hands leadership to {@code target}. On the leader only. */
-  public CompletableFuture<Void> transferTo(NodeId target) {
+  public CompletableFuture<Void> transferLeadership(NodeId target) {
     return transfer(Optional.of(target));
   }
 
@@ -290,13 +235,6 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
   /** Takes a snapshot now; completes when it is durable and the log is cut. */
   public CompletableFuture<Void> snapshot() {
     return begin(reply -> driver.snapshot(error -> reply.settle(null, error.orElse(null))));
-  }
-
-  /**
-   * <strong>Loses data.</strong> As {@link #unsafeForceMembers}, whose future tells how it went.
-   */
-  public void unsafeRecover(Configuration survivors) {
-    unsafeForceMembers(survivors);
   }
 
   /**

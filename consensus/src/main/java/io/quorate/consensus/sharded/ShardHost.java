@@ -4,6 +4,7 @@ import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.Role;
+import io.quorate.consensus.raft.admin.GroupOperations;
 import io.quorate.consensus.replica.FinalFailureClassifier;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.StoreOptions;
@@ -490,7 +491,7 @@ final class ShardHost implements AgreedLayout.Follower {
             .thenCompose(
                 able ->
                     able
-                        ? replica.store.node().transferTo(successor)
+                        ? replica.store.node().transferLeadership(successor)
                         : CompletableFuture.completedFuture(null)));
   }
 
@@ -526,7 +527,8 @@ final class ShardHost implements AgreedLayout.Follower {
       return CompletableFuture.completedFuture(null);
     }
     log.info("shard moves group={} joining={} leaving={}", group(name, shard), joining, leaving);
-    CompletableFuture<Void> moved = node.changeMembers(joining, leaving, PATIENCE);
+    CompletableFuture<Void> moved =
+        GroupOperations.changeMembers(raft.environment(), node.group(), joining, leaving, PATIENCE);
     moves++;
     return moved.whenCompleteAsync((done, failure) -> moves--, loop);
   }

@@ -63,7 +63,7 @@ class NodeRemovalTest {
     catalog = new CatalogStore(shared.all());
     await(shared.nodes().add(ids.get(0), LIMIT));
     if (shared.node().status().role() != Role.LEADER) {
-      await(shared.node().transferTo(ids.get(0)));
+      await(shared.node().transferLeadership(ids.get(0)));
     }
   }
 

@@ -3,6 +3,7 @@ package io.quorate.consensus.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.consensus.assembly.ClusterAssembler;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
@@ -242,7 +243,10 @@ class ClusterTest {
   private static Function<Environment, Cluster> firstOf(List<NodeId> all) {
     return environment -> {
       Raft raft = Raft.open(environment);
-      return Cluster.open(raft, Coordination.open(raft, List.of()), all.subList(0, 1), all);
+      return ClusterAssembler.open(
+          raft,
+          Coordination.open(raft, List.of()),
+          ClusterOptions.of(raft, all.subList(0, 1)).withMajorityBootstrap(all));
     };
   }
 

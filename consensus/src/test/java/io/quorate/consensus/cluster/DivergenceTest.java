@@ -103,7 +103,7 @@ class DivergenceTest {
   private void lead(String name) {
     for (RaftNode<String, String, Diary> group : groups.values()) {
       if (group.status().role() == Role.LEADER && !group.equals(groups.get(name))) {
-        nodes.await(group.transferTo(NodeId.of(name)));
+        nodes.await(group.transferLeadership(NodeId.of(name)));
       }
     }
     nodes.pass(1);

@@ -212,7 +212,7 @@ class SickClusterTest {
     NodeId leader = nodes.on("n1").topics().node().status().leader().orElseThrow();
     NodeId other = nodes.on("n1").coordination().node().status().leader().orElseThrow();
     if (!other.equals(leader)) {
-      nodes.await(nodes.on(other.value()).coordination().node().transferTo(leader));
+      nodes.await(nodes.on(other.value()).coordination().node().transferLeadership(leader));
     }
     nodes.simulation.every(Duration.ofMillis(200), () -> nodes.prices("n1").put("last", 1L));
 

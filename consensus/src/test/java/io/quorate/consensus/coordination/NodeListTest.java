@@ -810,7 +810,13 @@ class NodeListTest {
     CompletableFuture<Void> step = holdFirstStep(() -> list(0).add(ids.get(3), LIMIT));
     // The next leader makes no progress, so the stored state stays as it is.
     firstComponent = now -> new CompletableFuture<>();
-    await(nodes.get(leader()).service().shared().node().transferTo(ids.get((leader() + 1) % 3)));
+    await(
+        nodes
+            .get(leader())
+            .service()
+            .shared()
+            .node()
+            .transferLeadership(ids.get((leader() + 1) % 3)));
     step.complete(null);
 
     simulation.run(Duration.ofSeconds(5));

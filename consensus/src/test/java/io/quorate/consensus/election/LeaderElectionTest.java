@@ -109,7 +109,7 @@ class LeaderElectionTest {
     simulation.run(Duration.ofSeconds(1));
     election.listen(late::add);
     NodeId learner = NodeId.of("learner");
-    simulation.await(election.node().addLearner(learner), LIMIT);
+    simulation.await(election.node().addLearner(learner, LIMIT), LIMIT);
     simulation.run(Duration.ofSeconds(1));
     OptionalLong token = election.fencingToken();
     nodes.get(0).stop();

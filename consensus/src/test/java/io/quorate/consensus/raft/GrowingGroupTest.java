@@ -191,7 +191,7 @@ class GrowingGroupTest {
   }
 
   @Test
-  void a_removal_on_the_leader_is_refused_if_the_remaining_voters_have_no_majority() {
+  void a_removal_is_refused_if_the_remaining_voters_have_no_majority() {
     try (CounterCluster cluster = new CounterCluster(Simulation.seeded(8), 3, OPTIONS)) {
       cluster.add(0, 1);
       int leader = cluster.nodes.indexOf(cluster.awaitLeader());
@@ -199,15 +199,16 @@ class GrowingGroupTest {
       cluster.simulation.run(Duration.ofSeconds(10));
       NodeId leaving = cluster.nodes.get((leader + 2) % 3).id();
 
-      assertThatThrownBy(() -> await(cluster, cluster.counter(leader).remove(leaving)))
+      RaftNode<?, ?, ?> node = cluster.counter(leader);
+      assertThatThrownBy(() -> await(cluster, node.removeMember(leaving, Duration.ofSeconds(5))))
           .hasRootCauseInstanceOf(RefusedException.class)
-          .hasStackTraceContaining("too many of the new voters do not answer");
+          .hasStackTraceContaining("would have no majority");
       assertThat(cluster.add(leader, 1)).isEqualTo(2);
     }
   }
 
   @Test
-  void a_transfer_or_change_that_is_refused_names_the_reason() {
+  void a_transfer_that_is_refused_names_the_reason() {
     try (CounterCluster cluster = new CounterCluster(Simulation.seeded(8), 3, OPTIONS)) {
       cluster.add(0, 1);
       int leader = cluster.nodes.indexOf(cluster.awaitLeader());
@@ -218,11 +219,10 @@ class GrowingGroupTest {
 
       assertThatThrownBy(() -> await(cluster, follower.resign()))
           .hasStackTraceContaining("this node does not lead");
-      assertThatThrownBy(() -> await(cluster, follower.addLearner(stranger)))
-          .hasStackTraceContaining("this node does not lead");
-      assertThatThrownBy(() -> await(cluster, cluster.counter(leader).transferTo(stranger)))
+      assertThatThrownBy(() -> await(cluster, cluster.counter(leader).transferLeadership(stranger)))
           .hasStackTraceContaining("n9 is not one of the other voters");
-      assertThatThrownBy(() -> await(cluster, cluster.counter(leader).transferTo(dead.id())))
+      assertThatThrownBy(
+              () -> await(cluster, cluster.counter(leader).transferLeadership(dead.id())))
           .hasStackTraceContaining(dead.id() + " did not take over in time");
     }
   }

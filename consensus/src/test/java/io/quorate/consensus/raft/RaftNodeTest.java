@@ -210,7 +210,7 @@ class RaftNodeTest {
         cluster.add(away, 1);
 
         CompletableFuture<Void> transfer =
-            leader.service().counter().transferTo(cluster.ids.get(next));
+            leader.service().counter().transferLeadership(cluster.ids.get(next));
         cluster.simulation.await(transfer, CounterCluster.LIMIT);
         long since = cluster.simulation.nowNanos();
 
@@ -237,8 +237,8 @@ class RaftNodeTest {
       NodeId added = NodeId.of("n3");
       cluster.add(added, java.util.List.of(), small);
       RaftNode<Long, Long, Counter> leader = cluster.awaitLeader().service().counter();
-      cluster.simulation.await(leader.addLearner(added), CounterCluster.LIMIT);
-      cluster.simulation.await(leader.addVoter(added), CounterCluster.LIMIT);
+      cluster.simulation.await(leader.addLearner(added, CounterCluster.LIMIT), CounterCluster.LIMIT);
+      cluster.simulation.await(leader.addMember(added, CounterCluster.LIMIT), CounterCluster.LIMIT);
 
       assertThat(cluster.read(3, Read.LINEARIZABLE)).isEqualTo(300);
     }

@@ -149,12 +149,12 @@ class RecoveryTest {
       lost.wipe();
 
       RaftNode<Long, Long, Counter> group = leader.service().counter();
-      cluster.simulation.await(group.remove(lost.id()), LIMIT);
+      cluster.simulation.await(group.removeMember(lost.id(), LIMIT), LIMIT);
       NodeId fresh = NodeId.of("n3");
       cluster.add(fresh, List.of(), OPTIONS);
-      cluster.simulation.await(group.addLearner(fresh), LIMIT);
+      cluster.simulation.await(group.addLearner(fresh, LIMIT), LIMIT);
       assertThat(cluster.read(3, Read.LINEARIZABLE)).isEqualTo(20);
-      cluster.simulation.await(group.addVoter(fresh), LIMIT);
+      cluster.simulation.await(group.addMember(fresh, LIMIT), LIMIT);
       leader.crash();
 
       assertThat(cluster.add(3, 1)).isEqualTo(21);
@@ -214,7 +214,7 @@ class RecoveryTest {
 
       assertThatThrownBy(() -> raft.group("no/slash")).hasMessageContaining("no/slash");
       assertThatThrownBy(() -> raft.group("g").priority(11)).hasMessageContaining("11");
-      assertThatThrownBy(() -> cluster.counter(0).remove(NodeId.of("n0")))
+      assertThatThrownBy(() -> cluster.counter(0).setMembers(List.of(), List.of(), LIMIT))
           .isInstanceOf(IllegalArgumentException.class);
       assertThatThrownBy(() -> OPTIONS.withMaxCommandBytes(0)).hasMessageContaining("0");
     }
@@ -274,7 +274,7 @@ class RecoveryTest {
       cluster.nodes.get(1).wipe();
       cluster.nodes.get(2).wipe();
 
-      cluster.counter(0).unsafeRecover(Configuration.of(List.of(NodeId.of("n0"))));
+      cluster.counter(0).unsafeForceMembers(Configuration.of(List.of(NodeId.of("n0"))));
 
       assertThat(cluster.add(0, 1)).isEqualTo(6);
     }

@@ -163,7 +163,7 @@ class RepairTest {
         cluster.nodes.get(1).crash();
       }
       cluster.nodes.get(2).restart();
-      cluster.counter(2).unsafeRecover(Configuration.of(List.of(cluster.ids.get(2))));
+      cluster.counter(2).unsafeForceMembers(Configuration.of(List.of(cluster.ids.get(2))));
 
       assertThat(cluster.add(2, 1)).isEqualTo(11);
     }

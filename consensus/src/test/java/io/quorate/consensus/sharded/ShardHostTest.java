@@ -173,12 +173,7 @@ class ShardHostTest {
       form(cluster, 0, 3, options(8, 3));
       cluster.await(cluster.store(0).put("ada", 7L));
       cluster.simulation.run(Duration.ofSeconds(10));
-      cluster.await(
-          cluster
-              .layoutStores
-              .get(ids.get(0))
-              .node()
-              .changeMembers(List.of(), List.of(ids.get(2)), LIMIT));
+      cluster.await(cluster.layoutStores.get(ids.get(0)).node().removeMember(ids.get(2), LIMIT));
       cluster.simulation.run(Duration.ofSeconds(5));
 
       cluster.await(

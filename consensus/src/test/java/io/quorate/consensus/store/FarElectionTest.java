@@ -85,7 +85,7 @@ class FarElectionTest {
     sim.run(Duration.ofSeconds(5));
     NodeId leader = nodes.get(0).service().node().status().leader().orElseThrow();
     if (!leader.equals(wanted)) {
-      sim.await(nodes.get(ids.indexOf(leader)).service().node().transferTo(wanted), LIMIT);
+      sim.await(nodes.get(ids.indexOf(leader)).service().node().transferLeadership(wanted), LIMIT);
     }
     return nodes;
   }

@@ -218,7 +218,7 @@ class OutsideTest {
   private void lead(NodeId leader) {
     for (SimNode<ConsistentStore<String, String>> member : members) {
       if (member.service().node().status().role() == Role.LEADER && !member.id().equals(leader)) {
-        await(member.service().node().transferTo(leader));
+        await(member.service().node().transferLeadership(leader));
       }
     }
     simulation.run(Duration.ofSeconds(1));

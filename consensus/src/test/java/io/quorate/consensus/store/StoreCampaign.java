@@ -356,16 +356,17 @@ final class StoreCampaign implements AutoCloseable {
 
   private void changeMembers(SimNode<Service> leader) {
     RaftNode<?, ?, ?> node = leader.service().store().node();
+    Duration timeout = Duration.ofSeconds(2);
     NodeId spare = ids.get(ids.size() - 1);
     NodeId victim = ids.get(random.nextInt(ids.size()));
     switch (random.nextInt(3)) {
-      case 0 -> node.addLearner(spare);
-      case 1 -> node.addVoter(spare);
+      case 0 -> node.addLearner(spare, timeout);
+      case 1 -> node.addMember(spare, timeout);
       default -> {
         if (node.status().configuration().voters().size() > 2) {
-          node.remove(victim);
+          node.removeMember(victim, timeout);
         } else {
-          node.addVoter(victim);
+          node.addMember(victim, timeout);
         }
       }
     }

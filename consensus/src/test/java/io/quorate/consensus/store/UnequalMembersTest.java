@@ -106,7 +106,7 @@ class UnequalMembersTest {
     follower.restart();
     ConsistentStore<String, String> patient = follower.service();
     await(patient.ready());
-    await(leader.node().transferTo(follower.id()));
+    await(leader.node().transferLeadership(follower.id()));
     simulation.run(Duration.ofSeconds(1));
     await(patient.put("k", "old"));
     assertThat(patient.node().status().leader()).contains(follower.id());

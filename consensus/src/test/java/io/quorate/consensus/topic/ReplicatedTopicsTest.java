@@ -3,7 +3,8 @@ package io.quorate.consensus.topic;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
-import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.assembly.ClusterAssembler;
+import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftOptions;
@@ -165,7 +166,8 @@ class ReplicatedTopicsTest {
               connect(environment);
               Raft raft = Raft.open(environment);
               Coordination coordination = Coordination.open(raft, List.of());
-              return new ModelUpdatesExample(Cluster.open(raft, coordination, ids, List.of()));
+              ClusterOptions options = ClusterOptions.of(raft, ids).withMajorityBootstrap(List.of());
+                return new ModelUpdatesExample(ClusterAssembler.open(raft, coordination, options));
             });
     return node.service();
   }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.NodeId;
 import io.quorate.core.catalog.ComponentId;
+import io.quorate.core.maintenance.CatalogAccess;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import io.quorate.replication.checkpoint.CheckpointId;
@@ -46,7 +47,9 @@ class CheckpointHoldersTest {
   }
 
   private List<String> holders() {
-    return shop.await(shop.cluster("n1").holders(ComponentId.parse("checkpoints/c"))).stream()
+    return shop
+        .await(CatalogAccess.of(shop.cluster("n1")).holders(ComponentId.parse("checkpoints/c")))
+        .stream()
         .map(NodeId::value)
         .toList();
   }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.catalog.ComponentId;
+import io.quorate.core.maintenance.CatalogAccess;
 import io.quorate.replication.checkpoint.CheckpointId;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointOptions;
@@ -33,7 +34,9 @@ class SpareHolderTest {
   }
 
   private List<String> spares() {
-    return shop.await(shop.cluster("n4").holders(ComponentId.parse(STORE))).stream()
+    return shop
+        .await(CatalogAccess.of(shop.cluster("n4")).holders(ComponentId.parse(STORE)))
+        .stream()
         .map(NodeId::value)
         .filter(VOTERS::contains)
         .toList();
@@ -176,13 +179,17 @@ class SpareHolderTest {
     job.train(added, 1);
     shop.run(65);
     // The holders are sorted by name.
-    String spare = shop.await(shop.cluster("n6").holders(ComponentId.parse(STORE))).first().value();
+    String spare =
+        shop.await(CatalogAccess.of(shop.cluster("n6")).holders(ComponentId.parse(STORE)))
+            .first()
+            .value();
     assertThat(added).doesNotContain(spare);
     added.forEach(node -> shop.node(node).stop());
     shop.run(20);
 
     assertThat(shop.page(spare, "/can-stop").status()).isEqualTo(200);
-    assertThat(shop.await(shop.cluster(spare).holders(ComponentId.parse(STORE)))).hasSize(3);
+    assertThat(shop.await(CatalogAccess.of(shop.cluster(spare)).holders(ComponentId.parse(STORE))))
+        .hasSize(3);
   }
 
   @Test

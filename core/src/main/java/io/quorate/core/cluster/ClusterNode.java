@@ -6,15 +6,12 @@ import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.admin.Operable;
-import io.quorate.core.catalog.ComponentId;
-import io.quorate.core.catalog.JobRecord;
 import io.quorate.core.catalog.Spec;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
@@ -57,21 +54,6 @@ public interface ClusterNode {
    * @since 0.2.0
    */
   Election election(String name, Duration lease);
-
-  /**
-   * The agreed record of a job. The catalog shows its phase, and dropping the job deletes it.
-   *
-   * @since 0.2.0
-   */
-  AgreedValue<JobRecord> job(ComponentId id);
-
-  /**
-   * Reads the nodes that may have opened {@code id}. No other member has acknowledged any of its
-   * writes.
-   *
-   * @since 0.2.0
-   */
-  CompletableFuture<SortedSet<NodeId>> holders(ComponentId id);
 
   /**
    * Makes {@code component} a part of this node. The component then follows the list, counts for

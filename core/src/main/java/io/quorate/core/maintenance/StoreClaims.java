@@ -25,7 +25,7 @@ import java.util.function.Supplier;
 public final class StoreClaims {
   private final Map<ComponentId, Slot> slots = new ConcurrentSkipListMap<>();
 
-  private volatile Optional<StoreHolders> holders = Optional.empty();
+  private volatile Optional<CatalogAccess> catalog = Optional.empty();
 
   /** The users of one store. Guarded by its lock. */
   private static final class Slot {
@@ -93,13 +93,13 @@ public final class StoreClaims {
   }
 
   /** Connects the stores of this node to the catalog of its cluster. */
-  public void useCatalog(StoreHolders catalog) {
-    holders = Optional.of(catalog);
+  public void useCatalog(CatalogAccess catalog) {
+    this.catalog = Optional.of(catalog);
   }
 
   /** Empty on a node without a cluster. */
-  public Optional<StoreHolders> holders() {
-    return holders;
+  public Optional<CatalogAccess> catalog() {
+    return catalog;
   }
 
   private Slot slotOf(ComponentId id) {

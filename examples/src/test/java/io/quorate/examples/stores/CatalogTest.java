@@ -15,6 +15,7 @@ import io.quorate.core.catalog.JobRecord;
 import io.quorate.core.catalog.Phase;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.future.FailureInspector;
+import io.quorate.core.maintenance.CatalogAccess;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.checkpoint.SaveProgress;
 import io.quorate.replication.checkpoint.ShardSource;
@@ -463,7 +464,9 @@ class CatalogTest {
     }
     ComponentId job = new ComponentId("training", "ranker");
     fleet.await(
-        fleet.cluster("b").job(job).compareAndSet(0, new JobRecord(Phase.SUCCEEDED, new byte[1])));
+        CatalogAccess.of(fleet.cluster("b"))
+            .job(job)
+            .compareAndSet(0, new JobRecord(Phase.SUCCEEDED, new byte[1])));
     deploy();
     assertThat(entry("training/ranker").phase()).isEqualTo(Phase.SUCCEEDED);
 
@@ -474,7 +477,7 @@ class CatalogTest {
         .filteredOn(id -> id.kind().equals("view"))
         .map(ComponentId::name)
         .containsExactly("p-1", "p0");
-    assertThat(fleet.await(fleet.cluster("c").job(job).read())).isEmpty();
+    assertThat(fleet.await(CatalogAccess.of(fleet.cluster("c")).job(job).read())).isEmpty();
     assertThat(failure(drop("quorum/typo")))
         .isInstanceOf(RefusedException.class)
         .hasMessageContaining("quorum/typo");

@@ -6,8 +6,8 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.future.FailureInspector;
+import io.quorate.core.maintenance.CatalogAccess;
 import io.quorate.core.maintenance.StoreClaims;
-import io.quorate.core.maintenance.StoreHolders;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
@@ -29,7 +29,7 @@ final class CheckpointHolderRoles {
   /** Empty for a store with fixed peers, which are all holders. */
   private final Optional<ClusterNode> cluster;
 
-  private final Optional<StoreHolders> catalog;
+  private final Optional<CatalogAccess> catalog;
 
   /** Empty unless the node has opened the store by itself. */
   private final OptionalLong generation;
@@ -49,7 +49,7 @@ final class CheckpointHolderRoles {
     this.self = environment.self();
     this.id = id;
     this.cluster = cluster;
-    this.catalog = cluster.flatMap(any -> claims.holders());
+    this.catalog = cluster.flatMap(any -> claims.catalog());
     this.generation = claims.openingForMaintenance(id);
     this.isSpare = generation.isPresent() && files.areSpare();
   }
@@ -99,7 +99,7 @@ final class CheckpointHolderRoles {
   CompletableFuture<Void> refresh() {
     return !isStandby(self)
         ? CompletableFuture.allOf()
-        : cluster
+        : catalog
             .orElseThrow()
             .holders(id)
             .thenAccept(

@@ -16,6 +16,7 @@ import io.quorate.core.future.FailureInspector;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.ClosingStage;
 import io.quorate.core.lifecycle.Scope;
+import io.quorate.core.maintenance.CatalogAccess;
 import io.quorate.core.storage.StorageException;
 import io.quorate.replication.calls.StoreCallRunner;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
@@ -140,7 +141,9 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
       host.ownLast(shared.follow());
     } else {
       store.shareRetention = shared.publish();
-      store.offerToJobs(new JobPlacement(store.copies, Optional.of(() -> cluster.holders(host.id()))));
+      CatalogAccess catalog = CatalogAccess.of(cluster);
+      store.offerToJobs(
+          new JobPlacement(store.copies, Optional.of(() -> catalog.holders(host.id()))));
     }
     return store;
   }

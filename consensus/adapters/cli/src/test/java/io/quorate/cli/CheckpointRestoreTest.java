@@ -7,6 +7,7 @@ import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.JobRecord;
 import io.quorate.core.catalog.Phase;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.maintenance.CatalogAccess;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.checkpoint.SaveProgress;
@@ -33,7 +34,7 @@ class CheckpointRestoreTest {
             1,
             3,
             node -> {
-              jobs.add(node.job(new ComponentId("training", "ranker")));
+              jobs.add(CatalogAccess.of(node).job(new ComponentId("training", "ranker")));
               epochs.add(node.store("layout", Codec.STRING, Codec.LONG).item("epoch"));
             })) {
       JobRecord saved = new JobRecord(Phase.SUCCEEDED, new byte[] {1});

@@ -16,6 +16,7 @@ import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.argument.Text;
+import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.lifecycle.StepRetryRule;
 import io.quorate.core.status.ComponentDetail;
@@ -44,7 +45,14 @@ public final class GroupOperations implements Operable {
   /** The time for which a group that is to be recovered may still find its majority. */
   private static final long MAJORITY_NANOS = 9_000_000_000L;
 
+  /** Adds and removes several voters in one change, as {@link RaftNode#replaceMember} does. */
+  public interface MemberChanger {
+    CompletableFuture<Void> change(
+        Collection<NodeId> joining, Collection<NodeId> leaving, Duration timeout);
+  }
+
   private final RaftNode<?, ?, ?> node;
+  private final MemberChanger members;
   private final GroupInspection inspection;
   private final Environment environment;
 
@@ -53,24 +61,31 @@ public final class GroupOperations implements Operable {
       CompletableFuture.completedFuture(Report.EMPTY);
 
   private GroupOperations(
-      RaftNode<?, ?, ?> node, GroupInspection inspection, Environment environment) {
+      RaftNode<?, ?, ?> node,
+      MemberChanger members,
+      GroupInspection inspection,
+      Environment environment) {
     this.node = node;
+    this.members = members;
     this.inspection = inspection;
     this.environment = environment;
   }
 
   /** Serves operators until the group closes, and carries out a recovery that they have ordered. */
   public static void register(
-      RaftNode<?, ?, ?> node, GroupInspection inspection, Environment environment) {
-    GroupOperations operations = new GroupOperations(node, inspection, environment);
+      RaftNode<?, ?, ?> node,
+      MemberChanger members,
+      GroupInspection inspection,
+      Environment environment) {
+    GroupOperations operations = new GroupOperations(node, members, inspection, environment);
     Registration registration = Admin.of(environment).register("group", node.group(), operations);
-    Map<String, GroupInspection> open = Open.of(environment).groups;
-    open.put(node.group(), inspection);
+    Map<String, GroupOperations> open = Open.of(environment).groups;
+    open.put(node.group(), operations);
     MemberGauges gauges = new MemberGauges(node, inspection, environment);
     inspection.whenClosed(
         () -> {
           registration.close();
-          open.remove(node.group(), inspection);
+          open.remove(node.group(), operations);
           gauges.close();
         });
     inspection.recoverIfOrdered(operations::recover).whenComplete(operations::recovered);
@@ -78,7 +93,7 @@ public final class GroupOperations implements Operable {
 
   /** The open groups of a node, by name. */
   private static final class Open {
-    final Map<String, GroupInspection> groups = new ConcurrentSkipListMap<>();
+    final Map<String, GroupOperations> groups = new ConcurrentSkipListMap<>();
 
     static Open of(Environment environment) {
       return environment.shared(Open.class, Open::new);
@@ -88,11 +103,26 @@ public final class GroupOperations implements Operable {
   /** Gives an empty group its first voters; see {@link GroupInspection#found}. */
   public static CompletableFuture<?> found(
       Environment environment, String group, Collection<NodeId> voters) {
-    GroupInspection inspection = Open.of(environment).groups.get(group);
-    if (inspection == null) {
+    return of(environment, group).inspection.found(voters);
+  }
+
+  /** See {@link MemberChanger}. */
+  public static CompletableFuture<Void> changeMembers(
+      Environment environment,
+      String group,
+      Collection<NodeId> joining,
+      Collection<NodeId> leaving,
+      Duration timeout) {
+    return FutureCombinators.begun(
+        () -> of(environment, group).members.change(joining, leaving, timeout));
+  }
+
+  private static GroupOperations of(Environment environment, String group) {
+    GroupOperations operations = Open.of(environment).groups.get(group);
+    if (operations == null) {
       throw new RefusedException("group " + group + " is not open");
     }
-    return inspection.found(voters);
+    return operations;
   }
 
   /**
@@ -198,10 +228,13 @@ public final class GroupOperations implements Operable {
   public CompletableFuture<Report> act(String action, Report arguments) {
     return switch (action) {
       case "move-leader" ->
-          (arguments.has("to") ? node.transferTo(NodeId.of(arguments.text("to"))) : node.resign())
+          (arguments.has("to")
+                  ? node.transferLeadership(NodeId.of(arguments.text("to")))
+                  : node.resign())
               .thenApply(done -> Report.EMPTY);
       case "change-members" ->
-          node.changeMembers(
+          members
+              .change(
                   nodes(arguments, "joining"),
                   nodes(arguments, "leaving"),
                   Duration.ofMillis(arguments.number("millis")))

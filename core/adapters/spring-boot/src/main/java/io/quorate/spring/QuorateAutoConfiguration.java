@@ -1,6 +1,7 @@
 package io.quorate.spring;
 
 import io.micrometer.core.instrument.MeterRegistry;
+import io.quorate.consensus.assembly.ClusterAssembler;
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.coordination.NodeList;
@@ -176,7 +177,7 @@ public class QuorateAutoConfiguration {
     Optional<Coordination> given = applicationsCoordination(raft, beans);
     Coordination coordination =
         given.orElseGet(() -> Coordination.openOrShare(raft, settings.stores()));
-    Cluster cluster = Cluster.open(raft, coordination, settings.options(raft, members));
+    Cluster cluster = ClusterAssembler.open(raft, coordination, settings.options(raft, members));
     new FormerStoreCheck(cluster).install(raft.environment());
     admin.started(raft.environment());
     shutdown.noteCluster(cluster);

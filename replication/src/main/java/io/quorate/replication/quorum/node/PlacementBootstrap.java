@@ -6,6 +6,7 @@ import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.lifecycle.StepRetryRule;
+import io.quorate.core.maintenance.CatalogAccess;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
 import io.quorate.replication.cluster.StoreHost;
 import io.quorate.replication.cluster.StoreNodeListCodec;
@@ -177,7 +178,7 @@ final class PlacementBootstrap {
           } else if (!node.get().get().servesItsKeys()) {
             // The next round repeats a read that fails.
             scope.then(
-                cluster.holders(host.id()),
+                CatalogAccess.of(cluster).holders(host.id()),
                 (holders, failure) -> {
                   QuorumNode own = node.get().orElseThrow();
                   if (failure == null && !scope.isClosed() && own.topology().epoch() == 1) {

@@ -5,6 +5,7 @@ import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Phase;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
+import io.quorate.core.maintenance.CatalogAccess;
 import io.quorate.core.maintenance.StoreDefinition;
 import io.quorate.core.maintenance.StoreProvider;
 import io.quorate.core.storage.Storage;
@@ -64,7 +65,7 @@ public final class TableStoreProvider implements StoreProvider {
   public CompletableFuture<Optional<Supplier<Lifecycle>>> prepare(
       ComponentId id, Spec spec, ClusterNode cluster) {
     String job = id.name();
-    return cluster
+    return CatalogAccess.of(cluster)
         .job(new ComponentId("training", job))
         .read()
         .thenCombine(

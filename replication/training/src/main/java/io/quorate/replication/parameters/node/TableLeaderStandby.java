@@ -9,6 +9,7 @@ import io.quorate.core.catalog.Phase;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.lifecycle.Scope;
+import io.quorate.core.maintenance.CatalogAccess;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
@@ -127,7 +128,7 @@ final class TableLeaderStandby {
 
   /** Reads the record of the job; empty if no {@code TrainingJob} has run it. */
   CompletableFuture<Optional<JobState>> job() {
-    return cluster
+    return CatalogAccess.of(cluster)
         .job(new ComponentId("training", tables.job))
         .read()
         .thenApplyAsync(

@@ -12,6 +12,7 @@ import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.lifecycle.ClosingStage;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.lifecycle.StepRetryRule;
+import io.quorate.core.maintenance.CatalogAccess;
 import io.quorate.core.status.HealthFinding;
 import io.quorate.core.status.StatusReportCodec;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
@@ -98,7 +99,7 @@ final class JobLedger {
     this.environment = cluster.environment();
     this.job = job;
     this.scope = new Scope(environment.eventLoop(LOOP), environment.clock(), "job " + job);
-    this.record = cluster.job(new ComponentId(KIND, job));
+    this.record = CatalogAccess.of(cluster).job(new ComponentId(KIND, job));
     this.runRecord = cluster.agreed("training-run." + job);
   }
 
