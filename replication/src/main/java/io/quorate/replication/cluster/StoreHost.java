@@ -245,7 +245,13 @@ public final class StoreHost {
    */
   public <N extends Node> void begin(CompletableFuture<N> opening, Consumer<N> onOpen) {
     if (isForMaintenance()) {
-      opened.thenAccept(node -> scope.every(IDLE_NANOS, node::releaseIdleMemory));
+      scope.every(
+          IDLE_NANOS,
+          () -> {
+            if (opened.isDone() && !opened.isCompletedExceptionally()) {
+              opened.join().releaseIdleMemory();
+            }
+          });
     }
     opening.whenComplete(
         (node, failure) -> {
