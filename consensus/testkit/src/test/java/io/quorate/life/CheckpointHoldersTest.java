@@ -202,14 +202,17 @@ class CheckpointHoldersTest {
         CheckpointStore.open(shop.cluster("n1"), "c", CheckpointOptions.in("c").withKeepLast(6));
     shop.run(5);
     IntStream.range(0, 8).forEach(step -> save(trainer, 1));
-    shop.await(store("n2").latest());
+    // The standby that becomes a holder first receives the later copies.
+    String reader = files("n2", "manifest") == 8 ? "n2" : "n3";
+    assertThat(files(reader, "manifest")).isEqualTo(8);
+    shop.await(store(reader).latest());
     shop.run(1);
     shop.closeEverywhere("checkpoints/c");
     shop.run(5);
     shop.await(trainer.collect());
     shop.run(1);
 
-    assertThat(files("n2", "manifest")).isEqualTo(6);
+    assertThat(files(reader, "manifest")).isEqualTo(6);
   }
 
   @Test

@@ -216,7 +216,7 @@ final class CheckpointCopyMaintainer {
                         }));
   }
 
-  /** The candidates take turns, so that a full disk or an older release blocks nothing. */
+  /** The candidates take turns, so that a full disk blocks nothing. */
   private CompletableFuture<Void> restore(CheckpointHolderSurvey holders, boolean isStarting) {
     Map<CheckpointId, Integer> rounds = new TreeMap<>();
     Set<CheckpointId> wanted = new TreeSet<>();
