@@ -9,5 +9,6 @@ module io.quorate.resilience {
   exports io.quorate.resilience.balance;
   exports io.quorate.resilience.judge to
       io.quorate.models,
-      io.quorate.serving;
+      io.quorate.serving,
+      io.quorate.spring;
 }

@@ -1,8 +1,10 @@
 package io.quorate.resilience;
 
+import io.quorate.resilience.judge.DiscardedResultCloser;
 import io.quorate.resilience.judge.JudgedCall;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
@@ -16,12 +18,18 @@ import java.util.concurrent.CompletionStage;
  * <p>The work can end while another thread is still reporting a timeout to the picker. Each of the
  * two threads sets its bit in {@code progress}, and the second thread ends the pick.
  */
-final class AsyncAttempt<T, R> implements Attempt {
+final class AsyncAttempt<T, R> extends ControlledAttempt {
   /** The work has ended. */
   private static final int ENDED = 1;
 
   /** The attempt was abandoned, and the picker awaits the end of its work. */
   private static final int PICK_GOES_ON = 2;
+
+  /** The work has ended the time limit. Of this bit and the next, the one set first counts. */
+  private static final int LIMIT_ENDED = 4;
+
+  /** The timer has fired. */
+  private static final int LIMIT_EXPIRED = 8;
 
   private static final VarHandle SETTLED;
   private static final VarHandle PROGRESS;
@@ -38,7 +46,6 @@ final class AsyncAttempt<T, R> implements Attempt {
     }
   }
 
-  private final Pipeline p;
   private final Picker<T> picker;
   private final int number;
   private final boolean hedge;
@@ -65,14 +72,16 @@ final class AsyncAttempt<T, R> implements Attempt {
   /** The action that the work has registered for its cancellation; null if none. */
   private volatile Guard.Action<?> action;
   private volatile boolean settled;
-  /** The bits {@link #ENDED} and {@link #PICK_GOES_ON}, which are never cleared. */
+  /** The bits from {@link #ENDED} to {@link #LIMIT_EXPIRED}, which are never cleared. */
   private volatile int progress;
   /** True if other callers waited for the stage when the attempt was stopped. */
   private volatile boolean wasShared;
+  /** Bounds the start of the work; null unless that may block and has a time limit. */
+  private volatile Interrupter interrupter;
 
   AsyncAttempt(
       Pipeline p, Picker<T> picker, int number, boolean hedge, long startNanos, long untilDeadline) {
-    this.p = p;
+    super(p);
     this.picker = picker;
     this.number = number;
     this.hedge = hedge;
@@ -169,13 +178,61 @@ final class AsyncAttempt<T, R> implements Attempt {
       return SyncCall.invoke(work, targeted, target, this);
     }
     long untilDeadline = allowedNanos == p.timeoutNanos ? Long.MAX_VALUE : remainingNanos();
-    return SyncCall.invokeBounded(p, untilDeadline, work, targeted, target, number);
+    Object linked = targeted ? work : blockingWithin(this, work);
+    return SyncCall.invokeBounded(p, untilDeadline, linked, targeted, target, number);
+  }
+
+  @Override
+  public <V> CompletionStage<V> startBlocking(Callable<CompletionStage<V>> start) {
+    Interrupter limit =
+        allowedNanos == Long.MAX_VALUE ? null : new Interrupter(p, remainingNanos());
+    if (limit != null) {
+      interrupter = limit;
+    }
+    CompletableFuture<V> stage;
+    try {
+      stage = start.call().toCompletableFuture();
+    } catch (Throwable thrown) {
+      stage = CompletableFuture.failedFuture(thrown);
+    }
+    // An incomplete stage is left to the timer, which has no time left and stops the work.
+    if (limit == null || !limit.stop() || !stage.isDone()) {
+      return stage;
+    }
+    p.timeouts.increment();
+    TimedOutException late =
+        new TimedOutException(p.name, allowedNanos != p.timeoutNanos, allowedNanos);
+    if (stage.isCompletedExceptionally()) {
+      Failures.keep(late, Failures.of(stage));
+    } else if (p.interrupts) {
+      DiscardedResultCloser.close(stage.join());
+    }
+    return CompletableFuture.failedFuture(late);
+  }
+
+  @Override
+  boolean isOwnLimitOver() {
+    Interrupter limit = interrupter;
+    return settled || limit != null && limit.isTimeUp();
+  }
+
+  @Override
+  boolean tryEndOwnLimit() {
+    Interrupter limit = interrupter;
+    return (limit == null || limit.tryDisarm())
+        && (mark(LIMIT_ENDED) & (LIMIT_ENDED | LIMIT_EXPIRED)) != LIMIT_EXPIRED
+        && !settled;
+  }
+
+  /** Notes that the timer has fired; false if the work has ended the time limit before. */
+  boolean tryExpire() {
+    return (mark(LIMIT_EXPIRED) & LIMIT_ENDED) == 0;
   }
 
   /** Bounds the attempt. */
   void startTimer(Runnable onTimeout) {
     if (allowedNanos != Long.MAX_VALUE) {
-      Runnable cancelTimeout = p.scheduleTimeout(allowedNanos, onTimeout);
+      Runnable cancelTimeout = p.scheduleTimeout(remainingNanos(), onTimeout);
       cancelTimer = cancelTimeout;
       if (settled) {
         // The field may already hold the timer of the grace period, which must keep running.

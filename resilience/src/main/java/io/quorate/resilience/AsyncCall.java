@@ -36,7 +36,7 @@ final class AsyncCall<T, R> extends CallResult<R> implements JudgedCall {
   /**
    * An attempt that has failed.
    *
-   * @param givenUp whether a guard further in has retried it in vain
+   * @param givenUp whether a guard further in has retried it in vain, or the work forbids a retry
    */
   private record Failed(Throwable failure, Outcome outcome, boolean givenUp, Failed next) {}
 
@@ -378,7 +378,8 @@ final class AsyncCall<T, R> extends CallResult<R> implements JudgedCall {
       endWithWork(attempt, p.clock.getAsLong());
       return null;
     }
-    Outcome outcome = p.outcomeOf(result, thrown);
+    Outcome outcome =
+        thrown != null && attempt.isAnswered() ? Outcome.IGNORED : p.outcomeOf(result, thrown);
     Throwable failure =
         thrown == null && outcome == Outcome.FAILURE
             ? new BadResultException(p.name, result)
@@ -402,7 +403,7 @@ final class AsyncCall<T, R> extends CallResult<R> implements JudgedCall {
     } else if (outcome == Outcome.SUCCESS && !p.retriesAnyOutcome()) {
       fail(failure);
     } else {
-      failed(failure, outcome, wasGivenUp(attempt, failure));
+      failed(failure, outcome, attempt.isLast() || wasGivenUp(attempt, failure));
     }
     return null;
   }
@@ -454,7 +455,7 @@ final class AsyncCall<T, R> extends CallResult<R> implements JudgedCall {
   }
 
   private void timedOut(AsyncAttempt<T, R> attempt) {
-    if (!attempt.trySettle()) {
+    if (!attempt.tryExpire() || !attempt.trySettle()) {
       return;
     }
     p.timeouts.increment();
@@ -464,7 +465,7 @@ final class AsyncCall<T, R> extends CallResult<R> implements JudgedCall {
     attempt.reportAbandoned(outcome, p.clock.getAsLong(), failure);
     supersede(attempt);
     attempt.stop(counted, () -> ended(attempt, p.clock.getAsLong()));
-    failed(failure, outcome, false);
+    failed(failure, outcome, attempt.isLast());
   }
 
   /** An attempt has failed; the last one that is out takes the turn, unless somebody has it. */

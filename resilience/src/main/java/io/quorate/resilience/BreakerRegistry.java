@@ -3,7 +3,9 @@ package io.quorate.resilience;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
 
 /**
@@ -28,6 +30,7 @@ public final class BreakerRegistry implements Measured {
 
   private final String name;
   private final BoundedNameRegistry<CircuitBreaker> breakers;
+  private final Map<String, CircuitBreaker> registered = new ConcurrentHashMap<>();
 
   /** Of breakers to come. Written with the lock of {@code breakers} held. */
   private volatile CircuitBreakerOptions options;
@@ -77,17 +80,38 @@ public final class BreakerRegistry implements Measured {
 
   /** The breaker called {@code name}: the same one for as long as it is kept. */
   public CircuitBreaker breaker(String name) {
-    return breakers.get(name);
+    CircuitBreaker own = registered.get(name);
+    return own == null ? breakers.get(name) : own;
+  }
+
+  /**
+   * Makes an existing breaker, such as that of a guard, the one for its name. It is never evicted,
+   * keeps its options, and reports its figures through its owner.
+   *
+   * @return false, without a change, if another breaker has been registered for that name
+   * @since 0.4.0
+   */
+  public boolean register(CircuitBreaker breaker) {
+    CircuitBreaker present = registered.putIfAbsent(breaker.name(), breaker);
+    return present == null || present == breaker;
   }
 
   /** All breakers there are now, by name, the shared one included if it has been used. */
   public List<CircuitBreaker> breakers() {
-    List<CircuitBreaker> all = breakers.all();
+    List<CircuitBreaker> all = created();
+    all.addAll(registered.values());
     all.sort(Comparator.comparing(CircuitBreaker::name));
     return all;
   }
 
-  /** Gives all breakers other options, as {@link CircuitBreaker#setOptions} does for one. */
+  private List<CircuitBreaker> created() {
+    List<CircuitBreaker> all = breakers.all();
+    all.removeIf(breaker -> registered.containsKey(breaker.name()));
+    all.sort(Comparator.comparing(CircuitBreaker::name));
+    return all;
+  }
+
+  /** Changes the options of the breakers that it creates; see {@link CircuitBreaker#setOptions}. */
   public void setOptions(CircuitBreakerOptions options) {
     Objects.requireNonNull(options, "options");
     breakers.change(() -> this.options = options, breaker -> breaker.setOptions(options));
@@ -101,7 +125,7 @@ public final class BreakerRegistry implements Measured {
     figures.add(Figure.counter("resilience.registry.evicted", breakers::evicted, "name", name));
     figures.add(
         Figure.counter("resilience.registry.overflows", breakers::overflows, "name", name));
-    breakers().forEach(breaker -> figures.addAll(breaker.figures()));
+    created().forEach(breaker -> figures.addAll(breaker.figures()));
     return figures;
   }
 

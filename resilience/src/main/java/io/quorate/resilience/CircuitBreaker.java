@@ -84,7 +84,7 @@ public final class CircuitBreaker implements Measured {
   private final String name;
   private final LongSupplier clock;
   private final long seed;
-  private final Listener listener;
+  private volatile Listener listener;
   /** Null if there is none. */
   private final Timer timer;
   /** Spares refusals the clock; null unless clock and timer both follow the machine's time. */
@@ -514,7 +514,12 @@ public final class CircuitBreaker implements Measured {
         failures == 0 ? "slow" : latestFailure,
         failures == 0
             ? ""
-            : ". If the requests were invalid, exclude such failures with Guard.Builder.classify");
+            : ". If the requests were invalid, exclude such failures with Guard.Builder.classify"
+                + ", or with ignored-exceptions in Spring");
+  }
+
+  synchronized void addListener(Listener added) {
+    listener = ContainedListener.plus(listener, added);
   }
 
   /** Listeners learn that the open time is over when it is, not with the next call. */

@@ -1,5 +1,6 @@
 package io.quorate.resilience;
 
+import java.util.Arrays;
 import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -20,6 +21,17 @@ final class ContainedListener implements Listener {
     return listener == NONE || listener instanceof ContainedListener
         ? listener
         : new ContainedListener(List.of(listener));
+  }
+
+  /** Returns a listener for both, or {@code present} if it includes {@code added}. */
+  static Listener plus(Listener present, Listener added) {
+    return includes(present, added) ? present : new ContainedListener(List.of(present, added));
+  }
+
+  private static boolean includes(Listener present, Listener wanted) {
+    return present == wanted
+        || present instanceof ContainedListener all
+            && Arrays.stream(all.listeners).anyMatch(each -> includes(each, wanted));
   }
 
   @Override

@@ -13,6 +13,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.BiConsumer;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import kotlin.internal.LowPriorityInOverloadResolution;
 
@@ -31,7 +32,7 @@ import kotlin.internal.LowPriorityInOverloadResolution;
  * target of its own, passes the breaker, and holds a permit only while it is out; refusals by
  * breaker and limit end the call at once. For another order, nest guards with {@link #around}.
  *
- * <p>Immutable; safe for use by many threads. Without {@link Builder#runOn}, synchronous calls run
+ * <p>Safe for use by many threads. Without {@link Builder#runOn}, synchronous calls run
  * on the caller's thread, are bounded by interrupting it, and cannot be hedged. Asynchronous calls
  * run their first attempt on the caller's thread, retries and hedges on the thread of the timer or
  * of the attempt that failed, and complete on the thread that completed the attempt or, when time
@@ -208,6 +209,16 @@ public final class Guard implements Measured {
     return recovering(null, work, fallback);
   }
 
+  /**
+   * Like {@link #call(Work, Fallback)}, for work that looks at its attempt.
+   *
+   * @since 0.4.0
+   */
+  public <R, X extends Exception> R callOrRecover(AttemptWork<R, X> work, Fallback<R> fallback)
+      throws X {
+    return recovering(null, work, fallback);
+  }
+
   /** Like {@link #call(Work, Fallback)}, at a target of {@code picker}. */
   @LowPriorityInOverloadResolution
   public <T, R, X extends Exception> R call(
@@ -298,7 +309,38 @@ public final class Guard implements Measured {
    */
   public Guard around(Guard inner) {
     Objects.requireNonNull(inner, "inner");
-    return new Guard(pipeline, within, this.inner == null ? inner : this.inner.around(inner));
+    Guard nested =
+        new Guard(pipeline, within, this.inner == null ? inner : this.inner.around(inner));
+    if (nested.anyPart(part -> part.hedge != null)
+        && nested.anyPart(part -> part.retry != null && !part.retry.idempotent())) {
+      throw hedgeRepeats(name() + " around " + inner.name());
+    }
+    return nested;
+  }
+
+  private boolean anyPart(Predicate<Pipeline> test) {
+    return test.test(pipeline) || inner != null && inner.anyPart(test);
+  }
+
+  private static IllegalArgumentException hedgeRepeats(String name) {
+    return new IllegalArgumentException(
+        "guard "
+            + name
+            + " has a hedge, which sends a call twice, and Retry.ifNotSent, which forbids that;"
+            + " remove the hedge, or use Retry.idempotent");
+  }
+
+  /**
+   * Sends further events to {@code listener} too, including those of the breaker and of the guards
+   * that this one is around. A listener that is added twice gets each event once.
+   *
+   * @since 0.4.0
+   */
+  public void addListener(Listener listener) {
+    pipeline.addListener(Objects.requireNonNull(listener, "listener"));
+    if (inner != null) {
+      inner.addListener(listener);
+    }
   }
 
   public String name() {
@@ -366,7 +408,10 @@ public final class Guard implements Measured {
       return SyncCall.run(pipeline, within, picker, work);
     }
     AttemptWork<R, RuntimeException> nested =
-        attempt -> inner.within(attempt.deadline()).answer(picker, work);
+        attempt -> {
+          Object linked = picker == null ? ControlledAttempt.blockingWithin(attempt, work) : work;
+          return inner.within(attempt.deadline()).answer(picker, linked);
+        };
     return SyncCall.run(pipeline, within, null, nested);
   }
 
@@ -466,7 +511,11 @@ public final class Guard implements Measured {
     if (inner == null) {
       return AsyncCall.start(pipeline, within, picker, work, fallback);
     }
-    AsyncWork<R> nested = attempt -> inner.within(attempt.deadline()).runAsync(picker, work, null);
+    AsyncWork<R> nested =
+        attempt -> {
+          Object linked = picker == null ? ControlledAttempt.asyncWithin(attempt, work) : work;
+          return inner.within(attempt.deadline()).runAsync(picker, linked, null);
+        };
     return AsyncCall.start(pipeline, within, null, nested, fallback);
   }
 
@@ -521,7 +570,10 @@ public final class Guard implements Measured {
       return this;
     }
 
-    /** Sends a second attempt when the first is slow. Synchronous calls need {@link #runOn}. */
+    /**
+     * Sends a second attempt when the first is slow. Synchronous calls need {@link #runOn}. A guard
+     * cannot have both a hedge and {@link Retry#ifNotSent}.
+     */
     public Builder hedge(Hedge hedge) {
       this.hedge = Objects.requireNonNull(hedge, "hedge");
       return this;
@@ -653,6 +705,9 @@ public final class Guard implements Measured {
     public Guard build() {
       if (budget != null && retry == null) {
         throw new IllegalArgumentException("guard " + name + " has a budget but no retry");
+      }
+      if (hedge != null && retry != null && !retry.idempotent()) {
+        throw hedgeRepeats(name);
       }
       if (patienceNanos > 0 && limiters.isEmpty()) {
         throw new IllegalArgumentException(

@@ -134,8 +134,7 @@ final class Interrupter implements Runnable {
    * that the caller is about to give back.
    */
   boolean stop() {
-    if (STATE.compareAndSet(this, WORKING, STOPPED)) {
-      cancel.run();
+    if (tryDisarm()) {
       return false;
     }
     while (state == INTERRUPTING) {
@@ -157,6 +156,18 @@ final class Interrupter implements Runnable {
       worker.interrupt();
     }
     return true;
+  }
+
+  /** Makes sure that no interrupt follows; false if the time is up already. */
+  boolean tryDisarm() {
+    if (STATE.compareAndSet(this, WORKING, STOPPED)) {
+      cancel.run();
+    }
+    return state == STOPPED;
+  }
+
+  boolean isTimeUp() {
+    return state >= INTERRUPTING;
   }
 
   /** Parks the thread; whether it was interrupted meanwhile. */

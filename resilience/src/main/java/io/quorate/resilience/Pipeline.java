@@ -31,7 +31,7 @@ final class Pipeline {
   final String name;
   final LongSupplier clock;
   final Timer timer;
-  final Listener listener;
+  volatile Listener listener;
   final CircuitBreaker breaker;
   final Limiter limiter;
   /** The limiter if its permits need no tokens where each is sure to end once; else null. */
@@ -59,7 +59,7 @@ final class Pipeline {
   /** 0: none. */
   final long timeoutNanos;
   /** True if calls must know the time even without a picker and a deadline. */
-  final boolean timed;
+  volatile boolean timed;
 
   final LongAdder calls = new LongAdder();
   final LongAdder failures = new LongAdder();
@@ -72,7 +72,7 @@ final class Pipeline {
 
   private final Outcome.Classifier standard = Outcome.Classifier.standard();
   private final Mix randomness;
-  private final boolean watched;
+  private volatile boolean watched;
   private final boolean repeats;
 
   /** The quickest answer so far, as far as answers are timed. */
@@ -95,9 +95,6 @@ final class Pipeline {
     budget =
         retry == null || parts.budget != null ? parts.budget : RetryBudget.defaults(nowNanos);
     hedge = parts.hedge;
-    if (hedge != null && retry != null && !retry.idempotent()) {
-      log.warn("hedges send calls twice even with Retry.ifNotSent; remove hedge guard={}", name);
-    }
     hedgeBudget = hedge == null ? null : RetryBudget.of(hedge.ratio(), 0, 10, nowNanos);
     latencies = hedge == null ? null : new Latencies(hedge.quantile(), Hedge.MIN_SAMPLES);
     context = parts.context;
@@ -117,6 +114,15 @@ final class Pipeline {
             || watched
             || timeoutNanos > 0
             || breaker != null && breaker.timed();
+  }
+
+  synchronized void addListener(Listener added) {
+    listener = ContainedListener.plus(listener, added);
+    timed = true;
+    watched = true;
+    if (breaker != null) {
+      breaker.addListener(added);
+    }
   }
 
   /** The targets tried before the first attempt of a call: none. */

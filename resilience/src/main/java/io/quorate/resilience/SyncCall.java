@@ -33,6 +33,30 @@ final class SyncCall {
     }
   }
 
+  /** The work of one call, with its latest attempt, on which the work may have left decisions. */
+  private static final class TrackedWork<R> implements Guard.AttemptWork<R, Exception> {
+    private final Guard.AttemptWork<R, ?> work;
+    private ControlledAttempt latest;
+
+    TrackedWork(Guard.AttemptWork<R, ?> work) {
+      this.work = work;
+    }
+
+    @Override
+    public R call(Attempt attempt) throws Exception {
+      latest = (ControlledAttempt) attempt;
+      return work.call(attempt);
+    }
+
+    static boolean forbidsRetry(Object work) {
+      return work instanceof TrackedWork<?> own && own.latest != null && own.latest.isLast();
+    }
+
+    static boolean hasAnswered(Object work) {
+      return work instanceof TrackedWork<?> own && own.latest != null && own.latest.isAnswered();
+    }
+  }
+
   private SyncCall() {}
 
   /**
@@ -55,7 +79,12 @@ final class SyncCall {
       }
       endNanos = nowNanos + remainingNanos;
     }
-    return attempts(p, timed, bounded, endNanos, picker, work, nowNanos);
+    Object tracked = picker != null || work instanceof Guard.Work<?, ?> ? work : tracked(work);
+    return attempts(p, timed, bounded, endNanos, picker, tracked, nowNanos);
+  }
+
+  private static Object tracked(Object work) {
+    return new TrackedWork<>((Guard.AttemptWork<?, ?>) work);
   }
 
   /** Keep this under 325 bytes of bytecode: beyond that, the JIT compiler does not inline it. */
@@ -96,7 +125,7 @@ final class SyncCall {
         thrown = failure;
         uncounted = isRefusal(failure) ? uncounted : CircuitBreaker.REFUSED;
       }
-      if (!goesOn(p, bounded, endNanos, number, thrown, giveUps)) {
+      if (!goesOn(p, bounded, endNanos, number, thrown, giveUps, work)) {
         p.countFailure(uncounted);
         throw Failures.<RuntimeException>sneak(lastWord(p, thrown, earlier, number));
       }
@@ -135,7 +164,13 @@ final class SyncCall {
 
   /** Returns whether another attempt follows attempt {@code number}; then it is time for it. */
   private static boolean goesOn(
-      Pipeline p, boolean bounded, long endNanos, int number, Throwable packed, long giveUps) {
+      Pipeline p,
+      boolean bounded,
+      long endNanos,
+      int number,
+      Throwable packed,
+      long giveUps,
+      Object work) {
     Throwable thrown = unpacked(packed);
     Throwable failure = Failures.unwrapped(thrown);
     if (thrown instanceof BrokenPart) {
@@ -146,6 +181,7 @@ final class SyncCall {
     // An interrupted caller wants to end, not to try again.
     boolean mayRetry =
         p.retry != null
+            && !TrackedWork.forbidsRetry(work)
             && !Thread.currentThread().isInterrupted()
             && !ExhaustedRetryTracker.areWithin(failure, giveUps);
     if (mayRetry) {
@@ -275,7 +311,8 @@ final class SyncCall {
         throw new BrokenPart(thrown);
       }
       failure = thrown;
-      outcome = started ? p.outcomeOf(null, thrown) : Outcome.IGNORED;
+      outcome =
+          started && !TrackedWork.hasAnswered(work) ? p.outcomeOf(null, thrown) : Outcome.IGNORED;
       if (started && picker != null && isRefusal(thrown)) {
         throw new RefusedByTarget(thrown);
       }
@@ -367,8 +404,7 @@ final class SyncCall {
       throws Exception {
     boolean looks =
         !(targeted ? work instanceof Guard.TargetWork<?, ?, ?> : work instanceof Guard.Work<?, ?>);
-    Attempt attempt =
-        looks ? new SyncAttempt(number, Deadline.afterNanos(nanos, p.clock), interrupter) : null;
+    Attempt attempt = looks ? new SyncAttempt(p, number, nanos, interrupter) : null;
     return invoke(work, targeted, target, attempt);
   }
 
@@ -396,13 +432,41 @@ final class SyncCall {
     return Thread.currentThread().getId();
   }
 
-  /**
-   * The attempt as a synchronous callee sees it; it is never hedged.
-   *
-   * @param interrupter null if it may take for ever
-   */
-  private record SyncAttempt(int number, Deadline deadline, Interrupter interrupter)
-      implements Attempt {
+  /** The attempt as a synchronous callee sees it; it is never hedged. */
+  private static final class SyncAttempt extends ControlledAttempt {
+    private final int number;
+    private final Deadline deadline;
+
+    /** Null if the attempt has no time limit. */
+    private final Interrupter interrupter;
+
+    SyncAttempt(Pipeline p, int number, long nanos, Interrupter interrupter) {
+      super(p);
+      this.number = number;
+      this.deadline = Deadline.afterNanos(nanos, p.clock);
+      this.interrupter = interrupter;
+    }
+
+    @Override
+    public int number() {
+      return number;
+    }
+
+    @Override
+    public Deadline deadline() {
+      return deadline;
+    }
+
+    @Override
+    boolean isOwnLimitOver() {
+      return interrupter != null && interrupter.isTimeUp();
+    }
+
+    @Override
+    boolean tryEndOwnLimit() {
+      return interrupter == null || interrupter.tryDisarm();
+    }
+
     @Override
     public boolean isHedge() {
       return false;
