@@ -137,8 +137,15 @@ final class GroupBootstrap {
             addresses,
             () -> CompletableFuture.completedFuture(options.witnesses().get()));
       }
+      // The options for a node that is open already do not have its address.
+      List<Address> bound = List.of(node.transport().address(), node.transport().advertised());
       int known =
-          1 + (int) peers.stream().distinct().filter(peer -> !isOwn(peer, transport)).count();
+          1
+              + (int)
+                  peers.stream()
+                      .distinct()
+                      .filter(peer -> !isOwn(peer, transport) && !bound.contains(peer))
+                      .count();
       return new Start(founders, founders.size(), known, addresses, () -> nodesAt(peers, node));
     }
 
