@@ -1,10 +1,10 @@
 quorate:
-  bootstrap: all # a new quorum store needs all members
   balancers.ranker.urls: http://127.0.0.1:9001, http://127.0.0.1:9002
   guards:
     ranker-replicas: # in the RestClient, where a retry goes to another replica
       timeout: 800ms
       retry.attempts: 2
+      retry.idempotent: true
     ranker: # around Ranker.rank
       breaker.failure-percent: 25
       breaker.open-for: 2s

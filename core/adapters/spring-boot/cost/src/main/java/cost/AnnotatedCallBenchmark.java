@@ -104,6 +104,7 @@ public class AnnotatedCallBenchmark {
                 // The defaults of resilience4j.
                 "quorate.guards.all.breaker.enabled=true",
                 "quorate.guards.all.retry.attempts=3",
+                "quorate.guards.all.retry.idempotent=true",
                 "quorate.guards.all.bulkhead=25")
             .run();
     calls = context.getBean(Calls.class);

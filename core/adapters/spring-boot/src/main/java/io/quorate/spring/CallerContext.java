@@ -1,20 +1,48 @@
 package io.quorate.spring;
 
 import java.util.Map;
+import java.util.concurrent.Callable;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.slf4j.MDC;
+import org.springframework.context.i18n.LocaleContextHolder;
 import org.springframework.security.core.context.SecurityContext;
 import org.springframework.security.core.context.SecurityContextHolder;
 import org.springframework.util.ClassUtils;
+import org.springframework.web.context.request.RequestContextHolder;
 
-/** Carries a caller's MDC and security context to retries and fallbacks on other threads. */
+/**
+ * Carries a caller's MDC, locale, request and security context to retries and fallbacks on other
+ * threads.
+ */
 final class CallerContext {
   private static final boolean HAS_SECURITY =
       ClassUtils.isPresent(
           "org.springframework.security.core.context.SecurityContextHolder",
           CallerContext.class.getClassLoader());
 
+  private static final boolean HAS_WEB =
+      ClassUtils.isPresent(
+          "org.springframework.web.context.request.RequestContextHolder",
+          CallerContext.class.getClassLoader());
+
   private CallerContext() {}
+
+  /** Runs {@code work} in a context from {@link #capture}, and passes on its exception. */
+  static <R> R call(Executor context, Callable<R> work) {
+    AtomicReference<R> result = new AtomicReference<>();
+    context.execute(
+        () -> {
+          try {
+            result.set(work.call());
+          } catch (Exception failure) {
+            throw GuardedMethod.<RuntimeException>rethrow(failure);
+          }
+        });
+    return result.get();
+  }
 
   /** Returns an executor that runs a task at once, in the present context of this thread. */
   static Executor capture() {
@@ -29,7 +57,39 @@ final class CallerContext {
             setMdc(own);
           }
         };
-    return HAS_SECURITY ? Security.captureAround(logging) : logging;
+    Executor localized =
+        carry(
+            LocaleContextHolder::getLocaleContext, LocaleContextHolder::setLocaleContext, logging);
+    Executor web = HAS_WEB ? Web.captureAround(localized) : localized;
+    return HAS_SECURITY ? Security.captureAround(web) : web;
+  }
+
+  private static <T> Executor carry(Supplier<T> getter, Consumer<T> setter, Executor inner) {
+    T captured = getter.get();
+    return task -> {
+      T own = getter.get();
+      if (own == captured) {
+        // Setting the value again would end its inheritance by child threads.
+        inner.execute(task);
+        return;
+      }
+      setter.accept(captured);
+      try {
+        inner.execute(task);
+      } finally {
+        setter.accept(own);
+      }
+    };
+  }
+
+  /** A separate class, so that it is loaded only if Spring Web is present. */
+  private static final class Web {
+    static Executor captureAround(Executor inner) {
+      return carry(
+          RequestContextHolder::getRequestAttributes,
+          RequestContextHolder::setRequestAttributes,
+          inner);
+    }
   }
 
   private static void setMdc(Map<String, String> values) {

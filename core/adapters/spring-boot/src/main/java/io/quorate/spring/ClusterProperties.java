@@ -4,9 +4,11 @@ import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.store.StoreOptions;
 import io.quorate.core.NodeId;
+import io.quorate.core.transport.Address;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
+import java.util.Optional;
 import java.util.SortedSet;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.DefaultValue;
@@ -24,7 +26,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
 @ConfigurationProperties("quorate")
 record ClusterProperties(
     @DefaultValue List<String> initialMembers,
-    @DefaultValue("majority") Bootstrap bootstrap,
+    @DefaultValue("all") Bootstrap bootstrap,
     @DefaultValue("false") boolean storesOnDisk,
     Duration removalAfter,
     @DefaultValue("false") boolean readyWithoutQuorum) {
@@ -37,10 +39,15 @@ record ClusterProperties(
     return StoreOptions.defaults().withOnDisk(storesOnDisk);
   }
 
-  ClusterOptions options(Raft raft, SortedSet<NodeId> members) {
+  /** Returns the options of a node whose address in {@code quorate.members} is {@code own}. */
+  ClusterOptions options(Raft raft, SortedSet<NodeId> members, Optional<Address> own) {
     Collection<NodeId> founders =
         initialMembers.isEmpty() ? members : initialMembers.stream().map(NodeId::of).toList();
     ClusterOptions options = ClusterOptions.of(raft, founders).withStores(stores());
+    if (own.isPresent()) {
+      // The node listens already. This only tells its own address from those of its peers.
+      options = options.withEnvironment(node -> node.withListen(own.get()));
+    }
     if (removalAfter != null) {
       options = options.withRemovalAfter(removalAfter);
     }

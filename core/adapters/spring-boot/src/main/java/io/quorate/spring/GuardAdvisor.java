@@ -1,5 +1,6 @@
 package io.quorate.spring;
 
+import io.quorate.resilience.Guard;
 import org.aopalliance.aop.Advice;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
@@ -9,6 +10,7 @@ import org.springframework.aop.ProxyMethodInvocation;
 import org.springframework.aop.config.AopConfigUtils;
 import org.springframework.aop.support.annotation.AnnotationMatchingPointcut;
 import org.springframework.beans.factory.BeanFactory;
+import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.support.BeanDefinitionRegistry;
 import org.springframework.beans.factory.support.RootBeanDefinition;
@@ -16,6 +18,7 @@ import org.springframework.context.annotation.ImportBeanDefinitionRegistrar;
 import org.springframework.core.Ordered;
 import org.springframework.core.env.Environment;
 import org.springframework.core.type.AnnotationMetadata;
+import org.springframework.util.ClassUtils;
 
 /**
  * Intercepts {@link Guarded} methods in Spring's proxies. The guard lies outside the transaction,
@@ -54,13 +57,9 @@ final class GuardAdvisor implements PointcutAdvisor, MethodInterceptor, Ordered 
     return this;
   }
 
+  /** Returns the order that lies just outside the transactions. */
   @Override
   public int getOrder() {
-    return orderIn(beans);
-  }
-
-  /** Returns the order that lies just outside the transactions of {@code beans}. */
-  static int orderIn(BeanFactory beans) {
     int inner =
         beans.containsBean(TRANSACTIONS) && beans.getBean(TRANSACTIONS) instanceof Ordered advisor
             ? advisor.getOrder()
@@ -70,6 +69,9 @@ final class GuardAdvisor implements PointcutAdvisor, MethodInterceptor, Ordered 
 
   /** Adds the advisor to an application that has guards, and turns on Spring's proxies. */
   static final class Registrar implements ImportBeanDefinitionRegistrar {
+    private static final String TRANSACTION_MANAGER =
+        "org.springframework.transaction.ConfigurableTransactionManager";
+
     private final Environment settings;
 
     Registrar(Environment settings) {
@@ -78,18 +80,29 @@ final class GuardAdvisor implements PointcutAdvisor, MethodInterceptor, Ordered 
 
     @Override
     public void registerBeanDefinitions(AnnotationMetadata source, BeanDefinitionRegistry beans) {
-      if (QuorateGuards.bind(settings).isEmpty()) {
+      boolean hasGuardBean =
+          beans instanceof ListableBeanFactory declared
+              && declared.getBeanNamesForType(Guard.class, true, false).length > 0;
+      if (QuorateGuards.bind(settings).isEmpty() && !hasGuardBean) {
         return;
       }
-      RootBeanDefinition advisor = new RootBeanDefinition(GuardAdvisor.class);
-      advisor.setRole(BeanDefinition.ROLE_INFRASTRUCTURE);
-      beans.registerBeanDefinition(BEAN, advisor);
+      register(beans, BEAN, GuardAdvisor.class);
+      register(beans, "quorateProxyAdviceArranger", ProxyAdviceArranger.class);
+      if (ClassUtils.isPresent(TRANSACTION_MANAGER, Registrar.class.getClassLoader())) {
+        register(beans, "quorateLateCommitBlocker", LateCommitBlocker.class);
+      }
       if (!beans.containsBeanDefinition(AopConfigUtils.AUTO_PROXY_CREATOR_BEAN_NAME)) {
         AopConfigUtils.registerAutoProxyCreatorIfNecessary(beans);
         if (settings.getProperty("spring.aop.proxy-target-class", Boolean.class, true)) {
           AopConfigUtils.forceAutoProxyCreatorToUseClassProxying(beans);
         }
       }
+    }
+
+    private static void register(BeanDefinitionRegistry beans, String name, Class<?> type) {
+      RootBeanDefinition definition = new RootBeanDefinition(type);
+      definition.setRole(BeanDefinition.ROLE_INFRASTRUCTURE);
+      beans.registerBeanDefinition(name, definition);
     }
   }
 }

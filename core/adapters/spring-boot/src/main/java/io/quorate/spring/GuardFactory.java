@@ -8,7 +8,9 @@ import io.quorate.resilience.CircuitBreakerOptions;
 import io.quorate.resilience.Guard;
 import io.quorate.resilience.Outcome;
 import io.quorate.resilience.RateLimiter;
+import io.quorate.resilience.RealTime;
 import io.quorate.resilience.Retry;
+import io.quorate.resilience.RetryBudget;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
@@ -19,6 +21,10 @@ import org.springframework.core.NestedRuntimeException;
 final class GuardFactory {
   private static final Duration MAX_BACKOFF = Duration.ofSeconds(1);
   private static final int MAX_BURST = 1_000_000;
+
+  // As in RetryBudget.defaults.
+  private static final int RETRIES_PER_SECOND = 1;
+  private static final int RETRY_RESERVE = 50;
 
   private final String name;
   private final Guard.Builder guard;
@@ -63,8 +69,24 @@ final class GuardFactory {
   }
 
   private void addRetry(GuardProperties.Retries settings) {
+    if (settings.idempotent() == null && settings.attempts() > 1) {
+      throw new IllegalArgumentException(
+          "retry.idempotent is missing. Set it to true if a call may take effect twice, as a read"
+              + " may: any failure is then retried. Set it to false if it must not, as a payment"
+              + " must not: only attempts that were never sent are then retried");
+    }
+    if (!(settings.budgetPercent() >= 0 && settings.budgetPercent() <= 100)) {
+      throw new IllegalArgumentException(
+          "budget-percent must be between 0 and 100, was " + settings.budgetPercent());
+    }
+    guard.budget(
+        RetryBudget.of(
+            settings.budgetPercent() / 100,
+            RETRIES_PER_SECOND,
+            RETRY_RESERVE,
+            RealTime.clock().getAsLong()));
     Retry retry =
-        settings.idempotent()
+        Boolean.TRUE.equals(settings.idempotent())
             ? Retry.idempotent(settings.attempts())
             : Retry.ifNotSent(settings.attempts());
     Duration longest =

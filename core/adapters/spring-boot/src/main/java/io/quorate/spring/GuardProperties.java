@@ -33,16 +33,18 @@ public record GuardProperties(
    *
    * @param attempts the number of attempts, including the first
    * @param idempotent whether a call may take effect twice; if not, only attempts that were never
-   *     sent are repeated
+   *     sent are repeated. It has no default
    * @param backoff the upper bound of the first random wait, which doubles with each retry
    * @param maxBackoff the largest upper bound; 1 s by default, or {@code backoff} if that is longer
+   * @param budgetPercent the retries that are allowed for 100 calls, beyond a reserve of 50 retries
    * @since 0.3.0
    */
   public record Retries(
       @DefaultValue("3") int attempts,
-      @DefaultValue("true") boolean idempotent,
+      Boolean idempotent,
       @DefaultValue("5ms") Duration backoff,
-      Duration maxBackoff) {}
+      Duration maxBackoff,
+      @DefaultValue("10") double budgetPercent) {}
 
   /**
    * The circuit breaker of a guard.

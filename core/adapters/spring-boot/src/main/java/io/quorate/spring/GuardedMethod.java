@@ -1,180 +1,222 @@
 package io.quorate.spring;
 
+import io.quorate.resilience.Attempt;
 import io.quorate.resilience.Fallback;
 import io.quorate.resilience.Guard;
 import java.lang.reflect.Method;
-import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
-import java.util.concurrent.Future;
-import java.util.function.Function;
+import java.util.function.Supplier;
 import org.springframework.aop.ProxyMethodInvocation;
 import org.springframework.aop.interceptor.ExposeInvocationInterceptor;
-import org.springframework.core.KotlinDetector;
-import org.springframework.core.ReactiveAdapterRegistry;
-import reactor.core.publisher.Mono;
 
-/** Passes the calls of one {@link Guarded} method to its guard. Immutable. */
+/** Passes the calls of one {@link Guarded} method to its guard. Thread-safe. */
 final class GuardedMethod {
-  /** The way in which the method delivers its result. */
-  private enum Style {
-    BLOCKING,
-    STAGE,
-    MONO
+  /** The origin of a guard, which determines the work that each call needs. */
+  enum Origin {
+    /** The settings, without a time limit. */
+    UNLIMITED_SETTINGS,
+    /** The settings, with a time limit. */
+    LIMITED_SETTINGS,
+    /** A bean, which may have any part, and does not carry the caller's context. */
+    BEAN
   }
 
-  private final Guard guard;
+  private final Supplier<Guard> guard;
+  private final Origin origin;
   private final Optional<FallbackMethods> fallbacks;
-  private final Style style;
+  private final ResultStyle style;
+
+  /** Null until the first call, which reveals the proxy. */
+  private volatile MethodAdvice proxyAdvice;
 
   /** Throws an {@link IllegalArgumentException} if a guard cannot see the method's outcome. */
-  GuardedMethod(Method method, Guard guard, Optional<FallbackMethods> fallbacks) {
+  GuardedMethod(
+      Method method, Supplier<Guard> guard, Origin origin, Optional<FallbackMethods> fallbacks) {
     this.guard = guard;
+    this.origin = origin;
     this.fallbacks = fallbacks;
-    this.style = styleOf(method);
+    this.style = ResultStyle.of(method);
   }
 
-  private static Style styleOf(Method method) {
-    Class<?> type = method.getReturnType();
-    if (KotlinDetector.isSuspendingFunction(method)) {
-      throw new IllegalArgumentException(
-          "the function must not suspend; call the guard from QuorateGuards in its body");
+  /** Handles a call of the bean's proxy. */
+  Object invoke(ProxyMethodInvocation invocation) throws Exception {
+    MethodAdvice advice = proxyAdvice;
+    if (advice == null) {
+      Method method = invocation.getMethod();
+      Class<?> bean = invocation.getThis().getClass();
+      advice =
+          MethodAdvice.of(ProxyAdvice.around(method, bean, invocation.getProxy()), method, bean);
+      proxyAdvice = advice;
     }
-    if (List.of(CompletionStage.class, CompletableFuture.class).contains(type)) {
-      return Style.STAGE;
-    }
-    if (type.getName().equals("reactor.core.publisher.Mono")) {
-      return Style.MONO;
-    }
-    if (Future.class.isAssignableFrom(type)
-        || CompletionStage.class.isAssignableFrom(type)
-        || ReactiveAdapterRegistry.getSharedInstance().getAdapter(type) != null) {
-      throw new IllegalArgumentException(
-          "an asynchronous method must return CompletionStage, CompletableFuture or Mono, returns "
-              + type.getName());
-    }
-    return Style.BLOCKING;
+    return invoke(invocation, advice);
   }
 
-  /** Makes each attempt with a copy of {@code call}, so that all inner advice runs again. */
-  Object invoke(ProxyMethodInvocation call) throws Exception {
-    return switch (style) {
-      case BLOCKING -> invokeBlocking(call);
-      case STAGE -> invokeAsync(call, GuardedMethod::asStage);
-      case MONO -> Reactor.invoke(this, call);
-    };
+  Object invoke(ProxyMethodInvocation invocation, MethodAdvice advice) throws Exception {
+    if (style == ResultStyle.MONO) {
+      return MonoCalls.invoke(
+          stages -> callAsync(new MethodCall(invocation, style, advice, fallbacks), stages));
+    }
+    MethodCall call = new MethodCall(invocation, style, advice, fallbacks);
+    if (style == ResultStyle.BLOCKING) {
+      return callBlocking(call);
+    }
+    return advice.isAsync() && origin != Origin.BEAN
+        ? callOnAsyncThread(call)
+        : callAsync(call, StageConverter.IDENTITY);
   }
 
-  private Object invokeBlocking(ProxyMethodInvocation call) throws Exception {
-    Guard.Work<Object, Exception> attempt = new BlockingAttempts(call);
+  private boolean isPlain(MethodCall call) {
+    return origin == Origin.UNLIMITED_SETTINGS && call.advice().isPlain();
+  }
+
+  private Object callBlocking(MethodCall call) throws Exception {
+    if (isPlain(call)) {
+      Guard.Work<Object, Exception> work = () -> proceed(call.invocation());
+      return fallbacks.isEmpty()
+          ? guard.get().call(work)
+          : guard.get().call(work, failure -> recover(call, failure));
+    }
+    Executor caller = callerContext();
+    Guard.AttemptWork<Object, Exception> work =
+        attempt -> inContext(caller, () -> proceed(new MethodAttempt(call, attempt)));
     return fallbacks.isEmpty()
-        ? guard.call(attempt)
-        : guard.call(attempt, failure -> recover(call, failure));
+        ? guard.get().call(work)
+        : guard
+            .get()
+            .callOrRecover(work, failure -> inContext(caller, () -> recover(call, failure)));
   }
 
-  /** Uses {@code toStage} for the results of both the method and its fallback. */
-  private CompletableFuture<Object> invokeAsync(
-      ProxyMethodInvocation call, Function<Object, CompletionStage<Object>> toStage) {
-    Guard.AsyncWork<Object> attempt =
-        ignored -> {
+  /**
+   * Spring's thread waits for the future of an {@code @Async} method anyway. As blocking work, all
+   * attempts run in the application's pool.
+   */
+  private Object callOnAsyncThread(MethodCall call) throws Exception {
+    Guard.AttemptWork<Object, Exception> work =
+        attempt -> await(proceed(new MethodAttempt(call, attempt)));
+    Object value =
+        fallbacks.isEmpty()
+            ? guard.get().call(work)
+            : guard.get().callOrRecover(work, failure -> await(recover(call, failure)));
+    return CompletableFuture.completedFuture(value);
+  }
+
+  /** Spring treats null as a completed future here. */
+  private static Object await(Object stage) throws InterruptedException {
+    if (stage == null) {
+      return null;
+    }
+    CompletableFuture<?> future = ((CompletionStage<?>) stage).toCompletableFuture();
+    try {
+      return future.get();
+    } catch (ExecutionException e) {
+      throw GuardedMethod.<RuntimeException>rethrow(e.getCause());
+    } catch (InterruptedException e) {
+      if (future.getNumberOfDependents() == 0) {
+        future.cancel(true);
+      }
+      throw e;
+    }
+  }
+
+  private CompletableFuture<Object> callAsync(MethodCall call, StageConverter stages) {
+    Executor caller = callerContext();
+    Guard.AsyncWork<Object> work =
+        attempt -> {
           try {
-            // Aspects look up the invocation in a thread-local, which a retry's thread lacks.
-            Object result = ExposeInvocationInterceptor.INSTANCE.invoke(call.invocableClone());
-            return toStage.apply(Objects.requireNonNull(result, "the method returned null"));
+            return isPlain(call)
+                ? startPlain(call, stages)
+                : inContext(caller, () -> start(call, attempt, stages));
           } catch (Throwable failure) {
             return CompletableFuture.failedFuture(failure);
           }
         };
     if (fallbacks.isEmpty()) {
-      return guard.callAsync(attempt);
+      return guard.get().callAsync(work);
     }
-    return guard.callAsync(
-        attempt,
-        new Fallback<>() {
-          @Override
-          public Object recover(Throwable failure) {
-            return recoverAsync(failure).toCompletableFuture().join();
-          }
+    return guard
+        .get()
+        .callAsync(
+            work,
+            new Fallback<>() {
+              @Override
+              public Object recover(Throwable failure) {
+                return recoverAsync(failure).toCompletableFuture().join();
+              }
 
-          @Override
-          public CompletionStage<Object> recoverAsync(Throwable failure) {
-            try {
-              Object answer = GuardedMethod.this.recover(call, failure);
-              return toStage.apply(Objects.requireNonNull(answer, "the fallback returned null"));
-            } catch (Exception unhandled) {
-              return CompletableFuture.failedFuture(unhandled);
-            }
-          }
-        });
+              @Override
+              public CompletionStage<Object> recoverAsync(Throwable failure) {
+                try {
+                  Object answer = inContext(caller, () -> GuardedMethod.recover(call, failure));
+                  return stages.ofFallback(
+                      Objects.requireNonNull(answer, "the fallback returned null"));
+                } catch (Exception unhandled) {
+                  return CompletableFuture.failedFuture(unhandled);
+                }
+              }
+            });
   }
 
-  private Object recover(ProxyMethodInvocation call, Throwable failure) throws Exception {
-    if (SecurityRules.isDenial(failure)) {
-      throw GuardedMethod.<Exception>rethrow(failure);
-    }
+  private static CompletionStage<Object> startPlain(MethodCall call, StageConverter stages)
+      throws Throwable {
+    // Aspects look up the invocation in a thread-local, which a retry's thread lacks.
+    Object result = ExposeInvocationInterceptor.INSTANCE.invoke(call.invocation().invocableClone());
+    return stages.ofAttempt(Objects.requireNonNull(result, "the method returned null"), null);
+  }
+
+  /** The method may block before it returns its result, and so may a subscription. */
+  private static CompletionStage<Object> start(
+      MethodCall call, Attempt guards, StageConverter stages) throws Exception {
+    MethodAttempt attempt = new MethodAttempt(call, guards);
+    return attempt
+        .control()
+        .startBlocking(
+            () ->
+                stages.ofAttempt(
+                    Objects.requireNonNull(proceed(attempt), "the method returned null"), attempt));
+  }
+
+  /** Returns null if the guard carries the context itself. */
+  private Executor callerContext() {
+    return origin == Origin.BEAN ? CallerContext.capture() : null;
+  }
+
+  private static <R> R inContext(Executor caller, Callable<R> work) throws Exception {
+    return caller == null ? work.call() : CallerContext.call(caller, work);
+  }
+
+  private static Object proceed(ProxyMethodInvocation invocation) {
     try {
-      return fallbacks.orElseThrow().recover(call.getThis(), call.getArguments(), failure);
-    } catch (Throwable unhandled) {
-      throw GuardedMethod.<Exception>rethrow(unhandled);
+      return invocation.invocableClone().proceed();
+    } catch (Throwable failure) {
+      throw GuardedMethod.<RuntimeException>rethrow(failure);
     }
   }
 
-  @SuppressWarnings("unchecked") // The stage is only read.
-  private static CompletionStage<Object> asStage(Object result) {
-    return (CompletionStage<Object>) result;
+  private static Object proceed(MethodAttempt attempt) {
+    try {
+      return attempt.proceed();
+    } catch (Throwable failure) {
+      throw GuardedMethod.<RuntimeException>rethrow(failure);
+    }
+  }
+
+  private static Object recover(MethodCall call, Throwable failure) {
+    try {
+      return call.recover(failure);
+    } catch (Throwable unhandled) {
+      throw GuardedMethod.<RuntimeException>rethrow(unhandled);
+    }
   }
 
   /** Throws {@code failure} unchanged. A method may declare any {@code Throwable}. */
   @SuppressWarnings("unchecked")
-  private static <X extends Throwable> X rethrow(Throwable failure) throws X {
+  static <X extends Throwable> X rethrow(Throwable failure) throws X {
     throw (X) failure;
-  }
-
-  /**
-   * The attempts of one blocking call. A method that ignores the interrupt of its time limit, as
-   * JDBC does, may return late and commit. A retry then takes that result and repeats nothing.
-   */
-  private static final class BlockingAttempts implements Guard.Work<Object, Exception> {
-    private final ProxyMethodInvocation invocation;
-    private boolean hasResult;
-    private Object result;
-
-    BlockingAttempts(ProxyMethodInvocation invocation) {
-      this.invocation = invocation;
-    }
-
-    @Override
-    public Object call() throws Exception {
-      if (!hasResult) {
-        try {
-          result = invocation.invocableClone().proceed();
-        } catch (Throwable failure) {
-          throw GuardedMethod.<Exception>rethrow(failure);
-        }
-        // The guard closes a late result that is a resource.
-        hasResult = !(result instanceof AutoCloseable);
-      }
-      return result;
-    }
-  }
-
-  /** A separate class, so that it is loaded only if Reactor is present. */
-  private static final class Reactor {
-    /** Each subscription is one call of the guard. Cancelling it cancels the running attempt. */
-    static Object invoke(GuardedMethod method, ProxyMethodInvocation call) {
-      Executor caller = CallerContext.capture();
-      return Mono.deferContextual(
-          subscriber -> {
-            Function<Object, CompletionStage<Object>> subscribe =
-                mono -> ((Mono<?>) mono).cast(Object.class).contextWrite(subscriber).toFuture();
-            // The subscriber may be on another thread than the caller of the method.
-            return Mono.fromFuture(
-                CompletableFuture.supplyAsync(() -> method.invokeAsync(call, subscribe), caller)
-                    .join());
-          });
-    }
   }
 }

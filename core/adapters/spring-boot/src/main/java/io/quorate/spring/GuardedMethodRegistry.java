@@ -4,10 +4,14 @@ import io.quorate.resilience.Guard;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.lang.reflect.Proxy;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.aop.framework.AopInfrastructureBean;
@@ -20,6 +24,7 @@ import org.springframework.core.PriorityOrdered;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
+import org.springframework.util.function.SingletonSupplier;
 
 /**
  * Finds the guard and the fallback of each {@link Guarded} method. Checks all beans while the
@@ -100,21 +105,13 @@ final class GuardedMethodRegistry
     Guarded annotation = AnnotatedElementUtils.findMergedAnnotation(method, Guarded.class);
     try {
       requireInterceptable(method, bean);
-      if (!annotation.fallback().isEmpty()) {
-        requireAccessCheckFirst(method, bean);
-      }
-      Guard guard = beans.getBean(QuorateGuards.class).get(annotation.value());
+      requireNoCycle(List.of(method), bean);
+      GuardedMethod guarded = withGuard(method, annotation.value(), fallbacksOf(method, bean));
       if (!beans.containsBeanDefinition(GuardAdvisor.BEAN)) {
         throw new IllegalArgumentException(
-            "quorate.guards was set after Spring had read its configuration classes; set it"
-                + " earlier");
+            "the guard was set after Spring had read its configuration classes; set it earlier");
       }
-      return new GuardedMethod(
-          method,
-          guard,
-          Optional.of(annotation.fallback())
-              .filter(name -> !name.isEmpty())
-              .map(name -> new FallbackMethods(bean, method, name)));
+      return guarded;
     } catch (IllegalArgumentException e) {
       throw new IllegalStateException(
           "@Guarded on %s.%s(%s): %s"
@@ -127,19 +124,58 @@ final class GuardedMethodRegistry
     }
   }
 
-  /** An open breaker would call the fallback for a caller whose rights were never checked. */
-  private void requireAccessCheckFirst(Method method, Class<?> bean) {
-    if (SecurityRules.restrict(method, bean)
-        && GuardAdvisor.orderIn(beans) <= SecurityRules.LAST_ORDER) {
-      throw new IllegalArgumentException(
-          "the fallback could bypass the security annotation, because transactions are ordered"
-              + " before Spring Security; move @Guarded to a bean that this method calls");
+  /** The settings come first. A bean is fetched later, since it may depend on the guarded one. */
+  private GuardedMethod withGuard(Method method, String name, Optional<FallbackMethods> fallbacks) {
+    QuorateGuards settings = beans.getBean(QuorateGuards.class);
+    if (!settings.has(name) && beans.containsBean(name) && beans.isTypeMatch(name, Guard.class)) {
+      Supplier<Guard> bean = SingletonSupplier.of(() -> beans.getBean(name, Guard.class));
+      return new GuardedMethod(method, bean, GuardedMethod.Origin.BEAN, fallbacks);
     }
+    if (!settings.has(name)) {
+      throw new IllegalArgumentException(
+          settings.describeMissing(name) + ", and no Guard bean has that name");
+    }
+    Guard guard = settings.get(name);
+    GuardedMethod.Origin origin =
+        settings.hasTimeLimit(name)
+            ? GuardedMethod.Origin.LIMITED_SETTINGS
+            : GuardedMethod.Origin.UNLIMITED_SETTINGS;
+    return new GuardedMethod(method, () -> guard, origin, fallbacks);
+  }
+
+  private Optional<FallbackMethods> fallbacksOf(Method method, Class<?> bean) {
+    return Optional.ofNullable(AnnotatedElementUtils.findMergedAnnotation(method, Guarded.class))
+        .map(Guarded::fallback)
+        .filter(name -> !name.isEmpty())
+        .map(name -> new FallbackMethods(bean, method, name, this));
+  }
+
+  /** Follows the guarded fallbacks of the last method of {@code path}. */
+  private void requireNoCycle(List<Method> path, Class<?> bean) {
+    Method last = path.get(path.size() - 1);
+    for (Method next : fallbacksOf(last, bean).map(FallbackMethods::all).orElse(List.of())) {
+      List<Method> longer = Stream.concat(path.stream(), Stream.of(next)).toList();
+      if (path.contains(next)) {
+        throw new IllegalArgumentException(
+            "the fallbacks must not form a cycle, but do: "
+                + longer.stream().map(Method::getName).collect(Collectors.joining(" -> ")));
+      }
+      requireNoCycle(longer, bean);
+    }
+  }
+
+  private static boolean isOfInterface(Method method, Class<?> bean) {
+    return ClassUtils.getAllInterfacesForClassAsSet(bean).stream()
+        .anyMatch(type -> ClassUtils.hasMethod(type, method));
   }
 
   private static void requireInterceptable(Method method, Class<?> bean) {
     if (Proxy.isProxyClass(bean) || ClassUtils.isLambdaClass(bean)) {
       // Spring proxies the interfaces of such a bean, for example of an HTTP client.
+      return;
+    }
+    if (Modifier.isFinal(bean.getModifiers()) && isOfInterface(method, bean)) {
+      // A JDK proxy can intercept it. Spring itself refuses to extend the class.
       return;
     }
     int obstacles = method.getModifiers() & (Modifier.PRIVATE | Modifier.STATIC | Modifier.FINAL);

@@ -14,6 +14,7 @@ import io.quorate.core.Metrics;
 import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.pubsub.MessageBus;
+import io.quorate.core.transport.Address;
 import io.quorate.core.transport.TlsOptions;
 import io.quorate.micrometer.MicrometerMetrics;
 import io.quorate.micrometer.ResilienceMeters;
@@ -32,8 +33,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanDefinition;
@@ -77,7 +76,10 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
 })
 @Import(GuardAdvisor.Registrar.class)
 public class QuorateAutoConfiguration {
-  private static final Logger log = LoggerFactory.getLogger(QuorateAutoConfiguration.class);
+  @Bean
+  static SettingsChecker quorateSettingsChecker() {
+    return new SettingsChecker();
+  }
 
   /** Metrics without Micrometer. */
   @Bean
@@ -113,11 +115,6 @@ public class QuorateAutoConfiguration {
               options.transport().withAdvertise(options.transport().listen().host()));
     }
     if (properties.insecure()) {
-      if (properties.tls() != null) {
-        log.warn(
-            "quorate.tls is ignored because quorate.insecure is true: connections are not"
-                + " encrypted");
-      }
       options = options.insecure();
     } else if (properties.tls() != null) {
       QuorateProperties.Tls tls = properties.tls();
@@ -177,7 +174,9 @@ public class QuorateAutoConfiguration {
     Optional<Coordination> given = applicationsCoordination(raft, beans);
     Coordination coordination =
         given.orElseGet(() -> Coordination.openOrShare(raft, settings.stores()));
-    Cluster cluster = ClusterAssembler.open(raft, coordination, settings.options(raft, members));
+    Optional<Address> own = Optional.ofNullable(properties.addresses().get(raft.self()));
+    Cluster cluster =
+        ClusterAssembler.open(raft, coordination, settings.options(raft, members, own));
     new FormerStoreCheck(cluster).install(raft.environment());
     admin.started(raft.environment());
     shutdown.noteCluster(cluster);
@@ -280,6 +279,12 @@ public class QuorateAutoConfiguration {
     return new GuardedMethodRegistry(beans);
   }
 
+  @Bean
+  @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+  static GuardBeanConnector quorateGuardConnector(ListableBeanFactory beans) {
+    return new GuardBeanConnector(beans);
+  }
+
   /** Publishes the node's readiness and liveness. */
   @Bean
   QuorateReadiness quorateReadiness(
@@ -348,13 +353,19 @@ public class QuorateAutoConfiguration {
     }
   }
 
-  /** The endpoint with the reports of all nodes. */
+  /** The endpoints with the reports of all nodes, and with the breakers. */
   @Configuration(proxyBeanMethods = false)
   @ConditionalOnClass(org.springframework.boot.actuate.endpoint.annotation.Endpoint.class)
   static class Reports {
     @Bean
     QuorateEndpoint quorateEndpoint(NodeAdminHolder admin) {
       return new QuorateEndpoint(admin);
+    }
+
+    @Bean
+    QuorateBreakersEndpoint quorateBreakersEndpoint(
+        ObjectProvider<BreakerRegistry> registries, QuorateGuards guards) {
+      return new QuorateBreakersEndpoint(() -> registries.orderedStream().toList(), guards);
     }
   }
 

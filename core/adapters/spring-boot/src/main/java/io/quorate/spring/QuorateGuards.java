@@ -1,16 +1,19 @@
 package io.quorate.spring;
 
 import io.quorate.resilience.Guard;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
-import org.springframework.boot.context.properties.bind.BindHandler;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
-import org.springframework.boot.context.properties.bind.handler.NoUnboundElementsBindHandler;
-import org.springframework.boot.context.properties.source.UnboundElementsSourceFilter;
+import org.springframework.boot.context.properties.bind.PropertySourcesPlaceholdersResolver;
+import org.springframework.boot.context.properties.source.ConfigurationProperty;
+import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
+import org.springframework.boot.context.properties.source.ConfigurationPropertySource;
+import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
 import org.springframework.core.env.Environment;
 
 /**
@@ -22,26 +25,52 @@ import org.springframework.core.env.Environment;
 public final class QuorateGuards {
   static final String PREFIX = "quorate.guards";
 
+  private static final ConfigurationPropertyName GUARDS = ConfigurationPropertyName.of(PREFIX);
+  private static final ConfigurationPropertyName DEFAULTS =
+      ConfigurationPropertyName.of("quorate.guard-defaults");
+
+  private final Map<String, GuardProperties> settings;
   private final Map<String, Guard> guards = new TreeMap<>();
 
-  QuorateGuards(Environment settings) {
-    bind(settings).forEach((name, parts) -> guards.put(name, GuardFactory.create(name, parts)));
-    // A variable QUORATE_GUARDS_FRAUDCHECK_TIMEOUT overrides fraud-check; it names no other guard.
-    for (String name : List.copyOf(guards.keySet())) {
-      String uniform = name.replace("-", "").toLowerCase(Locale.ROOT);
-      if (!uniform.equals(name)) {
-        guards.remove(uniform);
-      }
-    }
+  QuorateGuards(Environment environment) {
+    settings = bind(environment);
+    settings.forEach((name, parts) -> guards.put(name, GuardFactory.create(name, parts)));
   }
 
-  /** Fails on a misspelt setting, which would otherwise leave a guard without that part. */
+  /** Binds the settings of each guard; {@code quorate.guard-defaults} fills in the missing ones. */
   static Map<String, GuardProperties> bind(Environment settings) {
-    BindHandler strict =
-        new NoUnboundElementsBindHandler(BindHandler.DEFAULT, new UnboundElementsSourceFilter());
-    return Binder.get(settings)
-        .bind(PREFIX, Bindable.mapOf(String.class, GuardProperties.class), strict)
-        .orElse(Map.of());
+    if (Binder.get(settings).bind(DEFAULTS + ".retry.idempotent", Boolean.class).orElse(false)) {
+      throw new IllegalArgumentException(
+          DEFAULTS
+              + ".retry.idempotent must not be true; state it for each guard whose calls may"
+              + " take effect twice");
+    }
+    List<ConfigurationPropertySource> given = new ArrayList<>();
+    ConfigurationPropertySources.get(settings).forEach(given::add);
+    List<ConfigurationPropertySource> sources = new ArrayList<>(given);
+    sources.add(name -> defaultOf(name, given));
+    return SettingsChecker.withoutAliases(
+        new Binder(sources, new PropertySourcesPlaceholdersResolver(settings))
+            .bind(
+                GUARDS,
+                Bindable.mapOf(String.class, GuardProperties.class),
+                SettingsChecker.unitsRequired(settings))
+            .orElse(Map.of()));
+  }
+
+  /** Returns the shared value for a setting of one guard, or null. */
+  private static ConfigurationProperty defaultOf(
+      ConfigurationPropertyName name, List<ConfigurationPropertySource> sources) {
+    int guardElements = GUARDS.getNumberOfElements() + 1;
+    if (!GUARDS.isAncestorOf(name) || name.getNumberOfElements() <= guardElements) {
+      return null;
+    }
+    ConfigurationPropertyName shared = DEFAULTS.append(name.subName(guardElements));
+    return sources.stream()
+        .map(source -> source.getConfigurationProperty(shared))
+        .filter(Objects::nonNull)
+        .findFirst()
+        .orElse(null);
   }
 
   /**
@@ -52,10 +81,21 @@ public final class QuorateGuards {
   public Guard get(String name) {
     Guard guard = guards.get(name);
     if (guard == null) {
-      throw new IllegalArgumentException(
-          PREFIX + " must have " + name + ", has " + guards.keySet());
+      throw new IllegalArgumentException(describeMissing(name));
     }
     return guard;
+  }
+
+  boolean has(String name) {
+    return guards.containsKey(name);
+  }
+
+  String describeMissing(String name) {
+    return PREFIX + " must have " + name + ", has " + guards.keySet();
+  }
+
+  boolean hasTimeLimit(String name) {
+    return settings.get(name).timeout() != null || settings.get(name).deadline() != null;
   }
 
   Collection<Guard> all() {

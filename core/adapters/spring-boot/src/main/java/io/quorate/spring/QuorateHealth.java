@@ -51,6 +51,7 @@ record QuorateHealth(
                 guards.all().stream().flatMap(guard -> guard.breaker().stream()))
             .filter(breaker -> breaker.state() != CircuitBreaker.State.CLOSED)
             .map(CircuitBreaker::name)
+            .distinct()
             .toList();
     if (!open.isEmpty()) {
       details.put("openBreakers", open);

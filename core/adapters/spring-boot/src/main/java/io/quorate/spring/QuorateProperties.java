@@ -43,6 +43,13 @@ public record QuorateProperties(
     // The command line reads addresses from the variable QUORATE_NODE.
     node = node == null || node.isBlank() || node.contains(":") ? null : node;
     listen = listen == null || listen.isBlank() ? null : listen;
+    members = SettingsChecker.withoutAliases(members);
+    balancers = SettingsChecker.withoutAliases(balancers);
+    if (insecure && tls != null) {
+      throw new IllegalArgumentException(
+          "quorate.insecure is true, which would turn off quorate.tls; remove one of them, or set"
+              + " the three files of quorate.tls to empty values");
+    }
   }
 
   /**

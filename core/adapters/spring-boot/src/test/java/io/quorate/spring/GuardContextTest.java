@@ -115,7 +115,7 @@ class GuardContextTest {
             .generateUniqueName(true)
             .setType(EmbeddedDatabaseType.H2)
             .build();
-    application("retry.attempts=3")
+    application("retry.attempts=3", "retry.idempotent=true")
         .withUserConfiguration(transactions)
         .withBean(DataSourceTransactionManager.class, source)
         .withBean(Orders.class, source)
@@ -181,7 +181,7 @@ class GuardContextTest {
 
   @Test
   void attempts_and_fallbacks_see_the_mdc_and_the_user_of_the_caller() {
-    application("retry.attempts=3")
+    application("retry.attempts=3", "retry.idempotent=true")
         .withBean(Ranker.class)
         .run(
             context -> {
@@ -200,7 +200,7 @@ class GuardContextTest {
   }
 
   @Configuration
-  @EnableCaching(order = 0)
+  @EnableCaching(order = 1000)
   static class CachedRanker {
     @Cacheable("ranks")
     @Guarded("ranker")
@@ -241,7 +241,7 @@ class GuardContextTest {
 
   @Test
   void a_denial_inside_the_method_is_neither_retried_nor_answered() {
-    application("retry.attempts=3")
+    application("retry.attempts=3", "retry.idempotent=true")
         .withBean(Ranker.class)
         .run(
             context -> {
@@ -253,20 +253,8 @@ class GuardContextTest {
   }
 
   @Test
-  void a_fallback_that_could_bypass_the_access_check_fails_the_start() {
-    application("retry.attempts=3")
-        .withUserConfiguration(MethodSecurity.class, EarlyOrder.class)
-        .withBean(Ranker.class)
-        .run(
-            context ->
-                assertThat(context)
-                    .getFailure()
-                    .hasMessageContainingAll("restricted()", "could bypass"));
-  }
-
-  @Test
   void no_fallback_answers_a_denied_call() {
-    application("retry.attempts=3")
+    application("retry.attempts=3", "retry.idempotent=true")
         .withUserConfiguration(MethodSecurity.class)
         .withBean(Ranker.class)
         .run(

@@ -81,6 +81,42 @@ class GuardMistakesTest {
     }
   }
 
+  static class Ring {
+    @Guarded(value = "ranker", fallback = "spare")
+    void rank() {}
+
+    @Guarded(value = "ranker", fallback = "rank")
+    void spare() {}
+  }
+
+  @Test
+  void a_cycle_of_fallbacks_fails_the_start() {
+    application("bulkhead=1")
+        .withBean(Ring.class)
+        .run(
+            context ->
+                assertThat(context).getFailure().hasMessageContainingAll("cycle", "rank -> spare"));
+  }
+
+  static final class FinalRunnable implements Runnable {
+    @Override
+    @Guarded("ranker")
+    public void run() {}
+  }
+
+  @Test
+  void a_final_class_behind_an_interface_is_no_mistake() {
+    application("bulkhead=1")
+        .withPropertyValues("spring.aop.proxy-target-class=false")
+        .withBean(FinalRunnable.class)
+        .run(
+            context -> {
+              context.getBean(Runnable.class).run();
+              assertThat(context.getBean(QuorateGuards.class).get("ranker").stats().calls())
+                  .isOne();
+            });
+  }
+
   static List<Arguments> mistakes() {
     return List.of(
         Arguments.of(Misspelt.class, "quorate.guards must have rankr, has [ranker]"),

@@ -111,7 +111,7 @@ class GuardedTest {
 
   @Test
   void a_blocking_method_is_retried_and_its_last_exception_reaches_the_caller() {
-    ranker("retry.attempts=3")
+    ranker("retry.attempts=3", "retry.idempotent=true")
         .run(
             context -> {
               Ranker ranker = context.getBean(Ranker.class);
@@ -127,7 +127,7 @@ class GuardedTest {
 
   @Test
   void the_most_specific_fallback_answers_after_the_retries() {
-    ranker("retry.attempts=2")
+    ranker("retry.attempts=2", "retry.idempotent=true")
         .run(
             context -> {
               Ranker ranker = context.getBean(Ranker.class);
@@ -143,7 +143,7 @@ class GuardedTest {
 
   @Test
   void a_stage_and_a_mono_are_retried() {
-    ranker("retry.attempts=3")
+    ranker("retry.attempts=3", "retry.idempotent=true")
         .run(
             context -> {
               Ranker ranker = context.getBean(Ranker.class);
@@ -180,8 +180,8 @@ class GuardedTest {
   }
 
   @Test
-  void a_blocking_method_that_returns_late_is_not_repeated() {
-    ranker("timeout=200ms", "retry.attempts=9")
+  void a_blocking_method_that_returns_late_has_timed_out_and_is_not_repeated() {
+    ranker("timeout=200ms", "retry.attempts=9", "retry.idempotent=true")
         .run(
             context -> {
               Callable<String> late =
@@ -193,7 +193,8 @@ class GuardedTest {
                     return "committed";
                   };
 
-              assertThat(context.getBean(Ranker.class).call(late)).isEqualTo("committed");
+              assertThatThrownBy(() -> context.getBean(Ranker.class).call(late))
+                  .isInstanceOf(TimedOutException.class);
               assertThat(attempts).hasValue(1);
             });
   }
@@ -287,7 +288,11 @@ class GuardedTest {
 
   @Test
   void an_ignored_exception_is_neither_retried_nor_counted() {
-    ranker("retry.attempts=3", "breaker.window=1", "ignored-exceptions=java.io.IOException")
+    ranker(
+            "retry.attempts=3",
+            "retry.idempotent=true",
+            "breaker.window=1",
+            "ignored-exceptions=java.io.IOException")
         .run(
             context -> {
               Ranker ranker = context.getBean(Ranker.class);
@@ -345,7 +350,7 @@ class GuardedTest {
                     AopUtils.invokeJoinpointUsingReflection(lambda, method, arguments));
     for (Client client : List.of(lambda, generated)) {
       attempts.set(0);
-      application("retry.attempts=2")
+      application("retry.attempts=2", "retry.idempotent=true")
           .withBean(Client.class, () -> client)
           .run(
               context -> {

@@ -50,6 +50,7 @@ import java.time.ZoneId;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -308,10 +309,11 @@ class QuorateAutoConfigurationTest {
   void settings_alone_replace_a_dead_founder_and_old_settings_undo_nothing() throws Exception {
     int[] ports = StablePorts.free(3);
     String successor = "quorate.members.d=127.0.0.1:" + StablePorts.free(1)[0];
+    application.run(alone -> prices(alone).put("tea", "9.50").get(1, TimeUnit.MINUTES));
     member("local", ports)
         .run(
             local -> {
-              prices(local).put("tea", "9.50").get(1, TimeUnit.MINUTES);
+              prices(local).ready().get(1, TimeUnit.MINUTES);
               Coordination shared = local.getBean(Coordination.class);
               member("b", ports)
                   .run(
@@ -860,7 +862,7 @@ class QuorateAutoConfigurationTest {
               ClusterOptions options =
                   context
                       .getBean(ClusterProperties.class)
-                      .options(raft, new TreeSet<>(List.of(raft.self())));
+                      .options(raft, new TreeSet<>(List.of(raft.self())), Optional.empty());
 
               assertThat(options.stores().onDisk()).isTrue();
               assertThat(options.witnesses()).isEmpty();

@@ -1,6 +1,7 @@
 package io.quorate.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.net.httpserver.HttpServer;
 import io.quorate.clients.BalancingInterceptor;
@@ -31,6 +32,8 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.core.env.PropertySource;
 import org.springframework.core.io.ByteArrayResource;
+import org.springframework.http.HttpStatus;
+import org.springframework.web.client.HttpClientErrorException;
 import org.springframework.web.client.RestClient;
 
 /** The beans of the manual run, and its settings are bound without starting a node. */
@@ -71,6 +74,32 @@ class ReadmeTest {
     String bestsellers(String user) {
       return "tea,coffee";
     }
+  }
+
+  static class StrictRanker extends Ranker {
+    String bestsellers(String user, HttpClientErrorException invalid) {
+      throw invalid;
+    }
+  }
+
+  @Test
+  void an_overload_passes_an_ignored_exception_on_to_the_caller() {
+    RuntimeException notFound = new HttpClientErrorException(HttpStatus.NOT_FOUND);
+    RestClient client =
+        RestClient.builder()
+            .baseUrl("http://127.0.0.1")
+            .requestInterceptor(
+                (request, body, next) -> {
+                  throw notFound;
+                })
+            .build();
+    GuardedTest.application("bulkhead=1")
+        .withBean(RestClient.class, () -> client)
+        .withBean(StrictRanker.class)
+        .run(
+            context ->
+                assertThatThrownBy(() -> context.getBean(Ranker.class).rank("ada"))
+                    .isSameAs(notFound));
   }
 
   @Test
