@@ -7,6 +7,8 @@ module io.quorate.resilience {
 
   exports io.quorate.resilience;
   exports io.quorate.resilience.balance;
+  exports io.quorate.resilience.framework to
+      io.quorate.spring;
   exports io.quorate.resilience.judge to
       io.quorate.models,
       io.quorate.serving,

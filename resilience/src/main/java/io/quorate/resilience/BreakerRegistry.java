@@ -5,7 +5,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.LongSupplier;
 
 /**
@@ -30,7 +30,7 @@ public final class BreakerRegistry implements Measured {
 
   private final String name;
   private final BoundedNameRegistry<CircuitBreaker> breakers;
-  private final Map<String, CircuitBreaker> registered = new ConcurrentHashMap<>();
+  private final Map<String, CircuitBreaker> registered = new ConcurrentSkipListMap<>();
 
   /** Of breakers to come. Written with the lock of {@code breakers} held. */
   private volatile CircuitBreakerOptions options;
@@ -80,7 +80,7 @@ public final class BreakerRegistry implements Measured {
 
   /** The breaker called {@code name}: the same one for as long as it is kept. */
   public CircuitBreaker breaker(String name) {
-    CircuitBreaker own = registered.get(name);
+    CircuitBreaker own = registered.get(Objects.requireNonNull(name, "name"));
     return own == null ? breakers.get(name) : own;
   }
 

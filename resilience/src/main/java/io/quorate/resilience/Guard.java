@@ -330,14 +330,9 @@ public final class Guard implements Measured {
             + " remove the hedge, or use Retry.idempotent");
   }
 
-  /**
-   * Sends further events to {@code listener} too, including those of the breaker and of the guards
-   * that this one is around. A listener that is added twice gets each event once.
-   *
-   * @since 0.4.0
-   */
-  public void addListener(Listener listener) {
-    pipeline.addListener(Objects.requireNonNull(listener, "listener"));
+  /** Called through a method handle by {@code framework.GuardListeners}. */
+  void addListener(Listener listener) {
+    pipeline.addListener(listener);
     if (inner != null) {
       inner.addListener(listener);
     }

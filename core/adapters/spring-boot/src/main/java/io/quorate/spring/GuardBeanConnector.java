@@ -3,6 +3,7 @@ package io.quorate.spring;
 import io.quorate.resilience.BreakerRegistry;
 import io.quorate.resilience.Guard;
 import io.quorate.resilience.Listener;
+import io.quorate.resilience.framework.GuardListeners;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -41,7 +42,7 @@ final class GuardBeanConnector implements BeanPostProcessor, SmartInitializingSi
       return;
     }
     for (Listener listener : beans.getBeansOfType(Listener.class, false, false).values()) {
-      guards.forEach(guard -> guard.addListener(listener));
+      guards.forEach(guard -> GuardListeners.add(guard, listener));
     }
     beans.getBeanProvider(BreakerRegistry.class).ifUnique(registry -> register(guards, registry));
   }
