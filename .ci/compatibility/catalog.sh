@@ -4,12 +4,13 @@
 # catalog, and c564213, the last one that the handshake refuses.
 
 check_catalog() {
-  local uncatalogued refused width=3 # These clusters mostly wait.
+  local uncatalogued refused how=rolling width=3 # These clusters mostly wait.
   uncatalogued=$("$here/released" "$(grep ^0f55ed9 .ci/released)")
   refused=$("$here/released" "$(grep ^c564213 .ci/released)")
   javac --release 17 -d "$work/catalog" -cp "$uncatalogued/jars/*:$uncatalogued/lib/*" \
     "$here"/catalog/io/quorate/compatibility/*.java
-  each replaces_all "stopped $uncatalogued" "stopped $refused" "rolling $newest"
+  [ "$SCALE" = small ] || how=renewing
+  each upgrades "stopped $uncatalogued" "stopped $refused" "$how $newest"
   each catalog_control \
     "unmaintained stopped $uncatalogued $uncatalogued closed stores are not maintained" \
     "lost damaged $refused $work monthly k0 is lost" \
@@ -20,12 +21,12 @@ check_catalog() {
   grep -m 1 -E 'upgrade to 0\.3\.0 first' "$work/catalog-handshake.log" || fail "the refusal does not name the step"
 }
 
-replaces_all() { # replaces_all 'stopped|rolling RELEASE'
+upgrades() { # upgrades 'HOW RELEASE'
   local how=${1%% *} old=${1#* } name
   name=$(short "$old")
   upgrade_cluster "$name" "$how" "$old" "$work" ||
-    { tail -40 "$work/catalog-$name.log"; fail "a $how upgrade from $name, and the replacement of all nodes"; }
-  say "catalog: $how, from $name: $(grep '^all nodes replaced' "$work/catalog-$name.log")"
+    { tail -40 "$work/catalog-$name.log"; fail "a $how upgrade from $name"; }
+  say "catalog: $how, from $name: $(grep '^all nodes' "$work/catalog-$name.log")"
 }
 
 catalog_control() { # catalog_control 'NAME HOW OLD NEW COMPLAINT'

@@ -19,6 +19,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -35,7 +37,8 @@ import java.util.stream.Stream;
  * <ul>
  *   <li>{@code stopped}: stops all nodes, starts them with the new version, and replaces each.
  *   <li>{@code damaged}: the same, but deletes the files of a closed store. This must fail.
- *   <li>{@code rolling}: upgrades one node at a time under load, and replaces each.
+ *   <li>{@code rolling}: upgrades one node at a time under load.
+ *   <li>{@code renewing}: the same, and then replaces each node.
  *   <li>{@code refused}: upgrades all nodes but one, which must not become ready.
  * </ul>
  */
@@ -43,6 +46,7 @@ public final class CatalogUpgrade {
   private static final List<String> NAMES = List.of("a", "b", "c", "d");
   private static final List<String> SUCCESSORS = List.of("e", "f", "g", "h");
   private static final int WRITES = 30;
+  private static final int READERS = 16;
 
   private final Path directory;
   private final String founders;
@@ -82,7 +86,8 @@ public final class CatalogUpgrade {
       switch (arguments[3]) {
         case "stopped" -> upgrade.stopped(now, false);
         case "damaged" -> upgrade.stopped(now, true);
-        case "rolling" -> upgrade.rolling(old, now);
+        case "rolling" -> upgrade.rolling(old, now, false);
+        case "renewing" -> upgrade.rolling(old, now, true);
         case "refused" -> upgrade.refused(old, now);
         default -> throw new IllegalArgumentException("unknown way " + arguments[3]);
       }
@@ -147,7 +152,7 @@ public final class CatalogUpgrade {
     }
   }
 
-  private void rolling(ClassLoader old, ClassLoader now) throws Exception {
+  private void rolling(ClassLoader old, ClassLoader now, boolean renews) throws Exception {
     Thread writer = new Thread(this::write);
     writer.start();
     for (String name : NAMES) {
@@ -163,7 +168,12 @@ public final class CatalogUpgrade {
     restart("c", old);
     restart("c", now);
     awaitMaintenance();
-    replaceAll(now, writer);
+    if (renews) {
+      replaceAll(now, writer);
+    } else {
+      requireAllWrites(writer);
+      System.out.println("all nodes upgraded; " + summary());
+    }
   }
 
   private void refused(ClassLoader old, ClassLoader now) throws Exception {
@@ -232,11 +242,19 @@ public final class CatalogUpgrade {
     loading = false;
     writer.join();
     everywhere("open monthly", "ready");
-    for (String key : acknowledged) {
-      await(
-          key + " is lost",
-          () -> nodes.values().stream().allMatch(node -> node.apply("has " + key).equals("true")));
-    }
+    ExecutorService readers = Executors.newFixedThreadPool(READERS);
+    List<CompletableFuture<Void>> reads =
+        acknowledged.stream()
+            .map(key -> CompletableFuture.runAsync(() -> requireEverywhere(key), readers))
+            .toList();
+    reads.forEach(CompletableFuture::join);
+    readers.shutdown();
+  }
+
+  private void requireEverywhere(String key) {
+    await(
+        key + " is lost",
+        () -> nodes.values().stream().allMatch(node -> node.apply("has " + key).equals("true")));
   }
 
   private String summary() {
