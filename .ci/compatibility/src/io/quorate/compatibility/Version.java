@@ -3,18 +3,21 @@ package io.quorate.compatibility;
 import io.quorate.core.sim.SimNode;
 import java.io.File;
 import java.io.IOException;
+import java.io.InputStream;
 import java.lang.reflect.Field;
 import java.net.MalformedURLException;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.util.Arrays;
 import java.util.IdentityHashMap;
+import java.util.List;
 import java.util.Map;
 
 /**
  * Loads the classes of one version of the library. All versions share the simulator, and therefore
  * today's core. A version uses its own {@code core.lsm}, {@code core.flow} and {@code core.remote},
- * which are not public API, and its own copy of any class that core no longer has.
+ * which are not public API, and its own copy of any class that core no longer has. It uses today's
+ * class if that has only {@linkplain MovedClasses moved}.
  */
 final class Version {
   private static final String CARRIER = "io.quorate.core.transport.rpc.EndpointCarrier";
@@ -43,31 +46,62 @@ final class Version {
   static Object opening(String classPath, String user) {
     URL[] urls =
         Arrays.stream(classPath.split(File.pathSeparator)).map(Version::url).toArray(URL[]::new);
-    ClassLoader loader =
-        new URLClassLoader(urls, Version.class.getClassLoader()) {
-          @Override
-          protected Class<?> loadClass(String name, boolean resolve) throws ClassNotFoundException {
-            synchronized (getClassLoadingLock(name)) {
-              Class<?> loaded = findLoadedClass(name);
-              if (loaded == null
-                  && (name.startsWith("io.quorate.consensus.")
-                      || name.startsWith("io.quorate.replication.")
-                      || name.startsWith("io.quorate.core.lsm.")
-                      || name.startsWith("io.quorate.core.flow.")
-                      || name.startsWith("io.quorate.core.remote.")
-                      || name.startsWith(user))) {
-                loaded = findClass(name);
-              }
-              return loaded == null ? super.loadClass(name, resolve) : loaded;
-            }
-          }
-        };
     try {
+      ClassLoader loader = new Loader(urls, new MovedClasses(classPath), user);
       Object opening = loader.loadClass(user).getMethod("opening").invoke(null);
       LEVELS.put(opening, newestLevel(urls));
       return opening;
     } catch (IOException | ReflectiveOperationException e) {
       throw new IllegalStateException("cannot open " + user + " of " + classPath, e);
+    }
+  }
+
+  private static final class Loader extends URLClassLoader {
+    private final MovedClasses moved;
+    private final List<String> ownPrefixes;
+
+    Loader(URL[] urls, MovedClasses moved, String user) {
+      super(urls, Version.class.getClassLoader());
+      this.moved = moved;
+      this.ownPrefixes =
+          List.of(
+              "io.quorate.consensus.",
+              "io.quorate.replication.",
+              "io.quorate.core.lsm.",
+              "io.quorate.core.flow.",
+              "io.quorate.core.remote.",
+              user);
+    }
+
+    @Override
+    protected Class<?> loadClass(String name, boolean resolve) throws ClassNotFoundException {
+      synchronized (getClassLoadingLock(name)) {
+        Class<?> loaded = findLoadedClass(name);
+        if (loaded == null
+            && ownPrefixes.stream().anyMatch(name::startsWith)
+            && fileOf(name) != null) {
+          loaded = findClass(name);
+        }
+        return loaded == null ? super.loadClass(name, resolve) : loaded;
+      }
+    }
+
+    @Override
+    protected Class<?> findClass(String name) throws ClassNotFoundException {
+      URL file = fileOf(name);
+      if (file == null) {
+        throw new ClassNotFoundException(name);
+      }
+      try (InputStream in = file.openStream()) {
+        byte[] bytes = moved.redirect(in.readAllBytes());
+        return defineClass(name, bytes, 0, bytes.length);
+      } catch (IOException e) {
+        throw new ClassNotFoundException(name, e);
+      }
+    }
+
+    private URL fileOf(String name) {
+      return findResource(name.replace('.', '/') + ".class");
     }
   }
 
