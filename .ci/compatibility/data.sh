@@ -112,7 +112,7 @@ control_data() { # control_data NAME
   controlled=$1
   each reads_no_newer_form \
     'StoreCommand data-stopped store command of version 1, 2 expected' \
-    'CutFileStore tables has version 1, expected 2' \
+    'SnapshotFileStore tables has version 1, expected 2' \
     'SortedRun components-killed has version 1 at offset 4' \
     'ShardLock components-killed lock of a transaction of version 1' # needs a lock that the writer left
 }

@@ -33,7 +33,7 @@ metadata:
 spec:
   serviceName: quorate
   replicas: 3
-  # One after the other, the first would wait for founders that are never started.
+  # One after the other, the first would wait for initial members that are never started.
   podManagementPolicy: Parallel
   selector:
     matchLabels:

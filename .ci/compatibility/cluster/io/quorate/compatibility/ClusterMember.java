@@ -20,6 +20,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * A node of {@link ClusterUpgrade}, written for {@code 4aa5a810}. It accepts a key to write it to
@@ -35,7 +36,8 @@ public final class ClusterMember implements Consumer<String>, Predicate<String>,
   /** Opens the stores on a {@link Cluster}, or each by itself, and waits until they are ready. */
   public ClusterMember(String name, String founders, Path directory, boolean separate) {
     ClusterOptions options = ClusterOptions.of(name, founders).withDirectory(directory);
-    List<NodeId> members = List.copyOf(options.founders());
+    List<NodeId> members =
+        Stream.of(founders.split(",")).map(each -> NodeId.of(each.split("=")[0])).sorted().toList();
     Codec<String> text = Codec.STRING;
     CompletableFuture<Void> ready;
     if (separate) {

@@ -41,14 +41,15 @@ class IdleNodeTest {
 
   @BeforeEach
   void start() {
-    String founders =
+    String initialMembers =
         ids.stream().map(id -> id + "=" + SimNode.addressOf(id)).collect(Collectors.joining(","));
     nodes =
         ids.stream()
             .map(
                 id ->
                     simulation.node(
-                        id, node -> Cluster.open(node, ClusterOptions.of(id.value(), founders))))
+                        id,
+                        node -> Cluster.open(node, ClusterOptions.of(id.value(), initialMembers))))
             .toList();
     simulation.run(Duration.ofMillis(1));
     nodes.forEach(node -> await(node.service().ready()));

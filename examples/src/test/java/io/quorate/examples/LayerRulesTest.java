@@ -232,7 +232,7 @@ class LayerRulesTest {
               "range copies and segment windows",
           "io.quorate.consensus.raft.node.snapshot.SnapshotDownload", "its range copy",
           "io.quorate.replication.checkpoint.CheckpointPeers", "its range copies",
-          "io.quorate.replication.parameters.node.CutHandoff", "its range copy",
+          "io.quorate.replication.parameters.node.SnapshotHandoff", "its range copy",
           "io.quorate.models.RegistryMessenger", "the range copy of a download");
 
   /** The top-level classes above the network that make a call of {@code ban}. */

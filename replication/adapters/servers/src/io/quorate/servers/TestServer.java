@@ -30,7 +30,7 @@ public final class TestServer implements AutoCloseable {
   private static final List<ServerSocket> RESERVATIONS = new ArrayList<>();
 
   /** The first start may have to download the server's jars. */
-  private static final Duration PATIENCE = Duration.ofMinutes(5);
+  private static final Duration TIMEOUT = Duration.ofMinutes(5);
 
   private static final long SLOW_PERIOD_MILLIS = 100;
 
@@ -157,8 +157,8 @@ public final class TestServer implements AutoCloseable {
       } catch (InterruptedException e) {
         throw e;
       } catch (Exception e) {
-        if (System.nanoTime() - beganNanos > PATIENCE.toNanos()) {
-          throw new IllegalStateException(system + " does not serve after " + PATIENCE, e);
+        if (System.nanoTime() - beganNanos > TIMEOUT.toNanos()) {
+          throw new IllegalStateException(system + " does not serve after " + TIMEOUT, e);
         }
         TimeUnit.MILLISECONDS.sleep(100);
       }

@@ -20,11 +20,11 @@ class PermitWaitTest {
   private final List<CompletableFuture<String>> works = new ArrayList<>();
   private final List<Integer> begun = new ArrayList<>();
 
-  private Guard.Builder guard(Limiter limit, long patienceMillis) {
+  private Guard.Builder guard(Limiter limit, long timeoutMillis) {
     return Guard.named("g")
         .time(time, time)
         .limit(limit)
-        .waitForPermit(Duration.ofMillis(patienceMillis));
+        .waitForPermit(Duration.ofMillis(timeoutMillis));
   }
 
   private CompletableFuture<String> begin(Guard guard, int number) {

@@ -31,7 +31,8 @@ public record ClosedMajorityCheck(
               List<NodeId> gone =
                   departing.stream()
                       .filter(
-                          node -> entry.holders().contains(node) && survey.isSilent(node.value()))
+                          node ->
+                              entry.holders().contains(node) && survey.isUnreachable(node.value()))
                       .toList();
               Collection<NodeId> givenUp =
                   accepted.containsKey(id) ? accepted.get(id).nodes() : List.of();

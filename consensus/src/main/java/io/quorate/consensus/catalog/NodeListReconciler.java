@@ -21,9 +21,9 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /**
- * Decides the steps that bring the components of a cluster to its list of nodes. Pure. The leader
- * of the list's group performs the steps in order, and plans again after a failure, so every step
- * is idempotent.
+ * Decides the steps that bring the components of a cluster to its membership. Pure. The leader of
+ * the list's group performs the steps in order, and plans again after a failure, so every step is
+ * idempotent.
  *
  * <p>A replacement has two rounds. The successor joins first, since components may use each other
  * on the predecessor. A dead predecessor leaves at once, because a component that has lost it
@@ -95,10 +95,10 @@ public final class NodeListReconciler {
     SortedMap<String, NodeListVersion> puts = new TreeMap<>();
     puts.put(NodeListVersion.LIST, NodeListVersion.of(number + 1, members));
     if (Collections.disjoint(members, list.all())
-        || differs && list.version(NodeListVersion.FOUNDERS) > index) {
+        || differs && list.version(NodeListVersion.INITIAL_MEMBERS) > index) {
       // There is no list yet, or the list comes from a backup with other members.
       puts.put(NodeListVersion.FOLLOWED, NodeListVersion.of(number, members));
-      puts.put(NodeListVersion.FOUNDERS, NodeListVersion.of(1, group.voters()));
+      puts.put(NodeListVersion.INITIAL_MEMBERS, NodeListVersion.of(1, group.voters()));
       return Optional.of(new Write(puts, List.of()));
     }
     // The list must not undo a change of the members that was made without it.
@@ -158,7 +158,9 @@ public final class NodeListReconciler {
         // A former leader may have treated these nodes as dead. They need the list's group to hand
         // off.
         SortedSet<NodeId> all = new TreeSet<>(nodes);
-        departing.stream().filter(node -> !seen.survey.isSilent(node.value())).forEach(all::add);
+        departing.stream()
+            .filter(node -> !seen.survey.isUnreachable(node.value()))
+            .forEach(all::add);
         plan.add(new Converge(OWN, all));
       }
     }
@@ -188,7 +190,7 @@ public final class NodeListReconciler {
                 entries, seen.survey, departing, list.wanted().nodes()));
     NodeListVersion problem = list.get(NodeListVersion.PROBLEM);
     for (NodeId node : departing) {
-      if (!seen.survey.isSilent(node.value())) {
+      if (!seen.survey.isUnreachable(node.value())) {
         held(entries, seen.survey, node)
             .filter(id -> !seen.components.contains(LegacyComponentLayout.nameOf(id)))
             .forEach(id -> obstacles.add("no node can move " + id + " yet"));
@@ -229,10 +231,10 @@ public final class NodeListReconciler {
       return Optional.of(RemovalReceipt.CLOSED);
     } else if (entry.spec().data() == Spec.Data.CONSENSUS) {
       return Optional.empty();
-    } else if (seen.survey.isSilent(node.value()) && seen.survey.isRetired(id)) {
+    } else if (seen.survey.isUnreachable(node.value()) && seen.survey.isRetired(id)) {
       return Optional.of(RemovalReceipt.CLOSED);
     }
-    return seen.survey.isSilent(node.value())
+    return seen.survey.isUnreachable(node.value())
         ? Optional.of("the node was unreachable")
         : seen.survey.node(node.value()).part(id).flatMap(part -> part.status().failure());
   }

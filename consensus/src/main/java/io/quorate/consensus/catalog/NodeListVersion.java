@@ -11,7 +11,7 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 
 /**
- * A version of the list of nodes, or the progress towards it.
+ * A version of the membership, or the progress towards it.
  *
  * @param number increases with each change
  * @param components the components that use the nodes, or the component that has the problem
@@ -29,7 +29,7 @@ public record NodeListVersion(
   public static final String PROBLEM = "problem";
 
   /** The key of the group's voters when the list began: as many vote from then on. */
-  public static final String FOUNDERS = "founders";
+  public static final String INITIAL_MEMBERS = "founders";
 
   /** The key of the successors in a replacement, while the old nodes still take part. */
   public static final String SUCCESSORS = "successors";
@@ -56,7 +56,7 @@ public record NodeListVersion(
 
         @Override
         public NodeListVersion read(ByteReader in) {
-          in.expectVersion(VERSION, "list of nodes");
+          in.expectVersion(VERSION, "membership");
           long number = in.varint();
           SortedSet<NodeId> nodes = new TreeSet<>();
           for (int count = in.count(2, "nodes"); count > 0; count--) {

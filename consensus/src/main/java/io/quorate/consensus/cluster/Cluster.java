@@ -66,8 +66,8 @@ import org.slf4j.LoggerFactory;
  * cluster.store("prices", Codec.STRING, Codec.LONG).put("mug", 250L).join();
  * }</pre>
  *
- * <p>Nodes may start in any order. A new cluster begins once all founders run, and then draws an
- * id; nodes and directories of other clusters are refused. Other nodes wait until they are
+ * <p>Nodes may start in any order. A new cluster begins once all initial members run, and then
+ * draws an id; nodes and directories of other clusters are refused. Other nodes wait until they are
  * {@linkplain NodeList#add added}. All nodes should open the same components. Thread-safe.
  */
 public final class Cluster implements ClusterNode, Lifecycle {
@@ -126,7 +126,8 @@ public final class Cluster implements ClusterNode, Lifecycle {
             coordination, scope, identity, admin, observer, bootstrap, addressRegistry, catalog);
     this.components = new OpenComponents(context);
     StoreMaintainer maintainer = new StoreMaintainer(context, components, this);
-    this.operations = new ClusterOperations(context, components, maintainer, start.founders());
+    this.operations =
+        new ClusterOperations(context, components, maintainer, start.initialMembers());
     this.termination = new CompositeTermination(environment);
     termination.onFailure(operations::failed);
     termination.failWith(coordination.ended());
@@ -140,7 +141,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
             .thenCompose(
                 agreed ->
                     CompletableFuture.allOf(
-                        addressRegistry.begin(agreedId.hasOriginalFounders()),
+                        addressRegistry.begin(agreedId.hasOriginalInitialMembers()),
                         components.begin(maintainer)));
     components.await(
         ComponentKinds.COORDINATION_GROUP,
@@ -213,7 +214,8 @@ public final class Cluster implements ClusterNode, Lifecycle {
           () -> {
             if (!scope.isClosed()) {
               String message =
-                  "the founders have begun a second cluster beside an older one ("
+                  "split brain: the initial members have bootstrapped a cluster beside an older one"
+                      + " ("
                       + reason
                       + "). Start this node with an empty directory to rejoin the older cluster";
               log.error("node stops reason={}", message);
@@ -248,13 +250,16 @@ public final class Cluster implements ClusterNode, Lifecycle {
    * environment.
    */
   public static Cluster open(Environment environment, ClusterOptions options) {
-    SortedMap<NodeId, Address> founders = new TreeMap<>();
-    if (options.addresses().size() == options.founders().size()) {
-      options.founders().forEach(id -> founders.put(id, options.addresses().get(founders.size())));
+    SortedMap<NodeId, Address> initialMembers = new TreeMap<>();
+    if (options.addresses().size() == options.initialMembers().size()) {
+      options
+          .initialMembers()
+          .forEach(id -> initialMembers.put(id, options.addresses().get(initialMembers.size())));
     }
     String name = options.environment().cluster();
     return openOn(
-        CheckedEnvironment.of(environment, name, founders, options.raft().durable()), options);
+        CheckedEnvironment.of(environment, name, initialMembers, options.raft().durable()),
+        options);
   }
 
   private static Cluster openOn(Environment environment, ClusterOptions options) {
@@ -282,16 +287,16 @@ public final class Cluster implements ClusterNode, Lifecycle {
    * Returns at once. Close each node.
    *
    * @param directory has the files of each node, in a directory of its name
-   * @param founders the number of nodes, counted from the first, that bootstrap the cluster. The
-   *     others wait until they are added
+   * @param initialMembers the number of nodes, counted from the first, that bootstrap the cluster.
+   *     The others wait until they are added
    * @since 0.2.0
    */
-  public static List<Cluster> local(Path directory, int founders, String... names) {
-    if (founders < 1 || founders > names.length) {
+  public static List<Cluster> local(Path directory, int initialMembers, String... names) {
+    if (initialMembers < 1 || initialMembers > names.length) {
       throw new IllegalArgumentException(
-          "founders must be 1 to " + names.length + ", was " + founders);
+          "initialMembers must be 1 to " + names.length + ", was " + initialMembers);
     }
-    List<NodeId> first = Stream.of(names).limit(founders).map(NodeId::of).toList();
+    List<NodeId> first = Stream.of(names).limit(initialMembers).map(NodeId::of).toList();
     return Environment.local(directory, names).stream()
         .map(node -> openOn(node, ClusterOptions.of(Raft.open(node), first)))
         .toList();
@@ -405,9 +410,9 @@ public final class Cluster implements ClusterNode, Lifecycle {
   }
 
   /**
-   * Founds a Raft group if it is new, and changes its members with the list of nodes. Open the
-   * group without members on {@link #raft}, on every node. This node is {@linkplain #ready ready}
-   * once its state machine has answered a linearizable read.
+   * Founds a Raft group if it is new, and changes its members with the membership. Open the group
+   * without members on {@link #raft}, on every node. This node is {@linkplain #ready ready} once
+   * its state machine has answered a linearizable read.
    */
   public void follow(RaftNode<?, ?, ?> group) {
     follow(Objects.requireNonNull(group, "group"), () -> GroupBootstrap.firstRead(group));
@@ -421,7 +426,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
     termination.failWith(group.ended().thenRun(open::close));
   }
 
-  /** The list of nodes, for adding, removing and replacing them. */
+  /** The membership, for adding, removing and replacing them. */
   public NodeList nodes() {
     return coordination.nodes();
   }
@@ -446,7 +451,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
     return LateRegistration.after(
         components.declarations(),
         stored -> addressRegistry.watch(listener),
-        closed -> log.debug("list of nodes not watched", closed));
+        closed -> log.debug("membership not watched", closed));
   }
 
   /**

@@ -15,7 +15,7 @@ record ClusterContext(
     Identity identity,
     Admin admin,
     NodeObserver observer,
-    GroupBootstrap founding,
+    GroupBootstrap bootstrap,
     NodeAddressRegistry nodes,
     CatalogAgent catalog) {
   Environment environment() {

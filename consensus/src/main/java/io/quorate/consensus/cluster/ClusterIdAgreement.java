@@ -33,8 +33,8 @@ final class ClusterIdAgreement {
   private final GroupBootstrap bootstrap;
   private final ConsistentStore<String, ClusterId> store;
 
-  /** See {@link ClusterId#founders}. */
-  private final int founders;
+  /** See {@link ClusterId#initialMembers}. */
+  private final int initialMembers;
 
   /**
    * False if the log is in memory. The id must then be lost with the log, or no cluster could be
@@ -42,17 +42,17 @@ final class ClusterIdAgreement {
    */
   private final boolean durable;
 
-  ClusterIdAgreement(ClusterContext context, int founders, boolean durable) {
+  ClusterIdAgreement(ClusterContext context, int initialMembers, boolean durable) {
     this.environment = context.environment();
     this.identity = context.identity();
     this.scope = context.scope();
-    this.bootstrap = context.founding();
+    this.bootstrap = context.bootstrap();
     this.store =
         context
             .coordination()
             .all()
             .view(Codec.STRING.encode("cluster/"), Codec.STRING, ClusterId.CODEC);
-    this.founders = founders;
+    this.initialMembers = initialMembers;
     this.durable = durable;
   }
 
@@ -70,11 +70,11 @@ final class ClusterIdAgreement {
   }
 
   /**
-   * Returns whether this node has the founders with which the cluster began. Otherwise it may be a
-   * copy, and the addresses in its log may be those of the original.
+   * Returns whether this node has the initial members with which the cluster began. Otherwise it
+   * may be a copy, and the addresses in its log may be those of the original.
    */
-  boolean hasOriginalFounders() {
-    return identity.id().filter(id -> id.founders() == founders).isPresent();
+  boolean hasOriginalInitialMembers() {
+    return identity.id().filter(id -> id.initialMembers() == initialMembers).isPresent();
   }
 
   private void changed(ClusterId stored) {
@@ -100,7 +100,7 @@ final class ClusterIdAgreement {
     return found
         .map(other -> write.ifVersion(KEY, other.version()).put(INHERITED, other.value()))
         .orElseGet(() -> write.ifAbsent(KEY))
-        .put(KEY, own.orElseGet(() -> ClusterId.draw(environment, "", founders)))
+        .put(KEY, own.orElseGet(() -> ClusterId.draw(environment, "", initialMembers)))
         .commit()
         .thenCompose(outcome -> store.get(KEY))
         .thenCompose(this::compare);

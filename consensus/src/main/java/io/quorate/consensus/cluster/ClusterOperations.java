@@ -48,7 +48,7 @@ final class ClusterOperations implements Operable, ReadCheck {
   private final CatalogRequestHandler requests;
   private final StoreMaintainer maintainer;
   private final ReadMonitor reads;
-  private final SortedSet<NodeId> founders;
+  private final SortedSet<NodeId> initialMembers;
 
   /** The last time at which this node knew a leader of the coordination group. */
   private volatile long ledNanos;
@@ -62,12 +62,12 @@ final class ClusterOperations implements Operable, ReadCheck {
       ClusterContext context,
       OpenComponents components,
       StoreMaintainer maintainer,
-      SortedSet<NodeId> founders) {
+      SortedSet<NodeId> initialMembers) {
     this.maintainer = maintainer;
     this.reads = new ReadMonitor(context, this::isMember, this::limitNanos);
     this.context = context;
     this.components = components;
-    this.founders = founders;
+    this.initialMembers = initialMembers;
 
     this.requests =
         new CatalogRequestHandler(
@@ -126,7 +126,7 @@ final class ClusterOperations implements Operable, ReadCheck {
       return ComponentDetail.Standing.CLOSING;
     } else if (listed.isEmpty()) {
       return ComponentDetail.Standing.JOINING;
-    } else if (!context.founding().members().contains(self)) {
+    } else if (!context.bootstrap().members().contains(self)) {
       return ComponentDetail.Standing.REMOVED;
     } else if (listed.stream().noneMatch(node -> node.id().equals(self))) {
       return ComponentDetail.Standing.LEAVING;
@@ -168,7 +168,7 @@ final class ClusterOperations implements Operable, ReadCheck {
     ComponentDetail detail =
         new ComponentDetail.Cluster(
             standing(),
-            ComponentStatus.names(founders),
+            ComponentStatus.names(initialMembers),
             Stream.concat(startups.stream().map(ComponentStartup::id), closed.maintained().stream())
                 .toList(),
             List.copyOf(awaited.keySet()),
@@ -187,13 +187,13 @@ final class ClusterOperations implements Operable, ReadCheck {
   }
 
   /**
-   * Before the bootstrap, only the founders and a member that has called are known. Afterwards, the
-   * groups name the nodes.
+   * Before the bootstrap, only the initial members and a member that has called are known.
+   * Afterwards, the groups name the nodes.
    */
   private Collection<NodeId> knownNodes() {
-    SortedSet<NodeId> known = new TreeSet<>(founders);
+    SortedSet<NodeId> known = new TreeSet<>(initialMembers);
     context.identity().heardFrom().ifPresent(known::add);
-    return context.founding().hasLog() ? List.of() : known;
+    return context.bootstrap().hasLog() ? List.of() : known;
   }
 
   private static Catalog summary(Catalog catalog) {

@@ -31,19 +31,19 @@ import java.util.stream.Stream;
 /**
  * The settings of a {@link Cluster} on one node.
  *
- * @param founders the nodes with which the cluster begins; the same on all nodes, for ever
- * @param removalAfter the time after which a silent node is removed, so that its shards and keys
- *     are rebuilt on other nodes; three nodes always stay, and so does a zone that is silent as a
- *     whole. Empty to remove no node
+ * @param initialMembers the nodes with which the cluster begins; the same on all nodes, for ever
+ * @param removalAfter the time after which an unreachable node is removed, so that its shards and
+ *     keys are rebuilt on other nodes; three nodes always stay, and so does a zone that is
+ *     unreachable as a whole. Empty to remove no node
  * @param stores the settings of this node's strong and sharded stores
- * @param addresses the addresses of the founders in the order of their names, which always belong
- *     to the node's peers
- * @param witnesses present if a majority of the founders may bootstrap; see {@link
+ * @param addresses the addresses of the initial members in the order of their names, which always
+ *     belong to the node's peers
+ * @param witnesses present if a majority of the initial members may bootstrap; see {@link
  *     #withMajorityBootstrap}
  */
 public record ClusterOptions(
     EnvironmentOptions environment,
-    SortedSet<NodeId> founders,
+    SortedSet<NodeId> initialMembers,
     RaftOptions raft,
     TopicsOptions topics,
     Optional<Duration> removalAfter,
@@ -53,9 +53,9 @@ public record ClusterOptions(
   public ClusterOptions {
     witnesses = witnesses.map(List::copyOf);
     Objects.requireNonNull(environment, "environment");
-    founders = Collections.unmodifiableSortedSet(new TreeSet<>(founders));
-    if (founders.isEmpty()) {
-      throw new IllegalArgumentException("founders must not be empty");
+    initialMembers = Collections.unmodifiableSortedSet(new TreeSet<>(initialMembers));
+    if (initialMembers.isEmpty()) {
+      throw new IllegalArgumentException("initialMembers must not be empty");
     }
     Objects.requireNonNull(raft, "raft");
     Objects.requireNonNull(topics, "topics");
@@ -70,16 +70,24 @@ public record ClusterOptions(
     }
   }
 
-  /** Creates settings with which all founders bootstrap the cluster together. */
+  /** Creates settings with which all initial members bootstrap the cluster together. */
   public ClusterOptions(
       EnvironmentOptions environment,
-      SortedSet<NodeId> founders,
+      SortedSet<NodeId> initialMembers,
       RaftOptions raft,
       TopicsOptions topics,
       Optional<Duration> removalAfter,
       StoreOptions stores,
       List<Address> addresses) {
-    this(environment, founders, raft, topics, removalAfter, stores, addresses, Optional.empty());
+    this(
+        environment,
+        initialMembers,
+        raft,
+        topics,
+        removalAfter,
+        stores,
+        addresses,
+        Optional.empty());
   }
 
   /**
@@ -87,27 +95,37 @@ public record ClusterOptions(
    *
    * @since 0.2.0
    */
-  public static ClusterOptions of(Raft raft, Collection<NodeId> founders) {
+  public static ClusterOptions of(Raft raft, Collection<NodeId> initialMembers) {
     Identity.Settings node = Identity.of(raft.environment()).settings();
     EnvironmentOptions environment =
         EnvironmentOptions.of(raft.self(), node.name().isEmpty() ? "quorate" : node.name())
             .withPeers(node.peers());
     return new ClusterOptions(
         environment,
-        new TreeSet<>(founders),
+        new TreeSet<>(initialMembers),
         raft.options(),
         TopicsOptions.defaults(),
         Optional.empty());
   }
 
-  /** Creates settings with stores in the heap, and with the founders' addresses among the peers. */
+  /**
+   * Creates settings with stores in the heap, and with the initial members' addresses among the
+   * peers.
+   */
   public ClusterOptions(
       EnvironmentOptions environment,
-      SortedSet<NodeId> founders,
+      SortedSet<NodeId> initialMembers,
       RaftOptions raft,
       TopicsOptions topics,
       Optional<Duration> removalAfter) {
-    this(environment, founders, raft, topics, removalAfter, StoreOptions.defaults(), List.of());
+    this(
+        environment,
+        initialMembers,
+        raft,
+        topics,
+        removalAfter,
+        StoreOptions.defaults(),
+        List.of());
   }
 
   /**
@@ -115,26 +133,27 @@ public record ClusterOptions(
    * quorate-data/NAME}. Addresses other than loopback need {@linkplain #withTls TLS}. The node
    * listens on its literal address, or on all interfaces if it has a host name.
    *
-   * @param node the name of a founder, or {@code NAME=HOST:PORT}
-   * @param founders {@code NAME=HOST:PORT} of each founder, separated by commas, semicolons or
-   *     blanks
+   * @param node the name of an initial member, or {@code NAME=HOST:PORT}
+   * @param initialMembers {@code NAME=HOST:PORT} of each initial member, separated by commas,
+   *     semicolons or blanks
    */
-  public static ClusterOptions of(String node, String founders) {
+  public static ClusterOptions of(String node, String initialMembers) {
     SortedMap<NodeId, Address> first = new TreeMap<>();
-    for (String each : founders.replaceAll("\\s*=\\s*", "=").split("[,;\\s]+")) {
+    for (String each : initialMembers.replaceAll("\\s*=\\s*", "=").split("[,;\\s]+")) {
       if (each.isEmpty()) {
         continue;
       }
-      Map.Entry<NodeId, Address> founder = parse("founders", each);
-      if (first.containsValue(founder.getValue())
-          || first.put(founder.getKey(), founder.getValue()) != null) {
+      Map.Entry<NodeId, Address> initialMember = parse("founders", each);
+      if (first.containsValue(initialMember.getValue())
+          || first.put(initialMember.getKey(), initialMember.getValue()) != null) {
         throw new IllegalArgumentException(
-            "founders must have different names and addresses, were " + Text.quote(founders));
+            "initialMembers must have different names and addresses, were "
+                + Text.quote(initialMembers));
       }
     }
     if (first.isEmpty()) {
       throw new IllegalArgumentException(
-          "founders must have the form NAME=HOST:PORT, was " + Text.quote(founders));
+          "initialMembers must have the form NAME=HOST:PORT, was " + Text.quote(initialMembers));
     }
     Map.Entry<NodeId, Address> self = node.contains("=") ? parse("node", node) : find(node, first);
     Address address = self.getValue();
@@ -158,13 +177,13 @@ public record ClusterOptions(
         List.copyOf(first.values()));
   }
 
-  private static Map.Entry<NodeId, Address> find(String node, Map<NodeId, Address> founders) {
+  private static Map.Entry<NodeId, Address> find(String node, Map<NodeId, Address> initialMembers) {
     NodeId id = NodeId.of(node.strip());
-    if (!founders.containsKey(id)) {
+    if (!initialMembers.containsKey(id)) {
       throw new IllegalArgumentException(
-          "node must be one of " + founders.keySet() + " or NAME=HOST:PORT, was " + id);
+          "node must be one of " + initialMembers.keySet() + " or NAME=HOST:PORT, was " + id);
     }
-    return Map.entry(id, founders.get(id));
+    return Map.entry(id, initialMembers.get(id));
   }
 
   private static Map.Entry<NodeId, Address> parse(String argument, String text) {
@@ -202,7 +221,7 @@ public record ClusterOptions(
    */
   public ClusterOptions withStores(StoreOptions stores) {
     return new ClusterOptions(
-        environment, founders, raft, topics, removalAfter, stores, addresses, witnesses);
+        environment, initialMembers, raft, topics, removalAfter, stores, addresses, witnesses);
   }
 
   /** Keeps the files of this node in {@code directory}. */
@@ -219,7 +238,7 @@ public record ClusterOptions(
   public ClusterOptions withEnvironment(UnaryOperator<EnvironmentOptions> change) {
     return new ClusterOptions(
         change.apply(environment),
-        founders,
+        initialMembers,
         raft,
         topics,
         removalAfter,
@@ -231,25 +250,32 @@ public record ClusterOptions(
   /** Changes the settings of all Raft groups. */
   public ClusterOptions withRaft(RaftOptions raft) {
     return new ClusterOptions(
-        environment, founders, raft, topics, removalAfter, stores, addresses, witnesses);
+        environment, initialMembers, raft, topics, removalAfter, stores, addresses, witnesses);
   }
 
   /** Changes the settings of the topics. */
   public ClusterOptions withTopics(TopicsOptions topics) {
     return new ClusterOptions(
-        environment, founders, raft, topics, removalAfter, stores, addresses, witnesses);
+        environment, initialMembers, raft, topics, removalAfter, stores, addresses, witnesses);
   }
 
   /** Sets {@link #removalAfter}. */
   public ClusterOptions withRemovalAfter(Duration silence) {
     return new ClusterOptions(
-        environment, founders, raft, topics, Optional.of(silence), stores, addresses, witnesses);
+        environment,
+        initialMembers,
+        raft,
+        topics,
+        Optional.of(silence),
+        stores,
+        addresses,
+        witnesses);
   }
 
   /**
-   * Lets a majority of the founders bootstrap the cluster, instead of all. The first start then
-   * tolerates a missing node. In return, a majority with empty disks starts a second cluster if it
-   * reaches no node with data.
+   * Lets a majority of the initial members bootstrap the cluster, instead of all. The first start
+   * then tolerates a missing node. In return, a majority with empty disks causes a split brain if
+   * it reaches no node with data.
    *
    * @param witnesses further nodes that are asked for the data of an existing cluster, in place of
    *     the peers
@@ -258,7 +284,7 @@ public record ClusterOptions(
   public ClusterOptions withMajorityBootstrap(Collection<NodeId> witnesses) {
     return new ClusterOptions(
         environment,
-        founders,
+        initialMembers,
         raft,
         topics,
         removalAfter,

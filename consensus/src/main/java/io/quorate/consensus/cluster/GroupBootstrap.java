@@ -60,7 +60,7 @@ import org.slf4j.LoggerFactory;
  */
 final class GroupBootstrap {
   private static final Logger log = LoggerFactory.getLogger(Cluster.class);
-  private static final Duration PATIENCE = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final long WARNING_NANOS = 15_000_000_000L;
 
   private final Environment environment;
@@ -113,13 +113,13 @@ final class GroupBootstrap {
   /**
    * The conditions for bootstrapping a new cluster.
    *
-   * @param expected the number of founders that must run
+   * @param expected the number of initial members that must run
    * @param known the number of nodes that the settings name at least, this one included
-   * @param addresses the configured addresses, at which founders may return
+   * @param addresses the configured addresses, at which initial members may return
    * @param witnesses finds further nodes that may have the data of an existing cluster
    */
   record Start(
-      SortedSet<NodeId> founders,
+      SortedSet<NodeId> initialMembers,
       int expected,
       int known,
       List<Address> addresses,
@@ -127,13 +127,13 @@ final class GroupBootstrap {
     static Start of(ClusterOptions options, Environment node) {
       TransportOptions transport = options.environment().transport();
       List<Address> peers = transport.peers().orElse(List.of());
-      SortedSet<NodeId> founders = options.founders();
+      SortedSet<NodeId> initialMembers = options.initialMembers();
       List<Address> addresses = options.addresses().isEmpty() ? peers : options.addresses();
       if (options.witnesses().isPresent()) {
         return new Start(
-            founders,
-            founders.size() / 2 + 1,
-            founders.size(),
+            initialMembers,
+            initialMembers.size() / 2 + 1,
+            initialMembers.size(),
             addresses,
             () -> CompletableFuture.completedFuture(options.witnesses().get()));
       }
@@ -146,7 +146,8 @@ final class GroupBootstrap {
                       .distinct()
                       .filter(peer -> !isOwn(peer, transport) && !bound.contains(peer))
                       .count();
-      return new Start(founders, founders.size(), known, addresses, () -> nodesAt(peers, node));
+      return new Start(
+          initialMembers, initialMembers.size(), known, addresses, () -> nodesAt(peers, node));
     }
 
     private static boolean isOwn(Address address, TransportOptions transport) {
@@ -166,9 +167,9 @@ final class GroupBootstrap {
       return all;
     }
 
-    /** Equal for clusters whose founders have the same names and addresses. */
+    /** Equal for clusters whose initial members have the same names and addresses. */
     int checksum() {
-      return (founders + " " + addresses).hashCode();
+      return (initialMembers + " " + addresses).hashCode();
     }
   }
 
@@ -181,7 +182,7 @@ final class GroupBootstrap {
   private CompletableFuture<Void> enter(RaftNode<?, ?, ?> group, Start start) {
     if (hasLog(group)) {
       return CompletableFuture.completedFuture(null);
-    } else if (!start.founders().contains(environment.self())) {
+    } else if (!start.initialMembers().contains(environment.self())) {
       throw new RefusedException("this node waits until it is added");
     }
     Optional<String> existing = identity.knownCluster();
@@ -197,7 +198,7 @@ final class GroupBootstrap {
         .witnesses()
         .get()
         .thenCompose(others -> requireNew(group, start, others))
-        .thenCompose(fresh -> found(group, start.founders()));
+        .thenCompose(fresh -> found(group, start.initialMembers()));
   }
 
   /** Completes when {@code group} has its first members, and follows the list. */
@@ -307,7 +308,7 @@ final class GroupBootstrap {
               all.addAll(listed);
               return all.equals(listed)
                   ? CompletableFuture.completedFuture(null)
-                  : coordination.nodes().set(all, PATIENCE);
+                  : coordination.nodes().set(all, TIMEOUT);
             });
   }
 
@@ -319,13 +320,15 @@ final class GroupBootstrap {
   /** The state of a group on another node. */
   private enum Replica {
     /** The node cannot be asked, and may be running. */
-    SILENT,
+    UNREACHABLE,
     /** The host has answered that the node does not run. */
     ABSENT,
     NOT_OPEN,
     /** The node is slow to answer, is still reading its files, or cannot read them. */
     UNKNOWN,
-    /** The founder has an empty log, but members of an existing cluster may still call it. */
+    /**
+     * The initial member has an empty log, but members of an existing cluster may still call it.
+     */
     LISTENING,
     EMPTY,
     HAS_LOG
@@ -340,34 +343,36 @@ final class GroupBootstrap {
   private CompletableFuture<Void> requireNew(
       RaftNode<?, ?, ?> group, Start start, List<NodeId> others) {
     return replicas(
-            group, Stream.concat(start.founders().stream(), others.stream()), start.founders())
+            group,
+            Stream.concat(start.initialMembers().stream(), others.stream()),
+            start.initialMembers())
         .thenAccept(
             answers -> {
-              requireEmpty(group, start.founders(), start.expected(), answers);
+              requireEmpty(group, start.initialMembers(), start.expected(), answers);
               int known = Math.max(start.known(), answers.size());
-              List<NodeId> silent = having(Replica.SILENT, answers);
-              boolean allHeard = silent.isEmpty() && answers.size() == known;
+              List<NodeId> unreachable = having(Replica.UNREACHABLE, answers);
+              boolean allHeard = unreachable.isEmpty() && answers.size() == known;
               if (!allHeard && having(Replica.EMPTY, answers).size() <= known / 2) {
                 throw new RefusedException(
                     "it begins once "
                         + (known / 2 + 1)
                         + " of the "
                         + known
-                        + " nodes in its settings run, since the silent ones may have its data"
-                        + (silent.isEmpty() ? "" : ": " + silent));
+                        + " nodes in its settings run, since the unreachable ones may have its data"
+                        + (unreachable.isEmpty() ? "" : ": " + unreachable));
               }
             });
   }
 
   private CompletableFuture<SortedMap<NodeId, Replica>> replicas(
-      RaftNode<?, ?, ?> group, Stream<NodeId> nodes, Collection<NodeId> founders) {
+      RaftNode<?, ?, ?> group, Stream<NodeId> nodes, Collection<NodeId> initialMembers) {
     SortedMap<NodeId, Replica> answers = new ConcurrentSkipListMap<>();
     return FutureCombinators.all(
             nodes
                 .distinct()
                 .map(
                     node ->
-                        replicaOn(node, group.group(), founders.contains(node))
+                        replicaOn(node, group.group(), initialMembers.contains(node))
                             .thenAccept(state -> answers.put(node, state)))
                 .toList())
         .thenApply(all -> answers);
@@ -394,7 +399,7 @@ final class GroupBootstrap {
     if (!holders.isEmpty()) {
       throw new RefusedException("this node waits for the data that " + holders + " has");
     } else if (!having(Replica.LISTENING, answers).isEmpty()) {
-      throw new RefusedException("its founders listen for members of an existing cluster");
+      throw new RefusedException("its initial members listen for members of an existing cluster");
     } else if (!enough || !unknown.isEmpty()) {
       throw new RefusedException(
           "it begins once " + (enough ? unknown : missing) + " have opened it");
@@ -405,17 +410,17 @@ final class GroupBootstrap {
     return answers.keySet().stream().filter(node -> answers.get(node) == state).toList();
   }
 
-  private CompletableFuture<Replica> replicaOn(NodeId node, String group, boolean founder) {
+  private CompletableFuture<Replica> replicaOn(NodeId node, String group, boolean initialMember) {
     long askedNanos = scope.nowNanos();
     long timeoutNanos = queries.timeoutNanos(node);
     return queries
         .state(ClientService.idOf(group), node)
-        .thenApply(state -> stateOf(state, founder))
+        .thenApply(state -> stateOf(state, initialMember))
         .exceptionallyCompose(
             failure -> {
               Replica state = stateAfter(failure, askedNanos, timeoutNanos);
               // A starting node answers a request for its report before it answers the query.
-              return state != Replica.SILENT
+              return state != Replica.UNREACHABLE
                   ? CompletableFuture.completedFuture(state)
                   : admin
                       .ask(node, "report", Report.EMPTY, Duration.ofNanos(timeoutNanos))
@@ -431,17 +436,17 @@ final class GroupBootstrap {
     }
     boolean slow =
         cause instanceof IndeterminateException || scope.nowNanos() - askedNanos >= timeoutNanos;
-    return slow ? Replica.UNKNOWN : Replica.SILENT;
+    return slow ? Replica.UNKNOWN : Replica.UNREACHABLE;
   }
 
-  private static Replica stateOf(GroupReplicaReport state, boolean founder) {
-    if (founder && state.knowsCluster()) {
+  private static Replica stateOf(GroupReplicaReport state, boolean initialMember) {
+    if (initialMember && state.knowsCluster()) {
       return Replica.HAS_LOG;
     }
     return switch (state.log()) {
       case NOT_OPEN -> Replica.NOT_OPEN;
       case UNKNOWN -> Replica.UNKNOWN;
-      case EMPTY -> founder && state.listening() ? Replica.LISTENING : Replica.EMPTY;
+      case EMPTY -> initialMember && state.listening() ? Replica.LISTENING : Replica.EMPTY;
       case PRESENT -> Replica.HAS_LOG;
     };
   }

@@ -21,15 +21,15 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * Probes the initial members (founders) that are not connected, so that a founder with an empty
- * disk learns of its cluster before it may bootstrap another. The handshake carries the cluster id;
- * requests and answers are empty. Voters always probe, and learners probe while they have no
- * leader. Owned by the scope.
+ * Probes the initial members (initial members) that are not connected, so that an initial member
+ * with an empty disk learns of its cluster before it may bootstrap another. The handshake carries
+ * the cluster id; requests and answers are empty. Voters always probe, and learners probe while
+ * they have no leader. Owned by the scope.
  */
 final class InitialMemberProber implements Responder<byte[], byte[]> {
   private static final String SERVICE = "quorate.founders";
 
-  /** Well below the time for which a new founder listens. */
+  /** Well below the time for which a new initial member listens. */
   private static final long ROUND_NANOS = 400_000_000L;
 
   private static final Duration TIMEOUT = Duration.ofSeconds(5);
@@ -38,7 +38,7 @@ final class InitialMemberProber implements Responder<byte[], byte[]> {
   private final Identity identity;
   private final Scope scope;
   private final RaftNode<?, ?, ?> group;
-  private final SortedSet<NodeId> founders;
+  private final SortedSet<NodeId> initialMembers;
   private final List<Address> addresses;
   private final PeerService<byte[], byte[]> peers;
 
@@ -52,7 +52,7 @@ final class InitialMemberProber implements Responder<byte[], byte[]> {
     this.identity = context.identity();
     this.scope = context.scope();
     this.group = context.coordination().node();
-    this.founders = start.founders();
+    this.initialMembers = start.initialMembers();
     this.addresses = start.addresses();
     Protocol<byte[], byte[]> protocol =
         Protocol.control(WireFormat.BYTES, WireFormat.BYTES, TIMEOUT);
@@ -80,12 +80,14 @@ final class InitialMemberProber implements Responder<byte[], byte[]> {
   }
 
   private void round() {
-    if (reached.containsAll(founders) || identity.id().isEmpty()) {
+    if (reached.containsAll(initialMembers) || identity.id().isEmpty()) {
       return;
     }
     RaftStatus status = group.status();
     if (status.leader().isEmpty() || status.configuration().voters().contains(environment.self())) {
-      founders.stream().filter(status.configuration().members()::contains).forEach(this::call);
+      initialMembers.stream()
+          .filter(status.configuration().members()::contains)
+          .forEach(this::call);
       // A visit does not wait for the back-off of a link, which takes seconds.
       for (Address address : addresses) {
         scope.then(environment.transport().meet(address), (met, never) -> met.forEach(this::call));

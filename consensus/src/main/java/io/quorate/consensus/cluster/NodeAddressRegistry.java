@@ -102,7 +102,7 @@ final class NodeAddressRegistry {
     this.bootstrap = bootstrap;
     this.store = coordination.all().view(Codec.STRING.encode("entry/"), Codec.STRING, CODEC);
     this.observer = observer;
-    this.listeners = ListenerRegistry.ofState(environment, "list of nodes");
+    this.listeners = ListenerRegistry.ofState(environment, "membership");
   }
 
   private static Optional<String> present(String text) {
@@ -138,7 +138,7 @@ final class NodeAddressRegistry {
     return LateRegistration.after(
         firstRead.thenApplyAsync(read -> listeners.add(listener, latest), scope),
         added -> added,
-        failure -> log.debug("list of nodes not watched", failure));
+        failure -> log.debug("membership not watched", failure));
   }
 
   /** A refresh fails only if the node has ended. */
@@ -160,7 +160,7 @@ final class NodeAddressRegistry {
   private CompletableFuture<Void> read() {
     waiting = null;
     return bootstrap.insist(
-        "the list of nodes",
+        "the membership",
         () ->
             coordination
                 .nodes()
@@ -197,7 +197,7 @@ final class NodeAddressRegistry {
       return CompletableFuture.completedFuture(null);
     }
     if (!all.keySet().containsAll(ids)) {
-      // A silent node must not delay this read. The next read repeats an attempt that fails.
+      // An unreachable node must not delay this read. The next read repeats an attempt that fails.
       scope.then(describe(ids), (described, failure) -> {});
     }
     return deleteFormer(ids, all.keySet());
@@ -260,7 +260,9 @@ final class NodeAddressRegistry {
             });
   }
 
-  /** A silent node gets an empty entry, which tells it later that components lack its zone. */
+  /**
+   * An unreachable node gets an empty entry, which tells it later that components lack its zone.
+   */
   private CompletableFuture<ListedNode> ask(NodeId id) {
     return observer
         .survey(List.of(id), "node")

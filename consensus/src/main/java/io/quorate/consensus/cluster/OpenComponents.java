@@ -33,7 +33,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The components of a cluster that are open on this node. Each is declared in the catalog, and
- * follows the list of nodes. Thread-safe.
+ * follows the membership. Thread-safe.
  */
 final class OpenComponents {
   private static final Logger log = LoggerFactory.getLogger(Cluster.class);

@@ -138,7 +138,7 @@ final class ReadMonitor {
   }
 
   private CompletableFuture<Optional<NodeId>> servingPeer() {
-    List<NodeId> others = new ArrayList<>(context.founding().members());
+    List<NodeId> others = new ArrayList<>(context.bootstrap().members());
     others.remove(context.environment().self());
     Collections.rotate(others, turn++ * WITNESSES);
     CompletableFuture<Optional<NodeId>> first = new CompletableFuture<>();

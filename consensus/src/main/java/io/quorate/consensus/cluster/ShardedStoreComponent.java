@@ -27,7 +27,7 @@ import java.util.concurrent.CompletableFuture;
  * asks for its shards when it returns. Thread-safe.
  */
 final class ShardedStoreComponent implements ClusterNode.Component {
-  private static final Duration PATIENCE = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
   private static final long RETURN_NANOS = 30_000_000_000L;
 
   private final ShardedStore<?, ?> store;
@@ -40,8 +40,8 @@ final class ShardedStoreComponent implements ClusterNode.Component {
   private final NodeObserver observer;
   private final Scope scope;
 
-  /** The nodes that were silent at the last attempt of a change that is not complete. */
-  private volatile List<NodeId> silentBefore = List.of();
+  /** The nodes that were unreachable at the last attempt of a change that is not complete. */
+  private volatile List<NodeId> unreachableBefore = List.of();
 
   ShardedStoreComponent(
       ShardedStore<?, ?> store, String name, ShardOptions options, ClusterContext context) {
@@ -49,7 +49,7 @@ final class ShardedStoreComponent implements ClusterNode.Component {
     this.name = name;
     this.options = options;
     this.coordination = context.coordination();
-    this.bootstrap = context.founding();
+    this.bootstrap = context.bootstrap();
     this.observer = context.observer();
     this.layout = coordination.item(name);
 
@@ -106,11 +106,12 @@ final class ShardedStoreComponent implements ClusterNode.Component {
                       .map(NodeId::of)
                       .toList();
               List<NodeId> missing = NodeListState.without(members, opened);
-              if (missing.size() > survey.silent().size() || 2 * missing.size() >= members.size()) {
+              if (missing.size() > survey.unreachable().size()
+                  || 2 * missing.size() >= members.size()) {
                 throw new RefusedException("it begins once " + missing + " have opened it");
               }
               boolean quorate = 2 * missing.size() < Math.min(options.replicas(), members.size());
-              return store.form(quorate ? members : opened, options, PATIENCE);
+              return store.form(quorate ? members : opened, options, TIMEOUT);
             });
   }
 
@@ -127,17 +128,17 @@ final class ShardedStoreComponent implements ClusterNode.Component {
         .survey(ids, "sharded")
         .thenCompose(
             survey -> {
-              List<NodeId> silent = survey.silent().stream().map(NodeId::of).toList();
-              List<NodeId> dead = new ArrayList<>(silent);
-              dead.removeIf(id -> store.members().contains(id) && !silentBefore.contains(id));
-              silentBefore = silent;
+              List<NodeId> unreachable = survey.unreachable().stream().map(NodeId::of).toList();
+              List<NodeId> dead = new ArrayList<>(unreachable);
+              dead.removeIf(id -> store.members().contains(id) && !unreachableBefore.contains(id));
+              unreachableBefore = unreachable;
               List<NodeId> next = new ArrayList<>(ids);
               if (2 * dead.size() < ids.size()) {
                 next.removeAll(dead);
               }
-              return store.changeNodes(next, PATIENCE);
+              return store.changeNodes(next, TIMEOUT);
             })
-        .thenRun(() -> silentBefore = List.of());
+        .thenRun(() -> unreachableBefore = List.of());
   }
 
   @Override

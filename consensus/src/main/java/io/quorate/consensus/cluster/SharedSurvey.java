@@ -23,7 +23,7 @@ final class SharedSurvey {
   /** Returns a survey of all members that began at most half a second ago. */
   CompletableFuture<ClusterSurvey> recent() {
     if (recent == null) {
-      recent = context.observer().survey(context.founding().members());
+      recent = context.observer().survey(context.bootstrap().members());
       context.scope().later(SHARING_NANOS, () -> recent = null);
     }
     return recent;

@@ -134,7 +134,7 @@ final class StoreMaintainer {
   void round() {
     SortedMap<ComponentId, Catalog.Entry> entries = context.catalog().latest().entries();
     track(entries);
-    if (stopped || !context.founding().members().contains(context.environment().self())) {
+    if (stopped || !context.bootstrap().members().contains(context.environment().self())) {
       return;
     }
     List<Closed> due =
@@ -145,7 +145,7 @@ final class StoreMaintainer {
             .toList();
     if (!due.isEmpty()) {
       CompletableFuture<ClusterSurvey> members =
-          context.observer().survey(context.founding().members(), ComponentKinds.CLUSTER.kind());
+          context.observer().survey(context.bootstrap().members(), ComponentKinds.CLUSTER.kind());
       CompletableFuture<Void> paused = new CompletableFuture<>();
       scope.finishAfter(GRACE_NANOS, () -> paused.complete(null));
       CompletableFuture<ClusterSurvey> later = paused.thenCompose(done -> members);
@@ -291,7 +291,7 @@ final class StoreMaintainer {
     Catalog catalog = context.catalog().latest();
     track(catalog.entries());
     NodeId self = context.environment().self();
-    boolean isMember = context.founding().members().contains(self);
+    boolean isMember = context.bootstrap().members().contains(self);
     List<ComponentId> awaited =
         select(each -> isMember && !each.settled && !each.isOlderThan(AWAITED_NANOS));
     return new ComponentDetail.Closed(

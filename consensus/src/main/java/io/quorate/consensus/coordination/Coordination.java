@@ -171,7 +171,7 @@ public final class Coordination implements Lifecycle {
     return nodes;
   }
 
-  /** The lock called {@code name}; a silent holder loses it after ten seconds. */
+  /** The lock called {@code name}; an unreachable holder loses it after ten seconds. */
   public DistributedLock lock(String name) {
     return lock(name, LOCK_TTL);
   }
@@ -191,8 +191,8 @@ public final class Coordination implements Lifecycle {
   }
 
   /**
-   * The semaphore called {@code name} with {@code permits} permits; the permits of a silent process
-   * are released after ten seconds.
+   * The semaphore called {@code name} with {@code permits} permits; the permits of an unreachable
+   * process are released after ten seconds.
    */
   public SharedSemaphore semaphore(String name, int permits) {
     return semaphore(name, permits, LOCK_TTL);
@@ -257,7 +257,7 @@ public final class Coordination implements Lifecycle {
     return jobs.begin(
         new DailyJob(
             view("daily/", Codec.STRING, Codec.STRING),
-            patience -> owners.keepIfAbsent(lock, owner, LOCK_TTL, patience),
+            timeout -> owners.keepIfAbsent(lock, owner, LOCK_TTL, timeout),
             name,
             Objects.requireNonNull(time, "time"),
             Objects.requireNonNull(zone, "zone"),
@@ -305,7 +305,7 @@ public final class Coordination implements Lifecycle {
     nodes.close();
     // Running jobs may still need their limits.
     if (BlockingWaitGuard.areAllowed(all.environment()) && jobs.mayWait()) {
-      BlockingWaitGuard.await(jobs.stop(), DailyJob.CLOSE_PATIENCE.toNanos());
+      BlockingWaitGuard.await(jobs.stop(), DailyJob.CLOSE_TIMEOUT.toNanos());
       LeaseHandoffWait.await(all.environment(), limits.end());
       closeStore();
     } else {

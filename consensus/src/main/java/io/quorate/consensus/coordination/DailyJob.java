@@ -35,7 +35,7 @@ final class DailyJob implements Registration {
   private static final Logger log = LoggerFactory.getLogger(DailyJob.class);
 
   /** The longest time for which closing waits for a run and its record. */
-  static final Duration CLOSE_PATIENCE = Duration.ofSeconds(30);
+  static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(30);
 
   /** Limits the effect of changes to the wall clock. */
   private static final Duration LONGEST_PAUSE = Duration.ofSeconds(30);
@@ -122,7 +122,7 @@ final class DailyJob implements Registration {
   public void close() {
     CompletableFuture<Void> ended = stop();
     if (mayWait()) {
-      BlockingWaitGuard.await(ended, CLOSE_PATIENCE.toNanos());
+      BlockingWaitGuard.await(ended, CLOSE_TIMEOUT.toNanos());
     }
   }
 
@@ -137,7 +137,7 @@ final class DailyJob implements Registration {
 
   /**
    * Any thread: starts no further run. Completes when a run in progress has ended and is recorded,
-   * or after {@link #CLOSE_PATIENCE}.
+   * or after {@link #CLOSE_TIMEOUT}.
    */
   CompletableFuture<Void> stop() {
     scope.close();
@@ -147,7 +147,7 @@ final class DailyJob implements Registration {
           if (running == null) {
             stopped.complete(null);
           } else {
-            later(CLOSE_PATIENCE, () -> stopWaiting(ended));
+            later(CLOSE_TIMEOUT, () -> stopWaiting(ended));
           }
         });
     return ended;
@@ -159,7 +159,7 @@ final class DailyJob implements Registration {
           "daily job closed before the end of its run was recorded, the run may be repeated job={}"
               + " waited={}",
           name,
-          CLOSE_PATIENCE);
+          CLOSE_TIMEOUT);
       ended.complete(null);
     }
   }

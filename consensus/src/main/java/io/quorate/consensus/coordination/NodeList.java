@@ -119,7 +119,7 @@ public final class NodeList implements AutoCloseable {
     this.group = group;
     this.scope =
         new Scope(
-            store.environment().eventLoop(LOOP), store.environment().clock(), "the list of nodes");
+            store.environment().eventLoop(LOOP), store.environment().clock(), "the membership");
     this.observer = new NodeObserver(store.environment(), Admin.of(store.environment()));
     this.driver = group.map(own -> new ReconcilerDriver(store, catalog, scope, minVoters));
     if (group.isPresent()) {
@@ -239,7 +239,7 @@ public final class NodeList implements AutoCloseable {
     if (group.isPresent()) {
       owned.add(
           ManagedGroupRegistry.of(store.environment())
-              .own(member, (in, out, patience, direct) -> changeFor(in, out, patience)));
+              .own(member, (in, out, timeout, direct) -> changeFor(in, out, timeout)));
     }
   }
 
@@ -247,19 +247,19 @@ public final class NodeList implements AutoCloseable {
   private CompletableFuture<Void> changeOwnGroup(
       SortedSet<NodeId> joining,
       SortedSet<NodeId> leaving,
-      Duration patience,
+      Duration timeout,
       Supplier<CompletableFuture<Void>> direct) {
-    DurationClamp.requirePositive("patience", patience);
+    DurationClamp.requirePositive("timeout", timeout);
     return store
         .get(LIST, Read.LOCAL)
         .thenCompose(
-            list -> list.isPresent() ? changeFor(joining, leaving, patience) : direct.get());
+            list -> list.isPresent() ? changeFor(joining, leaving, timeout) : direct.get());
   }
 
   /** Carries out a change of members that was asked of a group which follows this list. */
   CompletableFuture<Void> changeFor(
-      SortedSet<NodeId> joining, SortedSet<NodeId> leaving, Duration patience) {
-    return change(List.copyOf(joining), List.copyOf(leaving), patience);
+      SortedSet<NodeId> joining, SortedSet<NodeId> leaving, Duration timeout) {
+    return change(List.copyOf(joining), List.copyOf(leaving), timeout);
   }
 
   /** The list as this node knows it, with the reason why a component does not follow yet. */
@@ -319,20 +319,20 @@ public final class NodeList implements AutoCloseable {
             StepRetryRule.pausing(POLL_NANOS, POLL_NANOS)
                 .after(failure -> !FinalFailureClassifier.isFinal(failure))),
         present -> store.item(LIST).watch(distinct),
-        closed -> log.debug("list of nodes not watched", closed));
+        closed -> log.debug("membership not watched", closed));
   }
 
   /**
    * Adds {@code node}, once it runs and has opened {@link Coordination}. A new node can add itself
    * through the list of {@link Coordination#remote}.
    *
-   * @param patience the time after which the future fails. If the node does not answer, nothing has
+   * @param timeout the time after which the future fails. If the node does not answer, nothing has
    *     changed. Otherwise, the failure has the reason why a component does not follow, and the
    *     components still continue to change
    * @return completes when all components use the node, and the node still runs
    */
-  public CompletableFuture<Void> add(NodeId node, Duration patience) {
-    return change(List.of(node), List.of(), patience);
+  public CompletableFuture<Void> add(NodeId node, Duration timeout) {
+    return change(List.of(node), List.of(), timeout);
   }
 
   /**
@@ -344,8 +344,8 @@ public final class NodeList implements AutoCloseable {
    * {@link MissedHandoffException} if the node is reachable and has not handed off an entry. For a
    * dead node, the catalog records the entries that may have lost writes.
    */
-  public CompletableFuture<Void> remove(NodeId node, Duration patience) {
-    return change(List.of(), List.of(node), patience);
+  public CompletableFuture<Void> remove(NodeId node, Duration timeout) {
+    return change(List.of(), List.of(node), timeout);
   }
 
   /**
@@ -354,11 +354,11 @@ public final class NodeList implements AutoCloseable {
    *
    * @throws IllegalArgumentException if both are the same. A node with a new disk needs no change
    */
-  public CompletableFuture<Void> replace(NodeId node, NodeId successor, Duration patience) {
+  public CompletableFuture<Void> replace(NodeId node, NodeId successor, Duration timeout) {
     if (node.equals(successor)) {
       throw new IllegalArgumentException("successor must differ from node, was " + successor);
     }
-    return change(List.of(successor), List.of(node), patience);
+    return change(List.of(successor), List.of(node), timeout);
   }
 
   /**
@@ -368,29 +368,29 @@ public final class NodeList implements AutoCloseable {
    *
    * @throws IllegalArgumentException if {@code nodes} is empty
    */
-  public CompletableFuture<Void> set(Collection<NodeId> nodes, Duration patience) {
+  public CompletableFuture<Void> set(Collection<NodeId> nodes, Duration timeout) {
     SortedSet<NodeId> wanted = new TreeSet<>(nodes);
     if (wanted.isEmpty()) {
       throw new IllegalArgumentException("nodes must not be empty");
     }
-    return change(new Edit(List.of(), List.of(), Optional.of(wanted)), patience);
+    return change(new Edit(List.of(), List.of(), Optional.of(wanted)), timeout);
   }
 
   private CompletableFuture<Void> change(
-      List<NodeId> joining, List<NodeId> leaving, Duration patience) {
-    return change(new Edit(joining, leaving, Optional.empty()), patience);
+      List<NodeId> joining, List<NodeId> leaving, Duration timeout) {
+    return change(new Edit(joining, leaving, Optional.empty()), timeout);
   }
 
-  private CompletableFuture<Void> change(Edit edit, Duration patience) {
-    DurationClamp.requirePositive("patience", patience);
+  private CompletableFuture<Void> change(Edit edit, Duration timeout) {
+    DurationClamp.requirePositive("timeout", timeout);
     NodeId self = store.environment().self();
     if (group.isEmpty() || edit.applyTo(List.of(self)).contains(self)) {
-      return begin(edit, patience);
+      return begin(edit, timeout);
     }
     // A node that has left the group cannot read the progress as a member.
     SortedSet<NodeId> members = edit.applyTo(group.get().status().configuration().members());
     if (members.isEmpty()) {
-      return begin(edit, patience);
+      return begin(edit, timeout);
     }
     members.add(self);
     ConsistentStore<String, byte[]> remote =
@@ -402,7 +402,7 @@ public final class NodeList implements AutoCloseable {
             Optional.empty(),
             listed -> ALL,
             catalog.map(any -> new CatalogStore(remote.view("", Codec.BYTES, Codec.BYTES))));
-    CompletableFuture<Void> changed = outside.change(edit, patience);
+    CompletableFuture<Void> changed = outside.change(edit, timeout);
     changed.whenComplete(
         (done, failure) -> {
           outside.close();
@@ -411,9 +411,9 @@ public final class NodeList implements AutoCloseable {
     return changed;
   }
 
-  private CompletableFuture<Void> begin(Edit edit, Duration patience) {
+  private CompletableFuture<Void> begin(Edit edit, Duration timeout) {
     NodeListContext context = new NodeListContext(store, catalog, groupName, scope, observer);
-    return new NodeListChange(this, context, edit, patience).run();
+    return new NodeListChange(this, context, edit, timeout).run();
   }
 
   /** The names of the components that this process has registered. */

@@ -67,7 +67,7 @@ final class NodeListChange {
   private final NodeObserver observer;
   private final Edit edit;
   private final List<NodeId> joining;
-  private final Duration patience;
+  private final Duration timeout;
   private final long deadlineNanos;
   private final ReplyFuture<Void> reply;
 
@@ -77,7 +77,7 @@ final class NodeListChange {
   /** Empty unless nodes leave a list that has a catalog. */
   private volatile Optional<NodeRemovalCheck> departure = Optional.empty();
 
-  NodeListChange(NodeList list, NodeListContext context, Edit edit, Duration patience) {
+  NodeListChange(NodeList list, NodeListContext context, Edit edit, Duration timeout) {
     this.list = list;
     this.store = context.store();
     this.catalog = context.catalog();
@@ -87,8 +87,8 @@ final class NodeListChange {
     this.reply = new ReplyFuture<>(store.environment());
     this.edit = edit;
     this.joining = edit.joining;
-    this.patience = patience;
-    this.deadlineNanos = scope.nowNanos() + DurationClamp.countable(patience).toNanos();
+    this.timeout = timeout;
+    this.deadlineNanos = scope.nowNanos() + DurationClamp.countable(timeout).toNanos();
   }
 
   CompletableFuture<Void> run() {
@@ -143,7 +143,7 @@ final class NodeListChange {
                   "node "
                       + node
                       + " has not opened its coordination within "
-                      + patience
+                      + timeout
                       + ", so the nodes have not changed: "
                       + FailureInspector.cause(failure).getMessage()
                       + ". If it runs, name a member among its peers, or give its address",
@@ -270,7 +270,8 @@ final class NodeListChange {
   }
 
   /**
-   * A member keeps empty founders from starting a second cluster only once it has the cluster's id.
+   * A member keeps empty initial members from causing a split brain only once it has the cluster's
+   * id.
    */
   private CompletableFuture<Void> requireJoined() {
     return observer
@@ -290,7 +291,7 @@ final class NodeListChange {
     }
     throw new IndeterminateException(
         "the components do not use the new nodes"
-            + (scope.nowNanos() - deadlineNanos > 0 ? " within " + patience : " yet")
+            + (scope.nowNanos() - deadlineNanos > 0 ? " within " + timeout : " yet")
             + ", and continue to change: "
             + cause.getMessage(),
         cause);

@@ -11,7 +11,7 @@ import io.quorate.core.transport.Transport;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
-/** The report and the actions of a list of nodes. */
+/** The report and the actions of a membership. */
 record NodeListOperations(NodeList list, Transport transport) implements Operable {
   @Override
   public CompletableFuture<Report> report() {
@@ -21,16 +21,16 @@ record NodeListOperations(NodeList list, Transport transport) implements Operabl
   @Override
   public CompletableFuture<Report> act(String action, Report arguments) {
     NodeId node = NodeId.of(arguments.text("node"));
-    Duration patience = Duration.ofMillis(arguments.number("millis"));
+    Duration timeout = Duration.ofMillis(arguments.number("millis"));
     if (arguments.has("address")) {
       NodeId joining = NodeId.of(arguments.text("successor"));
       transport.suggestPeer(joining, Address.parse(arguments.text("address")));
     }
     CompletableFuture<Void> changed =
         switch (action) {
-          case "add" -> list.add(node, patience);
-          case "remove" -> list.remove(node, patience);
-          case "replace" -> list.replace(node, NodeId.of(arguments.text("successor")), patience);
+          case "add" -> list.add(node, timeout);
+          case "remove" -> list.remove(node, timeout);
+          case "replace" -> list.replace(node, NodeId.of(arguments.text("successor")), timeout);
           default -> throw new RefusedException("a list has no action " + Text.quote(action));
         };
     return changed

@@ -53,7 +53,7 @@ final class NodeRemovalCheck {
         .thenApply(
             survey -> {
               leaving.stream()
-                  .filter(node -> !survey.isSilent(node.value()))
+                  .filter(node -> !survey.isUnreachable(node.value()))
                   .forEach(reachable::add);
               return survey;
             });
@@ -80,7 +80,7 @@ final class NodeRemovalCheck {
                 closed.catalog().entries(), survey, departing, staying));
     obstacles.addAll(closed.obstacles(survey, departing));
     reachable.stream()
-        .filter(node -> survey.isSilent(node.value()))
+        .filter(node -> survey.isUnreachable(node.value()))
         .forEach(node -> obstacles.add(node + " has stopped answering"));
     if (!obstacles.isEmpty()) {
       throw new RefusedException("the nodes have not changed: " + String.join(". ", obstacles));

@@ -28,7 +28,7 @@ import java.util.stream.Stream;
 
 /** A Raft group of which all nodes are members, and a few of them voters. */
 final class RaftGroupComponent implements NodeList.Component {
-  private static final Duration PATIENCE = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   /** A voter is absent after this many unanswered probes in a row, which take about a minute. */
   private static final int PROBES_UNTIL_ABSENT = 12;
@@ -53,9 +53,9 @@ final class RaftGroupComponent implements NodeList.Component {
   private volatile SortedMap<NodeId, String> zones = new TreeMap<>();
 
   /** The initial members of the cluster that are still listed. */
-  private volatile Set<NodeId> founders = Set.of();
+  private volatile Set<NodeId> initialMembers = Set.of();
 
-  /** The founders without a vote that answered the last probe. */
+  /** The initial members without a vote that answered the last probe. */
   private volatile List<NodeId> returned = List.of();
 
   RaftGroupComponent(
@@ -84,8 +84,8 @@ final class RaftGroupComponent implements NodeList.Component {
     return removed.getAndSet(false) || !group.status().configuration().members().contains(self);
   }
 
-  void prefer(Set<NodeId> listedFounders) {
-    founders = listedFounders;
+  void prefer(Set<NodeId> listedInitialMembers) {
+    initialMembers = listedInitialMembers;
   }
 
   /** Finds out which voters are down, if {@code nodes} has learners that could replace them. */
@@ -98,7 +98,8 @@ final class RaftGroupComponent implements NodeList.Component {
     if (!probed.isEmpty()) {
       observer.zones(nodes).whenComplete((known, never) -> zones = known);
     }
-    List<NodeId> learners = founders.stream().filter(node -> !present.contains(node)).toList();
+    List<NodeId> learners =
+        initialMembers.stream().filter(node -> !present.contains(node)).toList();
     observer.first(learners.size(), learners, needed).whenComplete((up, never) -> returned = up);
     for (NodeId voter : probed) {
       observer
@@ -138,16 +139,19 @@ final class RaftGroupComponent implements NodeList.Component {
         nodes.stream()
             .filter(node -> !present.contains(node))
             .filter(
-                node -> founders.contains(node) ? returned.contains(node) : known.containsKey(node))
+                node ->
+                    initialMembers.contains(node)
+                        ? returned.contains(node)
+                        : known.containsKey(node))
             .toList();
-    return new VoterRanking(founders, known).improve(present, learners);
+    return new VoterRanking(initialMembers, known).improve(present, learners);
   }
 
   /**
-   * Leaves the votes to the founders if the group would lose its majority with {@code self}, which
-   * is closing. Running nodes get votes again afterwards.
+   * Leaves the votes to the initial members if the group would lose its majority with {@code self},
+   * which is closing. Running nodes get votes again afterwards.
    *
-   * @param initial all founders, of which a majority must run as members of the group
+   * @param initial all initial members, of which a majority must run as members of the group
    */
   CompletableFuture<?> resign(NodeId self, Set<NodeId> initial) {
     Configuration now = group.status().configuration();
@@ -194,7 +198,9 @@ final class RaftGroupComponent implements NodeList.Component {
       return set(spread(present, nodes), nodes);
     }
     List<NodeId> ranked =
-        nodes.stream().sorted(Comparator.comparing(node -> !founders.contains(node))).toList();
+        nodes.stream()
+            .sorted(Comparator.comparing(node -> !initialMembers.contains(node)))
+            .toList();
     List<NodeId> kept = ranked.stream().filter(present::contains).toList();
     List<NodeId> others = ranked.stream().filter(node -> !present.contains(node)).toList();
     return observer
@@ -242,7 +248,7 @@ final class RaftGroupComponent implements NodeList.Component {
     SortedSet<NodeId> learners = new TreeSet<>(nodes);
     learners.removeAll(newVoters);
     return group
-        .setMembers(newVoters, learners, PATIENCE)
+        .setMembers(newVoters, learners, TIMEOUT)
         .exceptionallyCompose(
             failure ->
                 group

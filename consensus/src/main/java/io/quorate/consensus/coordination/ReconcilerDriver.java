@@ -125,14 +125,14 @@ final class ReconcilerDriver {
     NodeId self = environment.self();
     CompletableFuture<Void> changed =
         NodeListState.read(store, Read.LOCAL)
-            .thenApply(list -> list.get(NodeListVersion.FOUNDERS).nodes())
+            .thenApply(list -> list.get(NodeListVersion.INITIAL_MEMBERS).nodes())
             .thenCompose(
-                founders ->
+                initialMembers ->
                     FutureCombinators.each(
                         groups(listComponents.all())
-                            .filter(any -> !founders.contains(self))
+                            .filter(any -> !initialMembers.contains(self))
                             .toList(),
-                        some -> some.resign(self, founders)));
+                        some -> some.resign(self, initialMembers)));
     inBackground(changed.whenComplete((resigned, failure) -> done.complete(null)));
     scope.finishAfter(RESIGN_NANOS, () -> done.complete(null));
     return done;
@@ -194,7 +194,7 @@ final class ReconcilerDriver {
 
   private void reconcile(NodeListState list) {
     strandedRounds = outside(list).isEmpty() ? 0 : strandedRounds + 1;
-    SortedSet<NodeId> preferred = new TreeSet<>(list.get(NodeListVersion.FOUNDERS).nodes());
+    SortedSet<NodeId> preferred = new TreeSet<>(list.get(NodeListVersion.INITIAL_MEMBERS).nodes());
     preferred.retainAll(list.wanted().nodes());
     groups(listComponents.all()).forEach(some -> some.prefer(preferred));
     // Even during an attempt, so that the next attempt replaces the voters that are down.
@@ -215,8 +215,10 @@ final class ReconcilerDriver {
       return;
     }
     NodeListVersion wanted = list.wanted();
-    int founders = list.get(NodeListVersion.FOUNDERS).nodes().size();
-    voters = Math.max(minVoters.applyAsInt(wanted.nodes().size()), founders - 1 + founders % 2);
+    int initialMembers = list.get(NodeListVersion.INITIAL_MEMBERS).nodes().size();
+    voters =
+        Math.max(
+            minVoters.applyAsInt(wanted.nodes().size()), initialMembers - 1 + initialMembers % 2);
     Map<String, Component> due = listComponents.all();
     if (list.followed().covers(wanted.number(), due.keySet())) {
       due.values()
@@ -249,7 +251,7 @@ final class ReconcilerDriver {
     if (node.isEmpty() || !leads()) {
       return CompletableFuture.allOf();
     }
-    log.warn("removing a silent node node={} silence={}", node.get(), settings.limit);
+    log.warn("removing an unreachable node node={} silence={}", node.get(), settings.limit);
     List<NodeId> rest = NodeListState.without(list.wanted().nodes(), List.of(node.get()));
     return ifUnchanged(list)
         .put(NodeListVersion.LIST, NodeListVersion.of(list.wanted().number() + 1, rest))

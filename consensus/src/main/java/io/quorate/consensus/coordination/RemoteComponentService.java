@@ -34,7 +34,7 @@ import java.util.concurrent.CompletableFuture;
  */
 final class RemoteComponentService implements Registration {
   /** After this time, the leader asks again. */
-  private static final Duration PATIENCE = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
   private static final Protocol<Optional<NodeListVersion>, Optional<List<String>>> PROTOCOL =
       Protocol.control(
@@ -106,7 +106,7 @@ final class RemoteComponentService implements Registration {
 
   private CompletableFuture<?> use(NodeId node, String name, SortedSet<NodeId> nodes) {
     NodeListVersion request = NodeListVersion.of(0, nodes).withComponents(List.of(name));
-    return peers.ask(node, Optional.of(request), PATIENCE).thenApply(Result::orThrow);
+    return peers.ask(node, Optional.of(request), TIMEOUT).thenApply(Result::orThrow);
   }
 
   private CompletableFuture<Optional<List<String>>> answer(Optional<NodeListVersion> asked) {

@@ -60,14 +60,14 @@ public final class SharedLimit implements Registration {
    * Uses {@code permits} permits as soon as enough are available, including those that other
    * processes have reserved and do not need. The callers of one process are served in their order.
    *
-   * @return whether enough permits were available within {@code patience}
+   * @return whether enough permits were available within {@code timeout}
    */
-  public CompletableFuture<Boolean> acquire(long permits, Duration patience) {
+  public CompletableFuture<Boolean> acquire(long permits, Duration timeout) {
     requirePermits(permits);
-    if (patience.isNegative()) {
-      throw new IllegalArgumentException("patience must not be negative, was " + patience);
+    if (timeout.isNegative()) {
+      throw new IllegalArgumentException("timeout must not be negative, was " + timeout);
     }
-    return driver.acquire(permits, DurationClamp.countable(patience).toNanos(), () -> closed);
+    return driver.acquire(permits, DurationClamp.countable(timeout).toNanos(), () -> closed);
   }
 
   private void requirePermits(long permits) {

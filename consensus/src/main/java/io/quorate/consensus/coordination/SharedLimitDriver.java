@@ -132,12 +132,12 @@ final class SharedLimitDriver {
 
   /** Waits for permits until the timeout, or until {@code callerClosed} is true. */
   CompletableFuture<Boolean> acquire(
-      long permits, long patienceNanos, BooleanSupplier callerClosed) {
+      long permits, long timeoutNanos, BooleanSupplier callerClosed) {
     Waiting caller = new Waiting(permits, new ReplyFuture<>(environment), callerClosed);
     demand.asked(permits);
     scope.execute(
         () -> {
-          waiting.put(caller, scope.schedule(patienceNanos, () -> expire(caller)));
+          waiting.put(caller, scope.schedule(timeoutNanos, () -> expire(caller)));
           serve();
           if (!waiting.isEmpty()) {
             requestRound();
@@ -193,9 +193,9 @@ final class SharedLimitDriver {
   }
 
   private void expire(Waiting caller) {
-    EventLoop.Timer patience = waiting.remove(caller);
-    if (patience != null) {
-      patience.cancel();
+    EventLoop.Timer timeout = waiting.remove(caller);
+    if (timeout != null) {
+      timeout.cancel();
       refuse(caller);
       serve();
     }

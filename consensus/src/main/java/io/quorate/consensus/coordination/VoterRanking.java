@@ -14,11 +14,12 @@ import java.util.stream.Collectors;
 
 /**
  * Ranks sets of voters. First, no zone should have a majority if there are three zones. Then
- * founders are preferred, since added nodes come and go. Then the zones should be even. Pure.
+ * initial members are preferred, since added nodes come and go. Then the zones should be even.
+ * Pure.
  *
  * @param zones of the nodes that have answered; empty for a cluster without zones
  */
-record VoterRanking(Set<NodeId> founders, SortedMap<NodeId, String> zones) {
+record VoterRanking(Set<NodeId> initialMembers, SortedMap<NodeId, String> zones) {
   /**
    * The best voters that one exchange with a learner gives. Changes nothing while the zone of a
    * voter is unknown, since that voter may be down.
@@ -29,7 +30,7 @@ record VoterRanking(Set<NodeId> founders, SortedMap<NodeId, String> zones) {
     }
     Comparator<SortedSet<NodeId>> byAdded =
         Comparator.comparingLong(
-            voters -> voters.stream().filter(node -> !founders.contains(node)).count());
+            voters -> voters.stream().filter(node -> !initialMembers.contains(node)).count());
     Comparator<SortedSet<NodeId>> worse =
         Comparator.comparingLong(this::excess)
             .thenComparing(byAdded)

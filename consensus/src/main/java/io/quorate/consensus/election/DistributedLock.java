@@ -34,7 +34,7 @@ import java.util.function.Function;
  * <p>Thread-safe. {@code cancel} and {@code orTimeout} end a request, once no dependent stage
  * waits. A {@code get} that times out ends nothing, but {@link #acquire} then takes the lock only
  * when a thread or an action waits for it again. A future cannot see the callers of another future
- * that it completes, as in {@code other.thenCompose(x -> lock.acquire(patience))}, so use {@link
+ * that it completes, as in {@code other.thenCompose(x -> lock.acquire(timeout))}, so use {@link
  * #withLock} there.
  */
 public final class DistributedLock {
@@ -69,16 +69,16 @@ public final class DistributedLock {
    * until the work ends, for up to 30 seconds; after that it expires instead of being released.
    *
    * @return the outcome of the work. Fails with a {@link RefusedException} if the lock does not
-   *     become free within {@code patience}, and with an {@link IndeterminateException} if the lock
+   *     become free within {@code timeout}, and with an {@link IndeterminateException} if the lock
    *     was lost or closed before the work ended, if the work may have seen a request to stop, or
    *     if a call of the work was refused
    * @since 0.2.0
    */
   public <T> CompletableFuture<T> withLock(
-      Duration patience, Function<? super Held, ? extends CompletionStage<T>> work) {
+      Duration timeout, Function<? super Held, ? extends CompletionStage<T>> work) {
     Objects.requireNonNull(work, "work");
     return new ScopedResourceUse<Held>(store.environment(), name, held -> held.kept)
-        .run(acquire(patience), work);
+        .run(acquire(timeout), work);
   }
 
   /** Takes the lock if it is free; empty if it is not, or if others wait for it. */
@@ -88,14 +88,14 @@ public final class DistributedLock {
 
   /**
    * Takes the lock when it is free and all earlier requests have had it; empty if that takes longer
-   * than {@code patience}. Requests of processes that have died or stopped waiting are passed over.
-   * If the store does not answer when the patience ends, fails with the reason within the time-out
+   * than {@code timeout}. Requests of processes that have died or stopped waiting are passed over.
+   * If the store does not answer when the timeout ends, fails with the reason within the time-out
    * of a read.
    */
-  public CompletableFuture<Optional<Held>> acquire(Duration patience) {
+  public CompletableFuture<Optional<Held>> acquire(Duration timeout) {
     ResourceClaim<Optional<Held>> claim = new ResourceClaim<>(store.environment());
     CompletableFuture<Optional<Kept>> waiting =
-        ReplyFuture.asStep(store.environment(), () -> store.keepIfAbsent(name, owner, ttl, patience));
+        ReplyFuture.asStep(store.environment(), () -> store.keepIfAbsent(name, owner, ttl, timeout));
     claim.waitsFor(waiting);
     waiting
         .whenComplete(

@@ -25,7 +25,7 @@ import java.util.function.Consumer;
  * leads. Guarded by its own monitor.
  */
 final class StoreCandidacy implements Candidacy {
-  private static final Duration PATIENCE = Duration.ofMinutes(10);
+  private static final Duration TIMEOUT = Duration.ofMinutes(10);
   private static final long RETRY_NANOS = 100_000_000;
 
   /** The other candidates have taken over within this time after a resignation. */
@@ -85,7 +85,7 @@ final class StoreCandidacy implements Candidacy {
       if (scope.isClosed()) {
         return;
       }
-      next = store.keepIfAbsent(key, self.value(), lease, PATIENCE);
+      next = store.keepIfAbsent(key, self.value(), lease, TIMEOUT);
       waiting = next;
     }
     next.whenComplete(this::answered);

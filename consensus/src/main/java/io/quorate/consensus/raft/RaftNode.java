@@ -126,9 +126,9 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
    * Makes {@code node} a learner, which receives the log and does not vote. May be called on any
    * member, even while {@code node} is down. {@link #addMember} makes a learner a voter.
    *
-   * @param patience the time after which the future fails
+   * @param timeout the time after which the future fails
    */
-  public CompletableFuture<Void> addLearner(NodeId node, Duration patience) {
+  public CompletableFuture<Void> addLearner(NodeId node, Duration timeout) {
     Objects.requireNonNull(node, "node");
     return change(
         now -> {
@@ -138,7 +138,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
           learners.add(node);
           return Electorate.of(voters, learners);
         },
-        patience);
+        timeout);
   }
 
   /**
@@ -147,32 +147,32 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
    * follows a list of nodes, this call changes the list, as do {@link #removeMember} and
    * {@link #replaceMember}.
    *
-   * @param patience how long that may take; then the future fails, and {@code node} may be left as a
+   * @param timeout how long that may take; then the future fails, and {@code node} may be left as a
    *     learner, until this is called again or {@link #removeMember}
    */
-  public CompletableFuture<Void> addMember(NodeId node, Duration patience) {
-    return changeMembers(List.of(node), List.of(), patience);
+  public CompletableFuture<Void> addMember(NodeId node, Duration timeout) {
+    return changeMembers(List.of(node), List.of(), timeout);
   }
 
   /**
    * Removes {@code node} from the group; may be called on any member. Like all changes of members,
    * it waits while the remaining voters would have no majority that is up.
    */
-  public CompletableFuture<Void> removeMember(NodeId node, Duration patience) {
-    return changeMembers(List.of(), List.of(node), patience);
+  public CompletableFuture<Void> removeMember(NodeId node, Duration timeout) {
+    return changeMembers(List.of(), List.of(node), timeout);
   }
 
   /**
    * Puts {@code successor} in the place of {@code node}, in one change once it has caught up: the
    * group never has fewer voters meanwhile.
    */
-  public CompletableFuture<Void> replaceMember(NodeId node, NodeId successor, Duration patience) {
-    return changeMembers(List.of(successor), List.of(node), patience);
+  public CompletableFuture<Void> replaceMember(NodeId node, NodeId successor, Duration timeout) {
+    return changeMembers(List.of(successor), List.of(node), timeout);
   }
 
   /** Brings all of {@code joining} in and all of {@code leaving} out, as {@link #addMember} does. */
   CompletableFuture<Void> changeMembers(
-      Collection<NodeId> joining, Collection<NodeId> leaving, Duration patience) {
+      Collection<NodeId> joining, Collection<NodeId> leaving, Duration timeout) {
     SortedSet<NodeId> in = new TreeSet<>(joining);
     SortedSet<NodeId> out = new TreeSet<>(leaving);
     if (!Collections.disjoint(in, out)) {
@@ -181,12 +181,12 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
     }
     return ManagedGroupRegistry.of(host.environment())
         .ownerOf(this)
-        .map(owner -> owner.change(in, out, patience, () -> changeDirectly(in, out, patience)))
-        .orElseGet(() -> changeDirectly(in, out, patience));
+        .map(owner -> owner.change(in, out, timeout, () -> changeDirectly(in, out, timeout)))
+        .orElseGet(() -> changeDirectly(in, out, timeout));
   }
 
   private CompletableFuture<Void> changeDirectly(
-      SortedSet<NodeId> in, SortedSet<NodeId> out, Duration patience) {
+      SortedSet<NodeId> in, SortedSet<NodeId> out, Duration timeout) {
     return change(
         now -> {
           SortedSet<NodeId> voters = new TreeSet<>(now.voters());
@@ -197,7 +197,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
           learners.removeAll(out);
           return Electorate.of(voters, learners);
         },
-        patience);
+        timeout);
   }
 
   /**
@@ -205,21 +205,21 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
    * has the data and forwards commands, but does not vote, so that large groups stay fast. New
    * voters first catch up without a vote; learners may be down.
    *
-   * @param patience the time after which the future fails
+   * @param timeout the time after which the future fails
    */
   public CompletableFuture<Void> setMembers(
-      Collection<NodeId> voters, Collection<NodeId> learners, Duration patience) {
+      Collection<NodeId> voters, Collection<NodeId> learners, Duration timeout) {
     Configuration target = Configuration.of(voters, learners);
     if (target.voters().isEmpty()) {
       throw new IllegalArgumentException("a group needs at least one voter");
     }
-    return change(now -> Electorate.of(target.voters(), target.learners()), patience);
+    return change(now -> Electorate.of(target.voters(), target.learners()), timeout);
   }
 
-  private CompletableFuture<Void> change(UnaryOperator<Electorate> target, Duration patience) {
-    DurationClamp.requirePositive("patience", patience);
+  private CompletableFuture<Void> change(UnaryOperator<Electorate> target, Duration timeout) {
+    DurationClamp.requirePositive("timeout", timeout);
     return begin(
-        reply -> driver.changeMembers(target, DurationClamp.countable(patience), reply));
+        reply -> driver.changeMembers(target, DurationClamp.countable(timeout), reply));
   }
 
   /** Hands leadership to {@code target}. On the leader only. */

@@ -79,7 +79,7 @@ public interface InternalKeyCodec extends Codec<byte[]> {
     return 0;
   }
 
-  /** Returns whether the keys include the list of nodes. */
+  /** Returns whether the keys include the membership. */
   default boolean holdsNodes() {
     return false;
   }

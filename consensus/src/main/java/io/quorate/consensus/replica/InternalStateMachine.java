@@ -59,7 +59,7 @@ public interface InternalStateMachine<C, R> extends ShrinkableStateMachine<C, R>
     return List.of(RequiredRight.toRead(RequiredRight.ALL));
   }
 
-  /** Returns whether commands can change the list of nodes. */
+  /** Returns whether commands can change the membership. */
   default boolean holdsNodes() {
     return false;
   }

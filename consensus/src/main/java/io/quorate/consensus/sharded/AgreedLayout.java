@@ -26,7 +26,7 @@ final class AgreedLayout implements Registration {
   private static final long POLL_NANOS = 500_000_000L;
 
   /** The time that operations wait for the first layout. */
-  private static final Duration PATIENCE = Duration.ofSeconds(5);
+  private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
   private final String name;
   private final Scope scope;
@@ -124,7 +124,7 @@ final class AgreedLayout implements Registration {
     }
     CompletableFuture<ShardLayout> known = first.copy();
     scope.schedule(
-        PATIENCE.toNanos(), () -> known.completeExceptionally(new RefusedException(whyNone())));
+        TIMEOUT.toNanos(), () -> known.completeExceptionally(new RefusedException(whyNone())));
     return known;
   }
 
@@ -226,7 +226,7 @@ final class AgreedLayout implements Registration {
   }
 
   /** Writes the first layout, and waits until all shards have had a leader. */
-  CompletableFuture<Void> form(ShardLayout layout, Duration patience) {
+  CompletableFuture<Void> form(ShardLayout layout, Duration timeout) {
     return agreed
         .compareAndSet(0, layout.encode())
         .thenCompose(
@@ -235,7 +235,7 @@ final class AgreedLayout implements Registration {
                 throw formedBefore();
               }
               return until(
-                  patience,
+                  timeout,
                   () ->
                       newest != null && !newest.forming()
                           ? CompletableFuture.completedFuture(null)
@@ -283,9 +283,9 @@ final class AgreedLayout implements Registration {
    * @param change returns its argument if that includes the change already
    */
   CompletableFuture<Void> change(
-      UnaryOperator<ShardLayout> change, Duration patience, ShardMemberQuery members) {
+      UnaryOperator<ShardLayout> change, Duration timeout, ShardMemberQuery members) {
     return write(change)
-        .thenCompose(written -> until(patience, () -> confirm(change, written, members)));
+        .thenCompose(written -> until(timeout, () -> confirm(change, written, members)));
   }
 
   /** A change of the agreed layout. */
@@ -349,7 +349,7 @@ final class AgreedLayout implements Registration {
 
   /** Repeats {@code condition} for a few seconds until it succeeds, or fails as it did last. */
   CompletableFuture<Void> await(Supplier<CompletableFuture<Void>> condition) {
-    return until(PATIENCE, condition)
+    return until(TIMEOUT, condition)
         .exceptionally(
             failure -> {
               throw new RefusedException(FailureInspector.cause(failure).getMessage());
@@ -358,16 +358,16 @@ final class AgreedLayout implements Registration {
 
   /** Repeats {@code condition} while it is refused; at the deadline, reports the last refusal. */
   private CompletableFuture<Void> until(
-      Duration patience, Supplier<CompletableFuture<Void>> condition) {
+      Duration timeout, Supplier<CompletableFuture<Void>> condition) {
     CompletableFuture<Void> done = new CompletableFuture<>();
     AtomicReference<String> last = new AtomicReference<>("no answer yet");
-    // The deadline has its own timer, since one attempt waits for silent nodes.
+    // The deadline has its own timer, since one attempt waits for unreachable nodes.
     EventLoop.Timer limit =
         scope.schedule(
-            patience.toNanos(),
+            timeout.toNanos(),
             () ->
                 done.completeExceptionally(
-                    new IndeterminateException("not done within " + patience + ": " + last.get())));
+                    new IndeterminateException("not done within " + timeout + ": " + last.get())));
     StepRetryRule rule =
         StepRetryRule.pausing(POLL_NANOS, POLL_NANOS)
             .after(

@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
  */
 final class ContendedKeyQueue {
   /** The longest wait for a turn. */
-  static final Duration PATIENCE = Duration.ofMinutes(2);
+  static final Duration TIMEOUT = Duration.ofMinutes(2);
 
   private static final Logger log = LoggerFactory.getLogger(ContendedKeyQueue.class);
 
@@ -60,8 +60,7 @@ final class ContendedKeyQueue {
     return CompletableFuture.completedFuture(Duration.ZERO)
         .thenCompose(atOnce -> take(key, atOnce))
         .thenCompose(
-            free ->
-                free.isPresent() ? CompletableFuture.completedFuture(free) : take(key, PATIENCE))
+            free -> free.isPresent() ? CompletableFuture.completedFuture(free) : take(key, TIMEOUT))
         .handle(
             (taken, failure) -> {
               if (failure == null && taken.isPresent()) {
@@ -71,7 +70,7 @@ final class ContendedKeyQueue {
               if (failure == null) {
                 throw new RefusedException(
                     "transaction not committed: it has waited for "
-                        + PATIENCE
+                        + TIMEOUT
                         + " behind other transactions on one of its keys");
               }
               log.debug("transaction continues without a turn", failure);
@@ -79,8 +78,8 @@ final class ContendedKeyQueue {
             });
   }
 
-  private CompletableFuture<Optional<Kept>> take(byte[] key, Duration patience) {
-    return shards.of(key).keepIfAbsent(ShardKeyFormat.turn(key), new byte[0], TTL, patience);
+  private CompletableFuture<Optional<Kept>> take(byte[] key, Duration timeout) {
+    return shards.of(key).keepIfAbsent(ShardKeyFormat.turn(key), new byte[0], TTL, timeout);
   }
 
   private Registration hold(byte[] key, Kept turn) {

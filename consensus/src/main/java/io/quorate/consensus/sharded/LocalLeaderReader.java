@@ -38,7 +38,7 @@ final class LocalLeaderReader implements ShardAccess.KeyReader {
   private final Environment environment;
   private final Scope scope;
   private final ShardAccess.KeyReader clients;
-  private final long patienceNanos;
+  private final long maxWaitNanos;
   private final long timeoutNanos;
   private final Map<Integer, Replica> replicas = new ConcurrentSkipListMap<>();
 
@@ -64,7 +64,7 @@ final class LocalLeaderReader implements ShardAccess.KeyReader {
     this.environment = environment;
     this.scope = scope;
     this.clients = clients;
-    this.patienceNanos = ELECTION_TIMEOUTS_PER_ATTEMPT * options.electionTimeout().toNanos();
+    this.maxWaitNanos = ELECTION_TIMEOUTS_PER_ATTEMPT * options.electionTimeout().toNanos();
     this.timeoutNanos = options.operationTimeout().toNanos();
   }
 
@@ -119,8 +119,8 @@ final class LocalLeaderReader implements ShardAccess.KeyReader {
     }
 
     @Override
-    public long patienceNanos() {
-      return patienceNanos;
+    public long timeoutNanos() {
+      return maxWaitNanos;
     }
 
     @Override

@@ -142,7 +142,7 @@ final class LockSweeper implements InternalKeyCodec {
       return;
     }
     long nowNanos = scope.nowNanos();
-    long patienceNanos = TransactionLockResolver.PATIENCE.toNanos();
+    long timeoutNanos = TransactionLockResolver.TIMEOUT.toNanos();
     SortedMap<Long, List<byte[]>> suspects = new TreeMap<>();
     SortedMap<Long, Duration> ages = new TreeMap<>();
     pending.forEach(
@@ -151,7 +151,7 @@ final class LockSweeper implements InternalKeyCodec {
           if (ShardKeyFormat.isTransaction(key)) {
             if (entry.completed && ageNanos >= FORGET_NANOS) {
               resolve(entry.version, () -> shards.get(shard).delete(key, entry.version));
-            } else if (!entry.completed && ageNanos >= patienceNanos) {
+            } else if (!entry.completed && ageNanos >= timeoutNanos) {
               resolve(
                   entry.version,
                   () ->

@@ -39,7 +39,7 @@ final class ShardHost implements AgreedLayout.Follower {
   private static final long ROUND_NANOS = 1_000_000_000L;
 
   /** The time for one attempt to move a shard; another shard may be tried then. */
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   /** The moves that this node leads at the same time, so that clients are not disturbed. */
   private static final int MAX_MOVES = 2;
@@ -57,7 +57,7 @@ final class ShardHost implements AgreedLayout.Follower {
   private static final int LAYOUT_ROUNDS = 30;
 
   /** The time without a layout after which the stored replicas are opened all the same. */
-  private static final long LAYOUT_PATIENCE_NANOS = 2_000_000_000L;
+  private static final long LAYOUT_TIMEOUT_NANOS = 2_000_000_000L;
 
   /** The rounds without another attempt after a move or a transfer of leadership has failed. */
   private static final int PAUSE = 30;
@@ -183,7 +183,7 @@ final class ShardHost implements AgreedLayout.Follower {
   /** Opens the stored replicas soon even without a layout, since their groups need their votes. */
   void start() {
     loop.later(
-        LAYOUT_PATIENCE_NANOS,
+        LAYOUT_TIMEOUT_NANOS,
         () -> {
           if (layout == null) {
             loop.then(storedGroups(), this::openWithoutLayout);
@@ -221,7 +221,7 @@ final class ShardHost implements AgreedLayout.Follower {
     boolean first = layout == null;
     layout = next;
     if (first) {
-      // A replica that was opened without the layout knows no founders.
+      // A replica that was opened without the layout knows no initial members.
       for (int shard : List.copyOf(replicas.keySet())) {
         if (next.forming() || shard >= next.shards()) {
           replicas.remove(shard).close();
@@ -324,11 +324,12 @@ final class ShardHost implements AgreedLayout.Follower {
     return replica.receiving && (status.leader().isPresent() || status.lastIndex() == 0);
   }
 
-  private void open(int shard, List<NodeId> founders, boolean receiving) {
+  private void open(int shard, List<NodeId> initialMembers, boolean receiving) {
     postponed.remove(shard);
     LockSweeper sweeper = new LockSweeper(shards, shard);
     ConsistentStore<byte[], byte[]> store =
-        ConsistentStore.open(raft, group(name, shard), founders, sweeper, Codec.BYTES, options);
+        ConsistentStore.open(
+            raft, group(name, shard), initialMembers, sweeper, Codec.BYTES, options);
     sweeper.begin(() -> layout != null && store.node().status().role() == Role.LEADER);
     replicas.put(shard, new Replica(store, sweeper, receiving, rounds));
     clients.opened(shard, store);
@@ -347,7 +348,7 @@ final class ShardHost implements AgreedLayout.Follower {
     }
     rounds++;
     if (rounds % LAYOUT_ROUNDS == 0 && replicas.values().stream().anyMatch(Replica::leads)) {
-      // The watch of a removed node is silent, so its layout may look complete.
+      // The watch of a removed node is unreachable, so its layout may look complete.
       loop.then(clients.isLatest(layout), (latest, failure) -> layoutRead(failure));
     }
     for (int shard : List.copyOf(replicas.keySet())) {
@@ -528,7 +529,7 @@ final class ShardHost implements AgreedLayout.Follower {
     }
     log.info("shard moves group={} joining={} leaving={}", group(name, shard), joining, leaving);
     CompletableFuture<Void> moved =
-        GroupOperations.changeMembers(raft.environment(), node.group(), joining, leaving, PATIENCE);
+        GroupOperations.changeMembers(raft.environment(), node.group(), joining, leaving, TIMEOUT);
     moves++;
     return moved.whenCompleteAsync((done, failure) -> moves--, loop);
   }

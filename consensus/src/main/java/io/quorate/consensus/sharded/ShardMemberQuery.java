@@ -123,7 +123,7 @@ final class ShardMemberQuery {
    */
   CompletableFuture<Void> confirm(ShardLayout before, ShardLayout layout) {
     long startNanos = environment.clock().monotonicNanos();
-    SortedSet<NodeId> silent = new ConcurrentSkipListSet<>();
+    SortedSet<NodeId> unresponsive = new ConcurrentSkipListSet<>();
     SortedSet<NodeId> receiving = new ConcurrentSkipListSet<>();
     CompletableFuture<Boolean> all = CompletableFuture.completedFuture(true);
     for (int shard = 0; shard < layout.shards(); shard++) {
@@ -131,7 +131,7 @@ final class ShardMemberQuery {
       List<NodeId> owners = layout.owners(shard);
       all =
           all.thenCombine(
-              hasMoved(shard, former, new TreeSet<>(owners), silent),
+              hasMoved(shard, former, new TreeSet<>(owners), unresponsive),
               (others, moved) -> {
                 if (!moved) {
                   owners.stream().filter(owner -> !former.contains(owner)).forEach(receiving::add);
@@ -144,10 +144,12 @@ final class ShardMemberQuery {
         .thenAccept(
             committed -> {
               if (!committed) {
-                // A node that has not opened one shard yet is not silent if it answers for another.
-                silent.removeIf(node -> hasAnsweredSince(node, startNanos));
+                // A node that has not opened one shard yet is not unreachable if it answers for
+                // another.
+                unresponsive.removeIf(node -> hasAnsweredSince(node, startNanos));
                 throw new RefusedException(
-                    "shards are still moving, and continue to do so" + hint(silent, receiving));
+                    "shards are still moving, and continue to do so"
+                        + hint(unresponsive, receiving));
               }
             });
   }
@@ -158,21 +160,22 @@ final class ShardMemberQuery {
     MOVED,
     /** The shard has other voters. */
     MOVING,
-    /** The owner is silent, or has no log yet. */
+    /** The owner is unreachable, or has no log yet. */
     UNKNOWN
   }
 
   /** Returns whether most owners name the owners as voters, and none names others. */
   private CompletableFuture<Boolean> hasMoved(
-      int shard, List<NodeId> former, SortedSet<NodeId> owners, SortedSet<NodeId> silent) {
+      int shard, List<NodeId> former, SortedSet<NodeId> owners, SortedSet<NodeId> unresponsive) {
     List<CompletableFuture<Report>> reports =
-        owners.stream().map(owner -> report(shard, owner, owners, silent)).toList();
+        owners.stream().map(owner -> report(shard, owner, owners, unresponsive)).toList();
     return FutureCombinators.values(reports)
         .thenCompose(
             all -> {
               if (all.stream().allMatch(Report.UNKNOWN::equals)) {
                 // No new owner knows the voters, so only the former layout names them.
-                return findSilent(shard, new TreeSet<>(former), silent).thenApply(done -> false);
+                return findUnreachable(shard, new TreeSet<>(former), unresponsive)
+                    .thenApply(done -> false);
               }
               return CompletableFuture.completedFuture(
                   !all.contains(Report.MOVING)
@@ -180,9 +183,9 @@ final class ShardMemberQuery {
             });
   }
 
-  private static String hint(SortedSet<NodeId> silent, SortedSet<NodeId> receiving) {
-    if (!silent.isEmpty()) {
-      return "; no answer from " + silent + ": start or remove these nodes";
+  private static String hint(SortedSet<NodeId> unresponsive, SortedSet<NodeId> receiving) {
+    if (!unresponsive.isEmpty()) {
+      return "; no answer from " + unresponsive + ": start or remove these nodes";
     }
     return receiving.isEmpty()
         ? ""
@@ -205,28 +208,29 @@ final class ShardMemberQuery {
   }
 
   private CompletableFuture<Report> report(
-      int shard, NodeId node, SortedSet<NodeId> owners, SortedSet<NodeId> silent) {
+      int shard, NodeId node, SortedSet<NodeId> owners, SortedSet<NodeId> unresponsive) {
     return request(shard, node)
         .thenCompose(
             voters ->
                 voters.isEmpty() || voters.equals(owners)
                     ? CompletableFuture.completedFuture(
                         voters.isEmpty() ? Report.UNKNOWN : Report.MOVED)
-                    : findSilent(shard, voters, silent).thenApply(done -> Report.MOVING))
+                    : findUnreachable(shard, voters, unresponsive).thenApply(done -> Report.MOVING))
         .exceptionally(
             failure -> {
-              silent.add(node);
+              unresponsive.add(node);
               return Report.UNKNOWN;
             });
   }
 
-  /** Adds those of {@code voters} that do not answer to {@code silent}. */
-  private CompletableFuture<Void> findSilent(
-      int shard, SortedSet<NodeId> voters, SortedSet<NodeId> silent) {
+  /** Adds those of {@code voters} that do not answer to {@code unresponsive}. */
+  private CompletableFuture<Void> findUnreachable(
+      int shard, SortedSet<NodeId> voters, SortedSet<NodeId> unresponsive) {
     return FutureCombinators.each(
         voters,
         node ->
-            request(shard, node).handle((answer, failure) -> failure != null && silent.add(node)));
+            request(shard, node)
+                .handle((answer, failure) -> failure != null && unresponsive.add(node)));
   }
 
   private CompletableFuture<SortedSet<NodeId>> ask(int shard, NodeId node) {

@@ -21,8 +21,8 @@ import java.util.function.BiConsumer;
 
 /** The report and the actions of a sharded store. Each shard also reports as a Raft group. */
 final class ShardOperations<K, V> extends KeyActionHandler<K, V> implements Operable.Movable {
-  /** After this time, the list of nodes shows the reason of the delay and asks again. */
-  private static final Duration PATIENCE = Duration.ofSeconds(20);
+  /** After this time, the membership shows the reason of the delay and asks again. */
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   private final ShardedStore<K, V> store;
   private final ShardBackup backup;
@@ -68,7 +68,7 @@ final class ShardOperations<K, V> extends KeyActionHandler<K, V> implements Oper
 
   @Override
   public CompletableFuture<?> use(SortedSet<NodeId> nodes) {
-    return store.changeNodes(nodes, PATIENCE);
+    return store.changeNodes(nodes, TIMEOUT);
   }
 
   @Override

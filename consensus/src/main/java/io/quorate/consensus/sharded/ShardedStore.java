@@ -205,15 +205,15 @@ public final class ShardedStore<K, V> implements Lifecycle {
    * in the life of the store, on any node. The replicas of each shard are in different {@linkplain
    * Environment#zone zones}, as far as there are enough.
    *
-   * @param patience the time after which the future fails, for example because a node has not
-   *     opened the store. The store is formed all the same once all nodes are there
+   * @param timeout the time after which the future fails, for example because a node has not opened
+   *     the store. The store is formed all the same once all nodes are there
    * @return completes when all shards answer; fails with a {@link RefusedException} if the store
    *     was formed before
    */
   public CompletableFuture<Void> form(
-      Collection<NodeId> nodes, ShardOptions options, Duration patience) {
+      Collection<NodeId> nodes, ShardOptions options, Duration timeout) {
     List<NodeId> first = ShardLayout.of(nodes, options).members();
-    Duration limit = DurationClamp.requirePositive("patience", patience);
+    Duration limit = DurationClamp.requirePositive("timeout", timeout);
     return ReplyFuture.of(
         environment,
         host.map(ShardHost::hasData)
@@ -493,11 +493,11 @@ public final class ShardedStore<K, V> implements Lifecycle {
   /**
    * Moves shards to {@code node}, which must have opened the store.
    *
-   * @param patience the time after which the future fails; the shards continue to move
+   * @param timeout the time after which the future fails; the shards continue to move
    * @return completes when all shards have moved
    */
-  public CompletableFuture<Void> addMember(NodeId node, Duration patience) {
-    Duration limit = DurationClamp.requirePositive("patience", patience);
+  public CompletableFuture<Void> addMember(NodeId node, Duration timeout) {
+    Duration limit = DurationClamp.requirePositive("timeout", timeout);
     return ReplyFuture.of(
         environment,
         members
@@ -508,8 +508,8 @@ public final class ShardedStore<K, V> implements Lifecycle {
   /**
    * Moves all shards away from {@code node}, which may be dead; otherwise as {@link #addMember}.
    */
-  public CompletableFuture<Void> removeMember(NodeId node, Duration patience) {
-    Duration limit = DurationClamp.requirePositive("patience", patience);
+  public CompletableFuture<Void> removeMember(NodeId node, Duration timeout) {
+    Duration limit = DurationClamp.requirePositive("timeout", timeout);
     return ReplyFuture.of(environment, layout.change(now -> now.without(node), limit, members));
   }
 
@@ -517,8 +517,8 @@ public final class ShardedStore<K, V> implements Lifecycle {
    * Spreads the shards over exactly {@code nodes}, in one change; otherwise as {@link #addMember}.
    * Does nothing if the store is not formed.
    */
-  public CompletableFuture<Void> changeNodes(Collection<NodeId> nodes, Duration patience) {
-    Duration limit = DurationClamp.requirePositive("patience", patience);
+  public CompletableFuture<Void> changeNodes(Collection<NodeId> nodes, Duration timeout) {
+    Duration limit = DurationClamp.requirePositive("timeout", timeout);
     List<NodeId> wanted = List.copyOf(nodes);
     if (wanted.isEmpty()) {
       throw new IllegalArgumentException("nodes must not be empty");

@@ -20,12 +20,12 @@ import java.util.function.Function;
  */
 final class TransactionCall<K, V, T> {
   /** The time after which no further attempt begins, unless there were few. */
-  private static final Duration PATIENCE = Duration.ofSeconds(10);
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
-  /** On slow links, a call has this many attempts unless they take {@link #MAX_PATIENCE}. */
+  /** On slow links, a call has this many attempts unless they take {@link #MAX_TIMEOUT}. */
   private static final int MIN_ATTEMPTS = 30;
 
-  private static final Duration MAX_PATIENCE = Duration.ofMinutes(1);
+  private static final Duration MAX_TIMEOUT = Duration.ofMinutes(1);
   private static final long FIRST_PAUSE_NANOS = 5_000_000;
   private static final int MAX_DOUBLINGS = 6;
 
@@ -132,11 +132,11 @@ final class TransactionCall<K, V, T> {
   }
 
   private CompletableFuture<T> conflicted(TransactionFootprint footprint) {
-    Duration patience = conflicts < MIN_ATTEMPTS ? MAX_PATIENCE : PATIENCE;
-    if (shards.scope().nowNanos() - startNanos > patience.toNanos()) {
+    Duration timeout = conflicts < MIN_ATTEMPTS ? MAX_TIMEOUT : TIMEOUT;
+    if (shards.scope().nowNanos() - startNanos > timeout.toNanos()) {
       throw new RefusedException(
           "transaction not committed within "
-              + patience
+              + timeout
               + ", since other operations always changed its keys first");
     }
     requireCaller();

@@ -22,7 +22,7 @@ import java.util.function.Supplier;
  */
 final class TransactionFunctionRunner {
   private static final int MAX_RUNNING = 256;
-  private static final Duration PATIENCE = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
   private final Executor callbacks;
   private final Scope scope;
@@ -50,7 +50,7 @@ final class TransactionFunctionRunner {
         start.thenCompose(
             now -> Objects.requireNonNull(function.get(), "the future of a transaction"));
     Start task = new Start(start);
-    task.deadline = scope.schedule(PATIENCE.toNanos(), task::expire);
+    task.deadline = scope.schedule(TIMEOUT.toNanos(), task::expire);
     synchronized (this) {
       if (running == MAX_RUNNING) {
         waiting.add(task);
@@ -104,7 +104,7 @@ final class TransactionFunctionRunner {
         start.completeExceptionally(
             new RefusedException(
                 "no thread was free for the function of the transaction within "
-                    + PATIENCE
+                    + TIMEOUT
                     + ": too many functions and callbacks of this node block"));
       }
     }

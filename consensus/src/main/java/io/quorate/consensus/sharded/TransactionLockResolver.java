@@ -24,7 +24,7 @@ import java.util.function.Supplier;
  */
 final class TransactionLockResolver {
   /** The time after which a transaction that has not ended is aborted. */
-  static final Duration PATIENCE = Duration.ofSeconds(2);
+  static final Duration TIMEOUT = Duration.ofSeconds(2);
 
   /**
    * The minimum number of checks of a lock before its transaction is aborted, since slow links
@@ -180,7 +180,7 @@ final class TransactionLockResolver {
                       ? new Seen(before.version, before.sinceNanos, before.looks + 1)
                       : new Seen(lock.version(), nowNanos, 0);
               boolean overdue =
-                  nowNanos - seen.sinceNanos >= PATIENCE.toNanos() && seen.looks >= MIN_LOOKS;
+                  nowNanos - seen.sinceNanos >= TIMEOUT.toNanos() && seen.looks >= MIN_LOOKS;
               return settle(shard, key, lock)
                   .thenCompose(ended -> ended || !overdue ? shards.pause(POLL_NANOS) : abort(lock))
                   .thenCompose(done -> awaitUnlocked(shard, key, seen));
@@ -232,9 +232,9 @@ final class TransactionLockResolver {
 
   private CompletableFuture<Boolean> hasEnded(ShardLock lock, Duration age) {
     // The function of a caller without heartbeats may still be running.
-    Duration patience =
-        TransactionHeartbeat.isExpected(lock.transaction()) ? PATIENCE : Duration.ofMinutes(1);
-    boolean overdue = age.compareTo(patience) >= 0;
+    Duration timeout =
+        TransactionHeartbeat.isExpected(lock.transaction()) ? TIMEOUT : Duration.ofMinutes(1);
+    boolean overdue = age.compareTo(timeout) >= 0;
     return shards
         .get(lock.home())
         .get(ShardKeyFormat.transaction(lock.transaction()))

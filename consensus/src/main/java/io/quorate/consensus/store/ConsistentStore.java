@@ -407,7 +407,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
     return new KeptRegistration(
             environment(),
             () -> bytes.keep(keyBytes, valueBytes, ttl),
-            patience -> bytes.keepIfAbsent(keyBytes, valueBytes, ttl, patience))
+            timeout -> bytes.keepIfAbsent(keyBytes, valueBytes, ttl, timeout))
         .begin();
   }
 
@@ -433,12 +433,12 @@ public final class ConsistentStore<K, V> implements Lifecycle {
   }
 
   /**
-   * As {@link #keep}, once {@code key} has no value: waits for that up to {@code patience}, then
+   * As {@link #keep}, once {@code key} has no value: waits for that up to {@code timeout}, then
    * returns empty. Callers that wait for the same key get it in the order of their calls.
    */
   public CompletableFuture<Optional<Kept>> keepIfAbsent(
-      K key, V value, Duration ttl, Duration patience) {
-    Duration countable = LockAcquisition.requirePatience(patience);
+      K key, V value, Duration ttl, Duration timeout) {
+    Duration countable = LockAcquisition.requireTimeout(timeout);
     StoreMutation change = kept(key, value, ttl);
     KeyFilter resource = new KeyFilter(change.key(), true);
     TurnRequest turn =
@@ -448,7 +448,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
             1,
             StoreService.of(environment()).newCallerId(),
             0,
-            !patience.isZero());
+            !timeout.isZero());
     return new LockAcquisition<Kept>(access, turn, countable, () -> keepIfAbsent(change))
         .begin();
   }

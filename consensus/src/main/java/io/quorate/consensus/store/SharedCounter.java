@@ -33,7 +33,7 @@ import java.util.concurrent.CompletionException;
  * io.quorate.core.IndeterminateException}, the addition may have been applied. Thread-safe.
  */
 public final class SharedCounter {
-  private static final Duration PATIENCE = Duration.ofSeconds(5);
+  private static final Duration TIMEOUT = Duration.ofSeconds(5);
   private static final int MAX_WAITING = 100_000;
 
   private final Environment environment;
@@ -119,14 +119,14 @@ public final class SharedCounter {
         new TurnRequest(line, 1, 1, StoreService.of(environment).newCallerId(), 0, true);
     ReplyFuture.asStep(
             environment,
-            () -> new LockAcquisition<End>(access, turn, PATIENCE, () -> attempt(batch)).begin())
+            () -> new LockAcquisition<End>(access, turn, TIMEOUT, () -> attempt(batch)).begin())
         .whenComplete(
             (end, error) -> {
               access.decline(turn);
               if (error != null) {
                 fail(batch, error);
               } else if (end.isEmpty()) {
-                fail(batch, new RefusedException("addition not started within " + PATIENCE));
+                fail(batch, new RefusedException("addition not started within " + TIMEOUT));
               } else if (end.get().failure() != null) {
                 fail(batch, end.get().failure());
               }

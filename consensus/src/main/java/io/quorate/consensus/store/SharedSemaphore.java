@@ -69,7 +69,8 @@ public final class SharedSemaphore {
    * @param permits at most 1,024; the same for all processes, except during an update: then each
    *     process observes its own number
    * @param owner the holder's name, shown to people
-   * @param ttl the time after which the permits of a silent process are released; at least 30 ms
+   * @param ttl the time after which the permits of an unreachable process are released; at least 30
+   *     ms
    */
   public static SharedSemaphore of(
       ConsistentStore<Long, String> store, int permits, String owner, Duration ttl) {
@@ -89,16 +90,16 @@ public final class SharedSemaphore {
    * usually 5 seconds.
    *
    * @return the outcome of the work. Fails with a {@link RefusedException} if the permits are not
-   *     available within {@code patience}, and with an {@link IndeterminateException} if they were
+   *     available within {@code timeout}, and with an {@link IndeterminateException} if they were
    *     lost or closed before the work ended, if the work may have seen a request to stop, or if a
    *     call of the work was refused
    * @since 0.2.0
    */
   public <T> CompletableFuture<T> withPermits(
-      int count, Duration patience, Function<? super Kept, ? extends CompletionStage<T>> work) {
+      int count, Duration timeout, Function<? super Kept, ? extends CompletionStage<T>> work) {
     Objects.requireNonNull(work, "work");
     return new ScopedResourceUse<Kept>(access.environment(), "a permit", Function.identity())
-        .run(acquire(count, patience), work);
+        .run(acquire(count, timeout), work);
   }
 
   /** Takes {@code count} permits if they are free and no caller waits; otherwise takes none. */
@@ -110,13 +111,13 @@ public final class SharedSemaphore {
    * Takes {@code count} permits together when it is the caller's turn.
    *
    * @return the permits, to be closed after use; empty if they are not available within {@code
-   *     patience}
+   *     timeout}
    */
-  public CompletableFuture<Optional<Kept>> acquire(int count, Duration patience) {
+  public CompletableFuture<Optional<Kept>> acquire(int count, Duration timeout) {
     ArgumentBounds.requireRange("count", count, 1, permits);
-    Duration countable = LockAcquisition.requirePatience(patience);
+    Duration countable = LockAcquisition.requireTimeout(timeout);
     long id = StoreService.of(access.environment()).newCallerId();
-    TurnRequest turn = new TurnRequest(KeyFilter.ALL, permits, count, id, 0, !patience.isZero());
+    TurnRequest turn = new TurnRequest(KeyFilter.ALL, permits, count, id, 0, !timeout.isZero());
     return new LockAcquisition<Kept>(access, turn, countable, () -> attempt(turn, permits)).begin();
   }
 

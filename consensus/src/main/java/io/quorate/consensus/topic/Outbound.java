@@ -54,7 +54,7 @@ final class Outbound {
   private static final long REPEAT_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
   /** The additional time that a command waits for room in the log. */
-  private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(4);
+  private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(4);
 
   /** A command fails this time before the bus gives up, which does not know the reason. */
   private static final long MARGIN_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -79,12 +79,12 @@ final class Outbound {
     final CompletableFuture<List<Outcome>> future = new CompletableFuture<>();
     boolean sent;
 
-    Pending(byte[] command, long patienceNanos) {
+    Pending(byte[] command, long timeoutNanos) {
       long queueNanos = options.queueTimeout().toNanos();
       this.command = command;
-      this.lastNanos = givenNanos + Math.min(queueNanos + PATIENCE_NANOS, patienceNanos);
+      this.lastNanos = givenNanos + Math.min(queueNanos + TIMEOUT_NANOS, timeoutNanos);
       // The deadline applies until the command is sent for the first time.
-      expireAt(givenNanos + Math.min(queueNanos, patienceNanos));
+      expireAt(givenNanos + Math.min(queueNanos, timeoutNanos));
     }
 
     @Override
@@ -210,12 +210,12 @@ final class Outbound {
     return Math.min(windowBytes.getAsLong(), spareBytes / PARTS_OF_QUEUE);
   }
 
-  /** Submits {@code command} for a caller that waits for up to {@code patience}. */
-  CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration patience) {
-    return submit(BrokerCommand.CODEC.encode(command), patience.toNanos());
+  /** Submits {@code command} for a caller that waits for up to {@code timeout}. */
+  CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration timeout) {
+    return submit(BrokerCommand.CODEC.encode(command), timeout.toNanos());
   }
 
-  CompletableFuture<List<Outcome>> submit(byte[] command, long patienceNanos) {
+  CompletableFuture<List<Outcome>> submit(byte[] command, long timeoutNanos) {
     if (closing) {
       return refused("the topics are closed");
     }
@@ -224,7 +224,7 @@ final class Outbound {
           "a command of " + command.length + " bytes, at most " + options.maxCommandBytes());
     }
     Pending pending =
-        new Pending(command, patienceNanos - Math.min(MARGIN_NANOS, patienceNanos / 2));
+        new Pending(command, timeoutNanos - Math.min(MARGIN_NANOS, timeoutNanos / 2));
     if (!commands.admit(pending, pending.size(), options.maxQueuedBytes())) {
       return refused("more than " + options.maxQueuedBytes() + " bytes wait for the leader");
     }
@@ -347,7 +347,7 @@ final class Outbound {
   /** Under overload, the oldest commands would use the link and still end without an answer. */
   private void refuseHopeless() {
     long endNanos =
-        clock.monotonicNanos() + Math.min(PATIENCE_NANOS / 2, 2 * pacer.latencyNanos());
+        clock.monotonicNanos() + Math.min(TIMEOUT_NANOS / 2, 2 * pacer.latencyNanos());
     while (!underWay.isEmpty() && !queue.isEmpty() && queue.peekFirst().lastNanos - endNanos < 0) {
       queue.pollFirst().abort("overloaded: earlier commands are still under way", null);
     }

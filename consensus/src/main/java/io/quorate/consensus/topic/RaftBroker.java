@@ -73,9 +73,9 @@ final class RaftBroker implements BrokerConnection, WindowedBroker, ClientSessio
   }
 
   @Override
-  public CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration patience) {
+  public CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration timeout) {
     fast.observe(command, this);
-    Supplier<CompletableFuture<List<Outcome>>> submission = () -> submitNow(command, patience);
+    Supplier<CompletableFuture<List<Outcome>>> submission = () -> submitNow(command, timeout);
     if (command instanceof BrokerCommand.Create create) {
       return sizes.requireRoom(create.topic(), create.options(), submission);
     }
@@ -87,11 +87,11 @@ final class RaftBroker implements BrokerConnection, WindowedBroker, ClientSessio
     if (command instanceof BrokerCommand.Subscribe wish) {
       return WallTimeConverter.startsInTime(wish)
           ? node.read(machine -> machine.locate(wish), Read.LINEARIZABLE)
-              .thenCompose(located -> subscribe(located, patience))
-          : subscribe(wish, patience);
+              .thenCompose(located -> subscribe(located, timeout))
+          : subscribe(wish, timeout);
     }
     if (command instanceof BrokerCommand.Schedule) {
-      return admission.admit(command, () -> schedule(command, patience));
+      return admission.admit(command, () -> schedule(command, timeout));
     }
     return admission.admit(command, submission);
   }
@@ -105,17 +105,17 @@ final class RaftBroker implements BrokerConnection, WindowedBroker, ClientSessio
   }
 
   private CompletableFuture<List<Outcome>> subscribe(
-      BrokerCommand.Subscribe wish, Duration patience) {
+      BrokerCommand.Subscribe wish, Duration timeout) {
     return wish.credits() == 1
-        ? submitNow(wish, patience)
+        ? submitNow(wish, timeout)
         : node.read(machine -> machine.core().meanMessageBytes(wish.pattern()), Read.LOCAL)
-            .thenCompose(bytes -> submitNow(credits.fit(wish, bytes), patience));
+            .thenCompose(bytes -> submitNow(credits.fit(wish, bytes), timeout));
   }
 
   /** The first message for later needs the time in the log. */
-  private CompletableFuture<List<Outcome>> schedule(BrokerCommand command, Duration patience) {
+  private CompletableFuture<List<Outcome>> schedule(BrokerCommand command, Duration timeout) {
     if (knowsTime) {
-      return submitNow(command, patience);
+      return submitNow(command, timeout);
     }
     // A replica that has just started has not applied its log yet.
     return node.read(machine -> machine.core().level(), Read.LINEARIZABLE)
@@ -124,7 +124,7 @@ final class RaftBroker implements BrokerConnection, WindowedBroker, ClientSessio
         .thenCompose(
             told -> {
               knowsTime = true;
-              return submitNow(command, patience);
+              return submitNow(command, timeout);
             });
   }
 
@@ -132,8 +132,8 @@ final class RaftBroker implements BrokerConnection, WindowedBroker, ClientSessio
     return submitNow(command, Outbound.NO_DEADLINE);
   }
 
-  private CompletableFuture<List<Outcome>> submitNow(BrokerCommand command, Duration patience) {
-    CompletableFuture<List<Outcome>> future = outbound.submit(command, patience);
+  private CompletableFuture<List<Outcome>> submitNow(BrokerCommand command, Duration timeout) {
+    CompletableFuture<List<Outcome>> future = outbound.submit(command, timeout);
     future.whenComplete(
         (outcomes, error) -> {
           if (error != null) {

@@ -107,31 +107,30 @@ final class RemoteBrokerClient implements BrokerConnection, WindowedBroker {
   }
 
   @Override
-  public CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration patience) {
+  public CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration maxWait) {
     creditRequester.observe(command, this);
     if (command instanceof BrokerCommand.OpenSession open) {
-      return open(open, patience);
+      return open(open, maxWait);
     }
     if (command instanceof BrokerCommand.Schedule schedule && !knowsTime) {
       long beganNanos = scope.nowNanos();
-      return enableScheduling(schedule.topic(), patience)
-          .thenCompose(enabled -> outbound.submit(command, left(patience, beganNanos)));
+      return enableScheduling(schedule.topic(), maxWait)
+          .thenCompose(enabled -> outbound.submit(command, left(maxWait, beganNanos)));
     }
     if (runsOnMember(command)) {
-      return members.submit(command, patience);
+      return members.submit(command, maxWait);
     }
     if (command instanceof BrokerCommand.Subscribe wish) {
       long beganNanos = scope.nowNanos();
       return wish.credits() == 1
-          ? subscribe(wish, patience)
+          ? subscribe(wish, maxWait)
           : meanBytes(wish.pattern())
-              .thenCompose(
-                  bytes -> subscribe(credits.fit(wish, bytes), left(patience, beganNanos)));
+              .thenCompose(bytes -> subscribe(credits.fit(wish, bytes), left(maxWait, beganNanos)));
     }
     return command instanceof BrokerCommand.Create create
         ? sizes.requireRoom(
-            create.topic(), create.options(), () -> outbound.submit(command, patience))
-        : outbound.submit(command, patience);
+            create.topic(), create.options(), () -> outbound.submit(command, maxWait))
+        : outbound.submit(command, maxWait);
   }
 
   /** Returns whether a member submits {@code command}, with that member's own checks. */
@@ -146,27 +145,27 @@ final class RemoteBrokerClient implements BrokerConnection, WindowedBroker {
   }
 
   /** A member must know the receiver of the session's effects before the group has the session. */
-  private CompletableFuture<List<Outcome>> open(BrokerCommand.OpenSession open, Duration patience) {
+  private CompletableFuture<List<Outcome>> open(BrokerCommand.OpenSession open, Duration maxWait) {
     return sessions
-        .started(open.session(), Collections.min(List.of(patience, TIMEOUT)))
+        .started(open.session(), Collections.min(List.of(maxWait, TIMEOUT)))
         .thenCompose(
             start ->
                 start == SessionFollower.Start.FOLLOWING
                     ? outbound
-                        .submit(open, patience)
+                        .submit(open, maxWait)
                         .thenCompose(opened -> sessions.confirm(open.session(), opened))
-                    : members.submit(open, patience));
+                    : members.submit(open, maxWait));
   }
 
   /**
    * Lets a member check that the group supports delayed messages. The command has no messages, so
    * it can be repeated at another member.
    */
-  private CompletableFuture<Void> enableScheduling(String topic, Duration patience) {
+  private CompletableFuture<Void> enableScheduling(String topic, Duration maxWait) {
     long beganNanos = scope.nowNanos();
     BrokerCommand empty = new BrokerCommand.Schedule(topic, Optional.empty(), List.of());
     return members
-        .submit(empty, patience)
+        .submit(empty, maxWait)
         .<Void>thenApply(
             none -> {
               knowsTime = true;
@@ -177,7 +176,7 @@ final class RemoteBrokerClient implements BrokerConnection, WindowedBroker {
               if (!(FailureInspector.cause(failure) instanceof IndeterminateException lost)) {
                 return CompletableFuture.failedFuture(failure);
               }
-              Duration left = left(patience, beganNanos);
+              Duration left = left(maxWait, beganNanos);
               return left.compareTo(LEAST_ATTEMPT) < 0 || scope.isClosed()
                   ? CompletableFuture.failedFuture(new RefusedException(lost.getMessage(), lost))
                   : enableScheduling(topic, left);
@@ -189,23 +188,23 @@ final class RemoteBrokerClient implements BrokerConnection, WindowedBroker {
    * outcome.
    */
   private CompletableFuture<List<Outcome>> throughMember(
-      TopicPattern topics, BrokerCommand command, Duration patience) {
+      TopicPattern topics, BrokerCommand command, Duration maxWait) {
     long beganNanos = scope.nowNanos();
     return members
         .topics(topics)
-        .thenCompose(found -> members.submit(command, left(patience, beganNanos)));
+        .thenCompose(found -> members.submit(command, left(maxWait, beganNanos)));
   }
 
-  private Duration left(Duration patience, long beganNanos) {
-    return Duration.ofNanos(Math.max(1, patience.toNanos() - (scope.nowNanos() - beganNanos)));
+  private Duration left(Duration maxWait, long beganNanos) {
+    return Duration.ofNanos(Math.max(1, maxWait.toNanos() - (scope.nowNanos() - beganNanos)));
   }
 
   /** Only members can convert a point in time to log time. */
   private CompletableFuture<List<Outcome>> subscribe(
-      BrokerCommand.Subscribe wish, Duration patience) {
+      BrokerCommand.Subscribe wish, Duration maxWait) {
     return WallTimeConverter.startsInTime(wish)
-        ? throughMember(wish.pattern(), wish, patience)
-        : outbound.submit(wish, patience).exceptionallyCompose(RemoteBrokerClient::endIfDenied);
+        ? throughMember(wish.pattern(), wish, maxWait)
+        : outbound.submit(wish, maxWait).exceptionallyCompose(RemoteBrokerClient::endIfDenied);
   }
 
   private static CompletableFuture<List<Outcome>> endIfDenied(Throwable failure) {

@@ -39,8 +39,8 @@ final class RemoteBrokerSessions implements AutoCloseable {
                 session, new SessionFollower(scope, channel, members, session, listener)));
   }
 
-  /** The result of {@link #follow}; refused if no member answers within {@code patience}. */
-  CompletableFuture<SessionFollower.Start> started(String session, Duration patience) {
+  /** The result of {@link #follow}; refused if no member answers within {@code timeout}. */
+  CompletableFuture<SessionFollower.Start> started(String session, Duration timeout) {
     return scope.call(
         () -> {
           SessionFollower follower =
@@ -50,11 +50,10 @@ final class RemoteBrokerSessions implements AutoCloseable {
             throw new RefusedException("session " + session + " is closed");
           }
           CompletableFuture<SessionFollower.Start> start = follower.started().copy();
-          String late = "no answer from " + members.get() + " within " + patience;
+          String late = "no answer from " + members.get() + " within " + timeout;
           EventLoop.Timer timer =
               scope.later(
-                  patience.toNanos(),
-                  () -> start.completeExceptionally(new RefusedException(late)));
+                  timeout.toNanos(), () -> start.completeExceptionally(new RefusedException(late)));
           return start.whenComplete((result, failure) -> timer.cancel());
         });
   }

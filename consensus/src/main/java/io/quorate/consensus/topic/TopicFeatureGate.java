@@ -40,13 +40,13 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
    */
   private static final int LEVEL = 6;
 
-  private static final Duration SHORT_PATIENCE = Duration.ofSeconds(1);
+  private static final Duration SHORT_TIMEOUT = Duration.ofSeconds(1);
 
-  private static final Duration PATIENCE = Duration.ofSeconds(5);
+  private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
   private static final Protocol<byte[], Support> PROTOCOL =
       Protocol.control(
-          WireFormat.BYTES, new WireFormat<>(Support::encode, Support::decode), PATIENCE);
+          WireFormat.BYTES, new WireFormat<>(Support::encode, Support::decode), TIMEOUT);
 
   /**
    * The answer to an empty request: the level in one byte, then the wall time in eight. A member
@@ -131,7 +131,7 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
     for (NodeId member : others()) {
       if (probed.add(member)) {
         peers
-            .ask(member, new byte[0], PATIENCE)
+            .ask(member, new byte[0], TIMEOUT)
             .whenComplete(
                 (result, never) -> {
                   note(member, result);
@@ -154,7 +154,7 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
       boolean confirmed = levels.getOrDefault(member, 0) >= level;
       answers.add(
           peers
-              .ask(member, new byte[0], confirmed ? SHORT_PATIENCE : PATIENCE)
+              .ask(member, new byte[0], confirmed ? SHORT_TIMEOUT : TIMEOUT)
               .thenAccept(
                   result -> {
                     note(member, result);
@@ -192,12 +192,10 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
    * if no member answers although the group has other voters, since this node's clock may be wrong.
    */
   CompletableFuture<List<Long>> clocks() {
-    return clocks(SHORT_PATIENCE)
+    return clocks(SHORT_TIMEOUT)
         .thenCompose(
             clocks ->
-                isUnconfirmed(clocks)
-                    ? clocks(PATIENCE)
-                    : CompletableFuture.completedFuture(clocks))
+                isUnconfirmed(clocks) ? clocks(TIMEOUT) : CompletableFuture.completedFuture(clocks))
         .thenApply(
             clocks -> {
               if (isUnconfirmed(clocks)) {
@@ -212,15 +210,15 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
         && members.get().voters().stream().anyMatch(voter -> !voter.equals(self));
   }
 
-  private CompletableFuture<List<Long>> clocks(Duration patience) {
+  private CompletableFuture<List<Long>> clocks(Duration timeout) {
     List<CompletableFuture<OptionalLong>> leads = new ArrayList<>();
     for (NodeId member : others()) {
-      leads.add(peers.ask(member, new byte[0], patience).thenApply(this::leadMillis));
+      leads.add(peers.ask(member, new byte[0], timeout).thenApply(this::leadMillis));
     }
     return FutureCombinators.all(leads)
         .thenApply(
             all -> {
-              // Early answers have aged while a silent member was awaited.
+              // Early answers have aged while an unreachable member was awaited.
               long nowMillis = monotonicMillis();
               List<Long> clocks = new ArrayList<>(List.of(clock.wallMillis()));
               leads.forEach(lead -> lead.join().ifPresent(ahead -> clocks.add(nowMillis + ahead)));

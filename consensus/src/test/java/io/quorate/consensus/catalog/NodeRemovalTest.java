@@ -34,7 +34,7 @@ import org.junit.jupiter.api.Test;
 
 /** Removes nodes from a coordination whose catalog entries and receipts the test writes. */
 class NodeRemovalTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
   private static final Duration LIMIT = Duration.ofMinutes(3);
   private static final ComponentId USERS = new ComponentId("quorum", "users");
 
@@ -55,9 +55,9 @@ class NodeRemovalTest {
   }
 
   private void start(int count) {
-    List<NodeId> founders = ids.subList(0, count);
-    for (NodeId id : founders) {
-      nodes.add(simulation.node(id, own -> Coordination.open(Raft.open(own), founders)));
+    List<NodeId> initialMembers = ids.subList(0, count);
+    for (NodeId id : initialMembers) {
+      nodes.add(simulation.node(id, own -> Coordination.open(Raft.open(own), initialMembers)));
     }
     shared = nodes.get(0).service();
     catalog = new CatalogStore(shared.all());
@@ -82,7 +82,7 @@ class NodeRemovalTest {
     declare(USERS, Spec.Data.LOCAL, Phase.ACTIVE, holders);
     nodes.subList(3, 5).forEach(SimNode::crash);
     return FutureCombinators.all(
-        ids.subList(3, 5).stream().map(id -> shared.nodes().remove(id, PATIENCE)).toList());
+        ids.subList(3, 5).stream().map(id -> shared.nodes().remove(id, TIMEOUT)).toList());
   }
 
   @Test
@@ -142,7 +142,7 @@ class NodeRemovalTest {
         Report.of("kind", "list")
             .with("name", shared.node().group())
             .with("node", "n1")
-            .with("millis", PATIENCE.toMillis());
+            .with("millis", TIMEOUT.toMillis());
     String loss = "n1 has not handed off quorum/users (disk error)";
 
     assertThatThrownBy(() -> await(admin.ask(ids.get(0), "remove", request, LIMIT)))
@@ -184,7 +184,7 @@ class NodeRemovalTest {
     start(3);
     nodes.get(1).crash();
 
-    assertThatThrownBy(() -> await(shared.nodes().remove(ids.get(2), PATIENCE)))
+    assertThatThrownBy(() -> await(shared.nodes().remove(ids.get(2), TIMEOUT)))
         .hasMessageContaining("component coordination: the voters [n0, n1] would have no majority");
     assertThat(members()).contains(ids.get(2));
   }

@@ -36,12 +36,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the entry point on simulated nodes, which all have the same settings. */
 class ClusterTest {
-  private static final String FOUNDERS = "n1=127.0.0.1:1,n2=127.0.0.1:2,n3=127.0.0.1:3";
+  private static final String INITIAL_MEMBERS = "n1=127.0.0.1:1,n2=127.0.0.1:2,n3=127.0.0.1:3";
   private static final Duration MINUTE = Duration.ofMinutes(1);
 
   private final Simulation simulation = Simulation.seeded(7);
   private final Map<String, SimNode<Service>> nodes = new TreeMap<>();
-  private ClusterOptions options = ClusterOptions.of("n1", FOUNDERS);
+  private ClusterOptions options = ClusterOptions.of("n1", INITIAL_MEMBERS);
 
   private record Service(
       Cluster cluster, ConsistentStore<String, Long> prices, ShardedStore<String, Long> accounts) {}
@@ -379,10 +379,10 @@ class ClusterTest {
 
   @Test
   void wrong_settings_are_named() {
-    assertThatThrownBy(() -> ClusterOptions.of("n4", FOUNDERS))
+    assertThatThrownBy(() -> ClusterOptions.of("n4", INITIAL_MEMBERS))
         .hasMessage("node must be one of [n1, n2, n3] or NAME=HOST:PORT, was n4");
     assertThatThrownBy(() -> ClusterOptions.of("n1", "n1=a:1,b:2"))
-        .hasMessageContaining("founders must have the form NAME=HOST:PORT, was \"b:2\"");
+        .hasMessageContaining("initialMembers must have the form NAME=HOST:PORT, was \"b:2\"");
     assertThatThrownBy(() -> ClusterOptions.of("n1", "n1=a:1,n2=a:1"))
         .hasMessageContaining("different names and addresses");
     assertThat(ClusterOptions.of("n4 = d:7400", " n1=a:1, n2=b:1").environment().self())

@@ -194,7 +194,7 @@ class DefaultSpeedTest {
 
   private <T> List<T> start(int count, Duration roundTrip, Function<Cluster, T> open) {
     List<NodeId> ids = IntStream.range(0, count).mapToObj(i -> NodeId.of("n" + i)).toList();
-    String founders =
+    String initialMembers =
         ids.stream().map(id -> id + "=" + SimNode.addressOf(id)).collect(Collectors.joining(","));
     for (NodeId id : ids) {
       sim.network().zone(id.value(), id);
@@ -203,7 +203,7 @@ class DefaultSpeedTest {
     }
     for (NodeId id : ids) {
       nodes.add(
-          sim.node(id, node -> Cluster.open(node, ClusterOptions.of(id.value(), founders)))
+          sim.node(id, node -> Cluster.open(node, ClusterOptions.of(id.value(), initialMembers)))
               .service());
     }
     List<T> parts = nodes.stream().map(open).toList();

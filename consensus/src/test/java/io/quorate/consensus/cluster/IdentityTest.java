@@ -17,9 +17,9 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 class IdentityTest {
-  private static final String[] FOUNDERS = {"a1", "a2", "a3"};
+  private static final String[] INITIAL_MEMBERS = {"a1", "a2", "a3"};
 
-  private final Nodes nodes = new Nodes(1, FOUNDERS);
+  private final Nodes nodes = new Nodes(1, INITIAL_MEMBERS);
 
   @AfterEach
   void close() {
@@ -30,26 +30,29 @@ class IdentityTest {
     return nodes.await(Admin.of(nodes.node(name).environment()).report()).text("cluster");
   }
 
-  private void wipeFounders() {
-    Stream.of(FOUNDERS).forEach(name -> nodes.node(name).wipe());
+  private void wipeInitialMembers() {
+    Stream.of(INITIAL_MEMBERS).forEach(name -> nodes.node(name).wipe());
   }
 
-  /** Leaves a majority of the voters outside the founders' zone, and wipes the founders. */
-  private void growAndLoseTheFounders() {
-    nodes.zone("a", FOUNDERS);
+  /**
+   * Leaves a majority of the voters outside the initial members' zone, and wipes the initial
+   * members.
+   */
+  private void growAndLoseTheInitialMembers() {
+    nodes.zone("a", INITIAL_MEMBERS);
     nodes.zone("b", "b1", "b2");
     nodes.zone("c", "c1", "c2");
-    nodes.run(FOUNDERS);
+    nodes.run(INITIAL_MEMBERS);
     nodes.add("a1", "b1", "b2", "c1", "c2");
     nodes.await(nodes.prices("a1").put("mug", 250L));
     nodes.pass(30);
-    wipeFounders();
+    wipeInitialMembers();
     nodes.pass(20);
   }
 
   @Test
   void all_nodes_have_one_id_which_they_keep() {
-    nodes.run(FOUNDERS);
+    nodes.run(INITIAL_MEMBERS);
     nodes.add("a1", "b1");
     nodes.await(nodes.on("b1").ready());
     String id = idOf("a1");
@@ -62,33 +65,33 @@ class IdentityTest {
   @Test
   void a_cluster_without_a_durable_log_begins_again_after_a_power_failure() {
     nodes.options = nodes.options.withRaft(nodes.options.raft().unsafeInMemory());
-    nodes.run(FOUNDERS);
+    nodes.run(INITIAL_MEMBERS);
     String first = idOf("a1");
 
-    Stream.of(FOUNDERS).forEach(name -> nodes.node(name).crash());
-    nodes.run(FOUNDERS);
+    Stream.of(INITIAL_MEMBERS).forEach(name -> nodes.node(name).crash());
+    nodes.run(INITIAL_MEMBERS);
 
     assertThat(idOf("a1")).isNotEqualTo(first);
   }
 
   @Test
   void rebuilt_founders_fetch_the_data_of_the_nodes_that_were_added() {
-    growAndLoseTheFounders();
+    growAndLoseTheInitialMembers();
 
-    nodes.run(FOUNDERS);
+    nodes.run(INITIAL_MEMBERS);
 
     assertThat(nodes.price("a1", "mug")).isEqualTo(250);
   }
 
   @Test
   void rebuilt_founders_wait_for_a_learner_that_has_no_majority() {
-    nodes.run(FOUNDERS);
+    nodes.run(INITIAL_MEMBERS);
     nodes.add("a1", "b1");
     nodes.await(nodes.on("b1").ready());
-    wipeFounders();
+    wipeInitialMembers();
     nodes.pass(60);
 
-    nodes.start(FOUNDERS);
+    nodes.start(INITIAL_MEMBERS);
     nodes.pass(60);
 
     assertThat(nodes.on("a1").coordination().node().status().lastIndex()).isZero();
@@ -96,15 +99,15 @@ class IdentityTest {
 
   @Test
   void founders_that_were_removed_begin_no_second_cluster() {
-    nodes.run(FOUNDERS);
+    nodes.run(INITIAL_MEMBERS);
     nodes.add("a1", "b1", "b2", "b3");
-    for (String name : FOUNDERS) {
+    for (String name : INITIAL_MEMBERS) {
       nodes.await(nodes.on("b1").nodes().remove(NodeId.of(name), Nodes.LONG));
     }
-    wipeFounders();
+    wipeInitialMembers();
     nodes.pass(60);
 
-    nodes.start(FOUNDERS);
+    nodes.start(INITIAL_MEMBERS);
     nodes.pass(60);
 
     assertThat(nodes.on("a1").coordination().node().status().lastIndex()).isZero();
@@ -112,29 +115,29 @@ class IdentityTest {
 
   @Test
   void a_second_cluster_stops_when_it_meets_the_older_one() {
-    growAndLoseTheFounders();
-    nodes.simulation.network().partition(ids(FOUNDERS), ids("b1", "b2", "c1", "c2"));
-    nodes.run(FOUNDERS);
+    growAndLoseTheInitialMembers();
+    nodes.simulation.network().partition(ids(INITIAL_MEMBERS), ids("b1", "b2", "c1", "c2"));
+    nodes.run(INITIAL_MEMBERS);
     CompletableFuture<Void> ended = nodes.on("a1").ended();
 
     nodes.simulation.network().heal();
 
-    assertThatThrownBy(() -> nodes.await(ended)).hasMessageContaining("a second cluster");
+    assertThatThrownBy(() -> nodes.await(ended)).hasMessageContaining("split brain");
     assertThat(nodes.price("b1", "mug")).isEqualTo(250);
   }
 
   @Test
   void a_directory_of_an_older_cluster_is_refused_and_keeps_its_data() {
-    nodes.run(FOUNDERS);
+    nodes.run(INITIAL_MEMBERS);
     nodes.await(nodes.prices("a3").put("mug", 250L));
     nodes.pass(5);
     Map<String, SimDisk> older = new TreeMap<>();
-    for (String name : FOUNDERS) {
+    for (String name : INITIAL_MEMBERS) {
       nodes.node(name).kill();
       older.put(name, nodes.node(name).copyOfDisk());
     }
-    wipeFounders();
-    nodes.run(FOUNDERS);
+    wipeInitialMembers();
+    nodes.run(INITIAL_MEMBERS);
     nodes.await(nodes.prices("a1").put("mug", 1L));
     nodes.node("a3").kill();
     nodes.node("a3").replaceDisk(older.get("a3"));
@@ -158,7 +161,7 @@ class IdentityTest {
 
   @Test
   void members_write_the_id_back_if_it_was_overwritten() {
-    nodes.run(FOUNDERS);
+    nodes.run(INITIAL_MEMBERS);
     ClusterId other = new ClusterId("", 7, 0, 0);
     nodes.await(
         nodes

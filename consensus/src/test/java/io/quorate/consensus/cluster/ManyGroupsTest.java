@@ -44,10 +44,11 @@ class ManyGroupsTest {
   void groups_that_wait_for_another_node_share_their_surveys() {
     NodeId other = NodeId.of("b");
     try (Simulation sim = Simulation.of(SimulationOptions.seeded(1).withBuggify(false))) {
-      String founders = "a=a:7400,b=b:7400";
+      String initialMembers = "a=a:7400,b=b:7400";
       Cluster cluster =
-          sim.node(NODE, node -> Cluster.open(node, ClusterOptions.of("a", founders))).service();
-      sim.node(other, node -> Cluster.open(node, ClusterOptions.of("b", founders)));
+          sim.node(NODE, node -> Cluster.open(node, ClusterOptions.of("a", initialMembers)))
+              .service();
+      sim.node(other, node -> Cluster.open(node, ClusterOptions.of("b", initialMembers)));
       sim.await(cluster.ready(), LIMIT);
       AtomicInteger reports = countReports(cluster);
 

@@ -32,12 +32,12 @@ final class Nodes implements AutoCloseable {
   private final Map<String, SimNode<Cluster>> nodes = new TreeMap<>();
   private final Map<NodeId, ShardedStore<String, byte[]>> files = new TreeMap<>();
 
-  Nodes(long seed, String... founders) {
+  Nodes(long seed, String... initialMembers) {
     this.simulation = Simulation.of(SimulationOptions.seeded(seed).withBuggify(false));
     this.options =
         ClusterOptions.of(
-            founders[0],
-            Stream.of(founders)
+            initialMembers[0],
+            Stream.of(initialMembers)
                 .map(name -> name + "=" + SimNode.addressOf(NodeId.of(name)))
                 .collect(Collectors.joining(",")));
   }

@@ -228,7 +228,7 @@ class SickClusterTest {
   @Test
   void a_leaving_node_that_has_lost_the_lists_group_gets_it_back_to_hand_off() {
     try (Nodes own = new Nodes(1, "n1", "n2", "n3")) {
-      List<NodeId> founders = Stream.of("n1", "n2", "n3").map(NodeId::of).toList();
+      List<NodeId> initialMembers = Stream.of("n1", "n2", "n3").map(NodeId::of).toList();
       AtomicBoolean armed = new AtomicBoolean();
       own.application =
           cluster ->
@@ -249,7 +249,8 @@ class SickClusterTest {
       CompletableFuture<Void> removal = own.on("n1").nodes().remove(NodeId.of("n4"), Nodes.LONG);
       own.pass(5);
       // The late step of a former leader.
-      own.await(own.on("n1").coordination().node().setMembers(founders, List.of(), Nodes.LONG));
+      own.await(
+          own.on("n1").coordination().node().setMembers(initialMembers, List.of(), Nodes.LONG));
       own.simulation.network().heal();
       own.pass(20);
       assertThat(removal).isNotDone();
@@ -258,7 +259,7 @@ class SickClusterTest {
 
       assertThat(removal).isCompleted();
       assertThat(own.on("n1").coordination().node().status().configuration().members())
-          .containsExactlyElementsOf(founders);
+          .containsExactlyElementsOf(initialMembers);
     }
   }
 

@@ -39,13 +39,13 @@ class VotersTest {
   @CsvSource({"a, 0", "a, 1", "a, 7", "a b c, 0", "a b c, 7"})
   void no_sequence_of_orderly_stops_of_added_nodes_loses_the_majority(
       String names, int pauseSeconds) {
-    String[] founders = names.split(" ");
-    try (Nodes nodes = new Nodes(1, founders)) {
-      nodes.run(founders);
+    String[] initialMembers = names.split(" ");
+    try (Nodes nodes = new Nodes(1, initialMembers)) {
+      nodes.run(initialMembers);
       nodes.add("a", "p", "q", "r", "s");
       nodes.pass(10);
       assertThat(nodes.voters("a")).hasSize(5);
-      if (founders.length > 1) {
+      if (initialMembers.length > 1) {
         nodes.node("c").kill();
         nodes.pass(3);
       }

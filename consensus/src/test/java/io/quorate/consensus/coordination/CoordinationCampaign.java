@@ -24,7 +24,7 @@ import java.util.random.RandomGenerator;
  */
 final class CoordinationCampaign implements AutoCloseable {
   private static final Duration STORM = Duration.ofSeconds(20);
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final List<NodeId> MEMBERS =
       List.of(NodeId.of("n0"), NodeId.of("n1"), NodeId.of("n2"));
   private static final List<NodeId> GUESTS = List.of(NodeId.of("g0"), NodeId.of("g1"));
@@ -127,10 +127,10 @@ final class CoordinationCampaign implements AutoCloseable {
           }
           return true;
         },
-        PATIENCE);
+        TIMEOUT);
     work.atEnd();
     Coordination any = nodes.get(0).service();
-    work.checkEnd(simulation.await(any.counter("orders").get(), PATIENCE));
+    work.checkEnd(simulation.await(any.counter("orders").get(), TIMEOUT));
     group.checkNothingWasViolated();
     int sum = 0;
     for (int count : actions) {

@@ -76,7 +76,7 @@ class CoordinationLifecycleTest {
     }
     assertThatIllegalArgumentException()
         .isThrownBy(() -> shared.limit("mail", 1, SECOND).acquire(1, SECOND.negated()))
-        .withMessage("patience must not be negative, was PT-1S");
+        .withMessage("timeout must not be negative, was PT-1S");
   }
 
   @Test

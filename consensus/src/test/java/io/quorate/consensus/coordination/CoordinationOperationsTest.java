@@ -33,7 +33,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The actions that operators send to a coordination and to its list of nodes. */
+/** The actions that operators send to a coordination and to its membership. */
 class CoordinationOperationsTest {
   private static final NodeId A = NodeId.of("a");
   private static final NodeId B = NodeId.of("b");
@@ -139,20 +139,20 @@ class CoordinationOperationsTest {
     NodeId c = NodeId.of("c");
     Coordination.open(Raft.open(simulation.environment(B)), List.of());
     Coordination.open(Raft.open(simulation.environment(c)), List.of());
-    Report patience = Report.of("millis", MINUTE.toMillis());
+    Report timeout = Report.of("millis", MINUTE.toMillis());
 
-    act("list", "add", patience.with("node", "b"));
+    act("list", "add", timeout.with("node", "b"));
     assertThat(await(shared.nodes().current())).containsExactly(A, B);
     act(
         "list",
         "replace",
-        patience
+        timeout
             .with("node", "b")
             .with("successor", "c")
             .with("address", SimNode.addressOf(c).toString()));
     assertThat(await(shared.nodes().current())).containsExactly(A, c);
-    act("list", "remove", patience.with("node", "c"));
-    assertThatThrownBy(() -> act("list", "remove", patience.with("node", "a")))
+    act("list", "remove", timeout.with("node", "c"));
+    assertThatThrownBy(() -> act("list", "remove", timeout.with("node", "a")))
         .hasMessageContaining("the last node cannot be removed");
   }
 

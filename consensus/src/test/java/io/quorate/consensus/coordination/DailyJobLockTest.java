@@ -58,7 +58,7 @@ class DailyJobLockTest {
     simulation.takeTime(MINUTE);
   }
 
-  private CompletableFuture<Optional<Kept>> request(Duration patience) {
+  private CompletableFuture<Optional<Kept>> request(Duration timeout) {
     requests.add(new CompletableFuture<>());
     return requests.getLast();
   }

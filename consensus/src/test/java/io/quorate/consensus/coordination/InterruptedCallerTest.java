@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class InterruptedCallerTest {
-  private static final Duration PATIENCE = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
   @TempDir Path directory;
 
@@ -26,11 +26,11 @@ class InterruptedCallerTest {
     try (Environment node = Environment.local(directory, "a").get(0)) {
       Raft raft = Raft.open(node, RaftOptions.defaults().unsafeInMemory());
       SharedSemaphore gpu = Coordination.open(raft, List.of(node.self())).semaphore("gpu", 1);
-      Kept first = gpu.acquire(1, PATIENCE).join().orElseThrow();
-      CompletableFuture<Optional<Kept>> interrupted = gpu.acquire(1, PATIENCE);
+      Kept first = gpu.acquire(1, TIMEOUT).join().orElseThrow();
+      CompletableFuture<Optional<Kept>> interrupted = gpu.acquire(1, TIMEOUT);
       Thread.currentThread().interrupt();
       assertThatThrownBy(interrupted::get).isInstanceOf(InterruptedException.class);
-      CompletableFuture<Optional<Kept>> next = gpu.acquire(1, PATIENCE);
+      CompletableFuture<Optional<Kept>> next = gpu.acquire(1, TIMEOUT);
       first.close();
 
       assertThat(next.join()).isPresent();

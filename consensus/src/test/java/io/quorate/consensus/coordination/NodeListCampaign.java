@@ -28,10 +28,10 @@ import java.util.stream.IntStream;
  */
 final class NodeListCampaign implements AutoCloseable {
   private static final Duration STORM = Duration.ofSeconds(25);
-  private static final Duration PATIENCE = Duration.ofMinutes(3);
+  private static final Duration TIMEOUT = Duration.ofMinutes(3);
   private static final List<NodeId> IDS =
       IntStream.range(0, 5).mapToObj(i -> NodeId.of("n" + i)).toList();
-  private static final List<NodeId> FOUNDERS = IDS.subList(0, 3);
+  private static final List<NodeId> INITIAL_MEMBERS = IDS.subList(0, 3);
 
   private record Service(Coordination shared, ConsistentStore<String, String> events) {}
 
@@ -71,7 +71,8 @@ final class NodeListCampaign implements AutoCloseable {
   }
 
   private Service open(Environment environment) {
-    List<NodeId> members = FOUNDERS.contains(environment.self()) ? FOUNDERS : List.of();
+    List<NodeId> members =
+        INITIAL_MEMBERS.contains(environment.self()) ? INITIAL_MEMBERS : List.of();
     Raft raft = Raft.open(environment);
     Coordination shared = Coordination.open(raft, members);
     ConsistentStore<String, String> events =
@@ -100,16 +101,16 @@ final class NodeListCampaign implements AutoCloseable {
     // Calls of the storm have ended by then.
     simulation.run(Duration.ofSeconds(15));
 
-    await(list.add(await(list.current()).first(), PATIENCE));
+    await(list.add(await(list.current()).first(), TIMEOUT));
     check();
 
-    IDS.forEach(id -> await(list.add(id, PATIENCE)));
-    await(list.remove(IDS.get(4), PATIENCE));
+    IDS.forEach(id -> await(list.add(id, TIMEOUT)));
+    await(list.remove(IDS.get(4), TIMEOUT));
     check();
 
     NodeId dead = service(IDS.get(0)).events().node().status().configuration().voters().first();
     simulation.node(dead).crash();
-    await(list.replace(dead, IDS.get(4), PATIENCE));
+    await(list.replace(dead, IDS.get(4), TIMEOUT));
     assertThat(await(list.current())).as("listed nodes").hasSize(4).doesNotContain(dead);
     check();
   }
@@ -138,7 +139,7 @@ final class NodeListCampaign implements AutoCloseable {
   }
 
   private <T> T await(CompletableFuture<T> future) {
-    return simulation.await(future, PATIENCE.multipliedBy(2));
+    return simulation.await(future, TIMEOUT.multipliedBy(2));
   }
 
   private NodeId any() {
@@ -151,13 +152,13 @@ final class NodeListCampaign implements AutoCloseable {
     }
     NodeId node = any();
     NodeId other = any();
-    Duration patience = Duration.ofSeconds(5);
+    Duration timeout = Duration.ofSeconds(5);
     CompletableFuture<Void> changed =
         switch (random.nextInt(3)) {
-          case 0 -> list.remove(node, patience);
-          case 1 -> list.add(node, patience);
+          case 0 -> list.remove(node, timeout);
+          case 1 -> list.add(node, timeout);
           default ->
-              node.equals(other) ? list.add(node, patience) : list.replace(node, other, patience);
+              node.equals(other) ? list.add(node, timeout) : list.replace(node, other, timeout);
         };
     changed.whenComplete(
         (done, failure) -> {

@@ -50,10 +50,10 @@ class NodeListTest {
 
   private NodeList.Component firstComponent = now -> CompletableFuture.completedFuture(null);
   private boolean followsEvents = true;
-  private int founders = 3;
+  private int initialMembers = 3;
 
   private Service open(Environment environment) {
-    List<NodeId> first = ids.subList(0, founders);
+    List<NodeId> first = ids.subList(0, initialMembers);
     List<NodeId> members = first.contains(environment.self()) ? first : List.of();
     Raft raft = Raft.open(environment);
     Coordination shared = Coordination.open(raft, members);
@@ -239,7 +239,7 @@ class NodeListTest {
 
   @Test
   void a_group_of_five_voters_has_five_again_after_a_node_has_left() {
-    founders = 5;
+    initialMembers = 5;
     start(6);
 
     await(list(0).remove(ids.get(4), LIMIT));
@@ -693,7 +693,7 @@ class NodeListTest {
 
   @Test
   void a_component_can_stop_following_but_the_group_of_the_list_cannot() {
-    founders = 1;
+    initialMembers = 1;
     start(2);
     for (int node = 0; node < 2; node++) {
       list(node).unfollow("recorded");
@@ -718,7 +718,7 @@ class NodeListTest {
 
   @Test
   void the_only_voter_stays_while_no_listed_node_runs() {
-    founders = 1;
+    initialMembers = 1;
     followsEvents = false;
     start(1);
 
@@ -730,7 +730,7 @@ class NodeListTest {
 
   @Test
   void a_change_is_indeterminate_if_the_list_closes_after_writing_it() {
-    founders = 1;
+    initialMembers = 1;
     failing = true;
     start(2);
     CompletableFuture<Void> added = list(0).add(ids.get(1), LIMIT);
@@ -744,7 +744,7 @@ class NodeListTest {
 
   @Test
   void a_list_that_no_leader_creates_is_refused_in_time() {
-    founders = 1;
+    initialMembers = 1;
     start(1);
     list(0).close();
     NodeList outside =

@@ -23,9 +23,9 @@ class VoterRankingTest {
       zones.put(nodes.get(i), layout.substring(i, i + 1));
     }
     zones.values().remove("?");
-    SortedSet<NodeId> founders = new TreeSet<>(idsOf("abc"));
+    SortedSet<NodeId> initialMembers = new TreeSet<>(idsOf("abc"));
 
-    assertThat(new VoterRanking(founders, zones).improve(founders, idsOf("d")))
+    assertThat(new VoterRanking(initialMembers, zones).improve(initialMembers, idsOf("d")))
         .containsExactlyElementsOf(idsOf(expected));
   }
 

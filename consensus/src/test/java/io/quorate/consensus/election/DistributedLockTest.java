@@ -233,22 +233,22 @@ class DistributedLockTest {
 
   @ParameterizedTest
   @CsvSource({"300, 600", "300, 1", "10, 600"})
-  void a_lost_answer_does_not_block_the_lock(int ttlSeconds, int patienceSeconds) {
+  void a_lost_answer_does_not_block_the_lock(int ttlSeconds, int timeoutSeconds) {
     int leader = leader();
     int caller = (leader + 1) % 3;
     take(caller, LIMIT).close();
     simulation.run(Duration.ofSeconds(1));
     long index = status(leader).lastIndex();
     CompletableFuture<Optional<DistributedLock.Held>> first =
-        lock(caller, Duration.ofSeconds(ttlSeconds)).acquire(Duration.ofSeconds(patienceSeconds));
+        lock(caller, Duration.ofSeconds(ttlSeconds)).acquire(Duration.ofSeconds(timeoutSeconds));
     simulation.runUntil(() -> status(leader).lastIndex() > index, LIMIT);
 
     simulation.network().isolate(IDS.get(caller));
     simulation.run(Duration.ofSeconds(20));
-    assertThat(first.isCompletedExceptionally()).isEqualTo(patienceSeconds == 1);
+    assertThat(first.isCompletedExceptionally()).isEqualTo(timeoutSeconds == 1);
     simulation.network().heal();
 
-    if (patienceSeconds == 1) {
+    if (timeoutSeconds == 1) {
       assertThat(simulation.await(lock(leader, LIMIT).acquire(LIMIT), LIMIT)).isPresent();
     } else {
       DistributedLock.Held held = simulation.await(first, LIMIT).orElseThrow();

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 
 /** Members are added, removed and replaced, by one call on any node. */
 class GrowingGroupTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
   private static final RaftOptions OPTIONS = RaftOptions.defaults().withSnapshotLogBytes(500);
 
   @Test
@@ -29,17 +29,17 @@ class GrowingGroupTest {
       for (int i = 1; i < 5; i++) {
         cluster.add(NodeId.of("n" + i), List.of(), OPTIONS);
         // Called on the newest member, which may not lead.
-        await(cluster, cluster.counter(i - 1).addMember(NodeId.of("n" + i), PATIENCE));
+        await(cluster, cluster.counter(i - 1).addMember(NodeId.of("n" + i), TIMEOUT));
         assertThat(cluster.add(i, 1)).isEqualTo(40 + i);
       }
       assertThat(voters(cluster, 0)).hasSize(5);
 
       NodeId leader = cluster.awaitLeader().id();
       int asked = leader.equals(NodeId.of("n4")) ? 3 : 4;
-      await(cluster, cluster.counter(asked).removeMember(leader, PATIENCE));
+      await(cluster, cluster.counter(asked).removeMember(leader, TIMEOUT));
       assertThat(voters(cluster, asked)).hasSize(4).doesNotContain(leader);
       // The member has already been removed.
-      await(cluster, cluster.counter(asked).removeMember(leader, PATIENCE));
+      await(cluster, cluster.counter(asked).removeMember(leader, TIMEOUT));
       assertThat(cluster.add(asked, 1)).isEqualTo(45);
     }
   }
@@ -52,7 +52,7 @@ class GrowingGroupTest {
       cluster.nodes.get(2).crash();
       cluster.add(NodeId.of("n3"), List.of(), OPTIONS);
 
-      await(cluster, cluster.counter(1).replaceMember(lost, NodeId.of("n3"), PATIENCE));
+      await(cluster, cluster.counter(1).replaceMember(lost, NodeId.of("n3"), TIMEOUT));
 
       assertThat(voters(cluster, 0))
           .containsExactly(NodeId.of("n0"), NodeId.of("n1"), NodeId.of("n3"));
@@ -60,7 +60,7 @@ class GrowingGroupTest {
 
       cluster.nodes.get(2).restart();
       CompletableFuture<Long> refused = cluster.counter(2).submit(1L);
-      cluster.simulation.runUntil(refused::isDone, PATIENCE);
+      cluster.simulation.runUntil(refused::isDone, TIMEOUT);
       assertThat(refused)
           .isCompletedExceptionally()
           .failsWithin(Duration.ZERO)
@@ -92,7 +92,7 @@ class GrowingGroupTest {
       cluster.add(0, 1);
       CompletableFuture<Void> added =
           cluster.counter(1).addMember(NodeId.of("n7"), Duration.ofSeconds(2));
-      cluster.simulation.runUntil(added::isDone, PATIENCE);
+      cluster.simulation.runUntil(added::isDone, TIMEOUT);
 
       Throwable failure = added.handle((done, error) -> error).join();
       Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
@@ -109,12 +109,12 @@ class GrowingGroupTest {
       NodeId learner = NodeId.of("n3");
       cluster.add(0, 1);
       cluster.add(learner, List.of(), OPTIONS);
-      await(cluster, cluster.counter(0).setMembers(voters(cluster, 0), List.of(learner), PATIENCE));
+      await(cluster, cluster.counter(0).setMembers(voters(cluster, 0), List.of(learner), TIMEOUT));
       cluster.simulation.run(Duration.ofSeconds(5));
       cluster.nodes.get(3).crash();
       cluster.simulation.run(Duration.ofSeconds(5));
 
-      assertThatThrownBy(() -> await(cluster, cluster.counter(0).addMember(learner, PATIENCE)))
+      assertThatThrownBy(() -> await(cluster, cluster.counter(0).addMember(learner, TIMEOUT)))
           .hasStackTraceContaining("[n3] have not caught up");
       assertThat(voters(cluster, 0)).hasSize(3);
     }
@@ -128,13 +128,13 @@ class GrowingGroupTest {
       cluster.simulation.run(Duration.ofSeconds(30));
 
       assertThatThrownBy(
-              () -> await(cluster, cluster.counter(0).removeMember(NodeId.of("n2"), PATIENCE)))
+              () -> await(cluster, cluster.counter(0).removeMember(NodeId.of("n2"), TIMEOUT)))
           .hasRootCauseInstanceOf(RefusedException.class)
           .hasStackTraceContaining("[n0, n1] would have no majority while [n1] do not answer");
       assertThat(cluster.add(0, 1)).isEqualTo(2);
 
-      await(cluster, cluster.counter(0).removeMember(NodeId.of("n1"), PATIENCE));
-      await(cluster, cluster.counter(0).removeMember(NodeId.of("n2"), PATIENCE));
+      await(cluster, cluster.counter(0).removeMember(NodeId.of("n1"), TIMEOUT));
+      await(cluster, cluster.counter(0).removeMember(NodeId.of("n2"), TIMEOUT));
       assertThat(cluster.add(0, 1)).isEqualTo(3);
     }
   }
@@ -154,7 +154,7 @@ class GrowingGroupTest {
       node.restart();
       await(cluster, cluster.counter(emptied).ready());
       cluster.simulation.runUntil(
-          () -> cluster.counter(emptied).status().leader().isPresent(), PATIENCE);
+          () -> cluster.counter(emptied).status().leader().isPresent(), TIMEOUT);
       // The leader gets the first answer, but cannot send the data yet.
       cluster
           .simulation
@@ -163,7 +163,7 @@ class GrowingGroupTest {
       cluster.simulation.run(Duration.ofMillis(100));
 
       NodeId leaving = cluster.nodes.get((leader + 2) % 3).id();
-      await(cluster, cluster.counter(leader).removeMember(leaving, PATIENCE));
+      await(cluster, cluster.counter(leader).removeMember(leaving, TIMEOUT));
 
       assertThat(cluster.add(emptied, 1)).isEqualTo(41);
     }
@@ -180,7 +180,7 @@ class GrowingGroupTest {
       emptied.wipe();
       cluster.simulation.run(Duration.ofMillis(100));
 
-      CompletableFuture<Void> removed = cluster.counter(leader).removeMember(leaving, PATIENCE);
+      CompletableFuture<Void> removed = cluster.counter(leader).removeMember(leaving, TIMEOUT);
       cluster.simulation.run(Duration.ofSeconds(1));
       emptied.restart();
       await(cluster, removed);
@@ -233,13 +233,13 @@ class GrowingGroupTest {
       NodeId learner = NodeId.of("n3");
       cluster.add(0, 1);
       cluster.add(learner, List.of(), OPTIONS);
-      await(cluster, cluster.counter(0).setMembers(voters(cluster, 0), List.of(learner), PATIENCE));
+      await(cluster, cluster.counter(0).setMembers(voters(cluster, 0), List.of(learner), TIMEOUT));
       assertThat(cluster.add(3, 1)).isEqualTo(2);
       int leader = cluster.nodes.indexOf(cluster.awaitLeader());
 
       for (int removed : List.of(3, (leader + 1) % 3)) {
         NodeId id = cluster.nodes.get(removed).id();
-        await(cluster, cluster.counter(leader).removeMember(id, PATIENCE));
+        await(cluster, cluster.counter(leader).removeMember(id, TIMEOUT));
         cluster.simulation.run(Duration.ofSeconds(10));
 
         assertThatThrownBy(() -> await(cluster, cluster.counter(removed).submit(1L)))
@@ -257,7 +257,7 @@ class GrowingGroupTest {
   void removed_founders_with_new_disks_form_no_second_group_while_a_member_answers() {
     try (CounterCluster cluster = new CounterCluster(Simulation.seeded(11), 3, OPTIONS)) {
       cluster.add(0, 1);
-      await(cluster, cluster.counter(0).setMembers(List.of(NodeId.of("n0")), List.of(), PATIENCE));
+      await(cluster, cluster.counter(0).setMembers(List.of(NodeId.of("n0")), List.of(), TIMEOUT));
       for (int i = 1; i < 3; i++) {
         cluster.nodes.get(i).stop();
         cluster.nodes.get(i).wipe();
@@ -269,7 +269,7 @@ class GrowingGroupTest {
           .hasRootCauseInstanceOf(RefusedException.class);
       assertThat(cluster.add(0, 1)).isEqualTo(2);
 
-      await(cluster, cluster.counter(0).addMember(NodeId.of("n1"), PATIENCE));
+      await(cluster, cluster.counter(0).addMember(NodeId.of("n1"), TIMEOUT));
       assertThat(cluster.add(1, 1)).isEqualTo(3);
     }
   }

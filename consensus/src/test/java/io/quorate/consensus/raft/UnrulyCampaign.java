@@ -30,7 +30,7 @@ import java.util.stream.IntStream;
  */
 final class UnrulyCampaign {
   private static final Duration STORM = Duration.ofSeconds(6);
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final List<String> KINDS = List.of("plain", "throw", "null", "slow", "mute");
 
   private record Service(Raft raft, RaftNode<String, String, Unruly> node) {}
@@ -187,7 +187,7 @@ final class UnrulyCampaign {
     for (SimNode<Service> node : group.nodes()) {
       boolean[] done = new boolean[1];
       attempt(node, done);
-      simulation.runUntil(() -> done[0], PATIENCE);
+      simulation.runUntil(() -> done[0], TIMEOUT);
     }
     List<String> first = read(group.nodes().get(0));
     for (SimNode<Service> node : group.nodes()) {
@@ -215,7 +215,7 @@ final class UnrulyCampaign {
 
   private List<String> read(SimNode<Service> node) {
     return simulation.await(
-        node.service().node().read(Unruly::applied, Read.LINEARIZABLE), PATIENCE);
+        node.service().node().read(Unruly::applied, Read.LINEARIZABLE), TIMEOUT);
   }
 
   private void check(List<String> applied) {

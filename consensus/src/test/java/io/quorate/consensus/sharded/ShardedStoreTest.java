@@ -302,7 +302,7 @@ class ShardedStoreTest {
     nodes.get(2).stop();
     assertThatThrownBy(
             () -> await(store(0).form(ids.subList(0, 3), OPTIONS, Duration.ofSeconds(-1))))
-        .hasMessage("patience must be more than 0, was PT-1S");
+        .hasMessage("timeout must be more than 0, was PT-1S");
     form(2);
 
     assertThatThrownBy(() -> await(store(1).addMember(ids.get(2), Duration.ofSeconds(20))))

@@ -58,7 +58,7 @@ final class TransactionCampaign {
     simulation.run(Duration.ofMillis(100));
     for (int i = 0; i < FAULTS; i++) {
       disturb();
-      // Some faults last longer than the patience of callers that wait for a lock.
+      // Some faults last longer than the timeout of callers that wait for a lock.
       simulation.run(Duration.ofMillis(50 + random.nextInt(random.nextInt(4) == 0 ? 4_000 : 400)));
     }
     heal();

@@ -36,13 +36,14 @@ class LongRequestsTest {
 
   @Test
   void requests_to_a_member_that_stays_connected_but_hangs_are_refused_within_seconds() {
-    Handler silent =
+    Handler unreachable =
         new Handler() {
           @Override
           public void onRequest(Request request) {}
         };
     simulation.node(
-        MEMBER, member -> member.transport().open("stores", member.eventLoop("store"), silent));
+        MEMBER,
+        member -> member.transport().open("stores", member.eventLoop("store"), unreachable));
 
     CompletableFuture<byte[]> answer = requests.request(MEMBER, new byte[1], LIMIT);
     simulation.run(Duration.ofSeconds(5));

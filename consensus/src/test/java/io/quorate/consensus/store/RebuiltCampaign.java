@@ -33,7 +33,7 @@ final class RebuiltCampaign implements AutoCloseable {
   private static final int CLUSTERS = 3;
   private static final int FAULTS = 6;
   private static final int KEYS = 4;
-  private static final Duration PATIENCE = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final List<NodeId> MEMBERS =
       List.of(NodeId.of("n0"), NodeId.of("n1"), NodeId.of("n2"));
 
@@ -116,14 +116,14 @@ final class RebuiltCampaign implements AutoCloseable {
     Register.Input write = new Register.Write("k0", Optional.of(value));
     CompletableFuture<?> written =
         call(guest, write, store.put("k0", value), version -> Register.Output.done());
-    simulation.runUntil(written::isDone, PATIENCE);
+    simulation.runUntil(written::isDone, TIMEOUT);
     CompletableFuture<?> read =
         call(
             guest,
             new Register.Read("k0"),
             store.get("k0"),
             found -> Register.Output.found(found.map(Versioned::value)));
-    simulation.runUntil(read::isDone, PATIENCE);
+    simulation.runUntil(read::isDone, TIMEOUT);
   }
 
   /** Runs the seed and returns the number of answered operations; a failure names the seed. */
@@ -186,7 +186,7 @@ final class RebuiltCampaign implements AutoCloseable {
   /** Ends the work, and waits for the operations in progress. */
   private void rest() {
     working = false;
-    simulation.runUntil(pending::isEmpty, PATIENCE);
+    simulation.runUntil(pending::isEmpty, TIMEOUT);
     simulation.run(Duration.ofSeconds(1));
   }
 
@@ -255,7 +255,7 @@ final class RebuiltCampaign implements AutoCloseable {
     boolean restored = random.nextBoolean();
     Map<String, String> content = restored ? content() : Map.of();
     if (restored) {
-      simulation.await(group.nodes().get(0).service().backup(backup), PATIENCE);
+      simulation.await(group.nodes().get(0).service().backup(backup), TIMEOUT);
     }
     if (random.nextBoolean()) {
       work();
@@ -284,7 +284,7 @@ final class RebuiltCampaign implements AutoCloseable {
     if (restored) {
       simulation.await(
           group.nodes().get(0).service().restore(new ByteArrayInputStream(backup.toByteArray())),
-          PATIENCE);
+          TIMEOUT);
       writes.forEach(write -> write.returned(Register.Output.done()));
     }
   }
@@ -292,7 +292,7 @@ final class RebuiltCampaign implements AutoCloseable {
   private Map<String, String> content() {
     Map<String, String> content = new TreeMap<>();
     simulation
-        .await(group.nodes().get(0).service().scan("k", "l", 1_000, Read.LINEARIZABLE), PATIENCE)
+        .await(group.nodes().get(0).service().scan("k", "l", 1_000, Read.LINEARIZABLE), TIMEOUT)
         .items()
         .forEach(item -> content.put(item.key(), item.value()));
     return content;
@@ -302,7 +302,7 @@ final class RebuiltCampaign implements AutoCloseable {
     Map<String, String> content = content();
     for (WatchedContent watcher : watchers) {
       try {
-        simulation.runUntil(() -> watcher.values().equals(content), PATIENCE);
+        simulation.runUntil(() -> watcher.values().equals(content), TIMEOUT);
       } catch (SimulationFailure e) {
         throw new AssertionError(
             "a watcher outside knows " + watcher.values() + " instead of " + content, e);
@@ -314,7 +314,7 @@ final class RebuiltCampaign implements AutoCloseable {
     DistributedLock lock =
         new DistributedLock(guests.get(0), "job", "guest0", Duration.ofSeconds(5));
     try (DistributedLock.Held held =
-        simulation.await(lock.acquire(PATIENCE), PATIENCE).orElseThrow()) {
+        simulation.await(lock.acquire(TIMEOUT), TIMEOUT).orElseThrow()) {
       if (held.fencingToken() <= lastToken) {
         throw new AssertionError("token " + held.fencingToken() + " after " + lastToken);
       }

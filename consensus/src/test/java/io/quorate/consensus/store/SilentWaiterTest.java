@@ -19,12 +19,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A process waits for all permits of a semaphore, and falls silent with its connections open. */
+/**
+ * A process waits for all permits of a semaphore, and falls unreachable with its connections open.
+ */
 class SilentWaiterTest {
   private static final List<NodeId> IDS = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
   private static final Duration LIMIT = Duration.ofMinutes(1);
 
-  /** Silent connections last as long as with real sockets. */
+  /** Unreachable connections last as long as with real sockets. */
   private final Simulation simulation =
       Simulation.of(
           SimulationOptions.seeded(1)

@@ -13,7 +13,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class WatchedContentTest {
-  private static final Duration PATIENCE = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final NodeId MEMBER = NodeId.of("member");
   private static final NodeId CLIENT = NodeId.of("client");
 
@@ -27,11 +27,11 @@ class WatchedContentTest {
       simulation.network().isolate(CLIENT);
       WatchedContent watcher = new WatchedContent(client);
 
-      simulation.await(member.put("k0", "early"), PATIENCE);
+      simulation.await(member.put("k0", "early"), TIMEOUT);
       simulation.network().heal();
-      simulation.run(PATIENCE);
-      simulation.await(member.put("k1", "late"), PATIENCE);
-      simulation.run(PATIENCE);
+      simulation.run(TIMEOUT);
+      simulation.await(member.put("k1", "late"), TIMEOUT);
+      simulation.run(TIMEOUT);
 
       assertThat(watcher.values()).isEqualTo(Map.of("k0", "early", "k1", "late"));
     }

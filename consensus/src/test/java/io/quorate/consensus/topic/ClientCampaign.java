@@ -36,7 +36,7 @@ import java.util.stream.IntStream;
 final class ClientCampaign implements AutoCloseable {
   private static final Duration STORM = Duration.ofSeconds(12);
   private static final Duration OUTAGE = Duration.ofMinutes(2);
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final int MAX_DELAY_MILLIS = 20_000;
 
   /** The clocks of members run up to three percent too fast. */
@@ -93,18 +93,18 @@ final class ClientCampaign implements AutoCloseable {
     // The first delayed message needs an answer of each member, which a damaged frame can prevent.
     NetworkOptions network = simulation.network().options();
     simulation.network().options(network.withCorruption(0));
-    simulation.await(bus.create("t", options), PATIENCE);
-    simulation.await(bus.subscribe("t", SubscribeOptions.group("g"), this::receive), PATIENCE);
-    simulation.await(publish(1), PATIENCE);
+    simulation.await(bus.create("t", options), TIMEOUT);
+    simulation.await(bus.subscribe("t", SubscribeOptions.group("g"), this::receive), TIMEOUT);
+    simulation.await(publish(1), TIMEOUT);
     simulation.network().options(network);
 
     simulation.every(Duration.ofMillis(40), this::publishInStorm);
     group.storm(Duration.ofMillis(500), 200, 900, this::disturb);
     simulation.run(STORM);
     group.heal();
-    awaitAll(PATIENCE);
+    awaitAll(TIMEOUT);
 
-    simulation.await(publish(OUTAGE.toMillis() / 2), PATIENCE);
+    simulation.await(publish(OUTAGE.toMillis() / 2), TIMEOUT);
     group.nodes().forEach(SimNode::crash);
     simulation.run(OUTAGE);
     group.nodes().subList(1, IDS.size()).forEach(SimNode::restart);

@@ -181,7 +181,7 @@ public final class ClusterLife<S> {
 
   private Outcome simulate(SimulationPlan plan) {
     try (SimulatedSite<S> site =
-        new SimulatedSite<>(plan, applications, SimulatedSite.names(plan.founders()))) {
+        new SimulatedSite<>(plan, applications, SimulatedSite.names(plan.initialMembers()))) {
       Optional<Check> violated = Optional.empty();
       site.eventLog.tell("seed " + plan.seed() + ": " + plan.describe());
       try {

@@ -24,15 +24,16 @@ final class DiskFaultSteps<S> {
     this.operator = operator;
   }
 
-  /** Destroys the disks of the founders, of a zone, or of a majority. */
+  /** Destroys the disks of the initial members, of a zone, or of a majority. */
   void disaster(RandomGenerator random) {
     List<SimulatedMachine<S>> living = site.living();
     String zone = SimulatedSite.pick(living, random).zone;
-    List<SimulatedMachine<S>> founders = living.stream().filter(this::isFounder).toList();
+    List<SimulatedMachine<S>> initialMembers =
+        living.stream().filter(this::isInitialMember).toList();
     int choice = random.nextInt(3);
     destroy(
-        choice == 0 && !founders.isEmpty() && founders.size() < living.size()
-            ? founders
+        choice == 0 && !initialMembers.isEmpty() && initialMembers.size() < living.size()
+            ? initialMembers
             : choice == 1 && !zone.isEmpty()
                 ? living.stream().filter(machine -> machine.zone.equals(zone)).toList()
                 : SimulatedSite.pick(living, living.size() / 2 + 1, random),
@@ -49,8 +50,8 @@ final class DiskFaultSteps<S> {
     return true;
   }
 
-  private boolean isFounder(SimulatedMachine<S> machine) {
-    return site.program.founders().contains(machine.id);
+  private boolean isInitialMember(SimulatedMachine<S> machine) {
+    return site.program.initialMembers().contains(machine.id);
   }
 
   /** Destroys disks. Their machines return empty, unless they are gone {@code forGood}. */
@@ -64,11 +65,11 @@ final class DiskFaultSteps<S> {
       site.life.losses.diskDestroyed(site.disks());
     }
     if (site.living().stream().allMatch(machine -> machine.blank)) {
-      // No disk is left that could tell the founders of their cluster.
+      // No disk is left that could tell the initial members of their cluster.
       operator.backups.rebuild();
     } else if (site.life.losses.exceedTolerance()
-        || site.living().stream().filter(this::isFounder).allMatch(victims::contains)) {
-      // Empty founders that reach no member cannot know that their cluster exists.
+        || site.living().stream().filter(this::isInitialMember).allMatch(victims::contains)) {
+      // Empty initial members that reach no member cannot know that their cluster exists.
       operator.remedies.cure();
     }
   }
@@ -108,16 +109,17 @@ final class DiskFaultSteps<S> {
    * Runs a member's machine for a while with the directory of another cluster, which has the same
    * names. Neither cluster's data may change.
    *
-   * @param alone whether the machine also has the settings of the other cluster, its only founder
+   * @param alone whether the machine also has the settings of the other cluster, its only initial
+   *     member
    */
   void foreignNode(boolean alone, RandomGenerator random) {
     SimulatedMachine<S> host = SimulatedSite.pick(site.living(), random);
-    List<NodeId> founders = new ArrayList<>(List.of(host.id));
+    List<NodeId> initialMembers = new ArrayList<>(List.of(host.id));
     site.members.stream()
         .filter(other -> other != host)
         .limit(alone ? 0 : 2)
-        .forEach(other -> founders.add(other.id));
-    try (SimulatedSite<S> staging = site.second(~site.plan.seed(), founders)) {
+        .forEach(other -> initialMembers.add(other.id));
+    try (SimulatedSite<S> staging = site.second(~site.plan.seed(), initialMembers)) {
       staging.found();
       for (int i = 0; i < 40; i++) {
         staging.request();
@@ -138,7 +140,7 @@ final class DiskFaultSteps<S> {
 
       host.program =
           new SimulatedMachine.Program<>(
-              guest(staging.life.effects), alone ? founders : site.program.founders());
+              guest(staging.life.effects), alone ? initialMembers : site.program.initialMembers());
       host.node.replaceDisk(twin.node.disk());
       host.start();
       site.run(random.nextLong(3_000, 15_000));
@@ -157,31 +159,33 @@ final class DiskFaultSteps<S> {
   }
 
   /**
-   * Stops some founders, and sends requests to copies of their directories at another site, whose
-   * settings name only that site's hosts. The cluster must not get these writes. Returns whether it
-   * did.
+   * Stops some initial members, and sends requests to copies of their directories at another site,
+   * whose settings name only that site's hosts. The cluster must not get these writes. Returns
+   * whether it did.
    */
   boolean stagingCopy(RandomGenerator random) {
-    if (site.members.stream().allMatch(this::isFounder)) {
+    if (site.members.stream().allMatch(this::isInitialMember)) {
       // Only the directory has the address of a later member.
       operator.changes.add();
     }
     operator.remedies.cure();
-    List<SimulatedMachine<S>> founders = site.living().stream().filter(this::isFounder).toList();
-    if (founders.isEmpty()) {
+    List<SimulatedMachine<S>> initialMembers =
+        site.living().stream().filter(this::isInitialMember).toList();
+    if (initialMembers.isEmpty()) {
       return false;
     }
     List<SimulatedMachine<S>> hosts =
         random.nextBoolean()
-            ? founders
-            : SimulatedSite.pick(founders, 1 + random.nextInt(founders.size()), random);
+            ? initialMembers
+            : SimulatedSite.pick(initialMembers, 1 + random.nextInt(initialMembers.size()), random);
     faults.disturb();
     hosts.forEach(SimulatedMachine::beginStop);
     hosts.forEach(SimulatedMachine::stop);
     site.eventLog.tell(
         "copies of the directories of " + hosts + " run with the settings of staging");
     SimulatedMachine.Program<S> staging =
-        new SimulatedMachine.Program<>(guest(new TreeSet<>()), site.program.founders(), STAGING);
+        new SimulatedMachine.Program<>(
+            guest(new TreeSet<>()), site.program.initialMembers(), STAGING);
     Map<SimulatedMachine<S>, SimDisk> originals = new LinkedHashMap<>();
     for (SimulatedMachine<S> host : hosts) {
       originals.put(host, host.node.copyOfDisk());

@@ -12,7 +12,7 @@ import java.util.regex.Pattern;
  * Repairs an unhealthy cluster as an operator does: runs {@code doctor}, and follows its remedies.
  */
 final class DoctorRemedySteps<S> {
-  private static final int PATIENCE_SECONDS = 300;
+  private static final int TIMEOUT_SECONDS = 300;
 
   /**
    * The time for which a problem must stay before the operator restarts nodes or accepts a loss of
@@ -50,7 +50,7 @@ final class DoctorRemedySteps<S> {
       Optional<String> outage =
           site.outage(
               site.members.stream().filter(member -> !site.leaving.contains(member)).toList(), 30);
-      // The survey takes three seconds, and a node needs as long to notice a silent peer.
+      // The survey takes three seconds, and a node needs as long to notice an unreachable peer.
       if (outage.isPresent()
           && diagnosis.result().code() == 0
           && faults.areSteadySince(beganNanos - 5_000_000_000L)) {
@@ -76,7 +76,7 @@ final class DoctorRemedySteps<S> {
 
   private void follow(boolean fully) {
     Map<String, Long> seenNanos = new TreeMap<>();
-    long endNanos = site.simulation.nowNanos() + PATIENCE_SECONDS * 1_000_000_000L;
+    long endNanos = site.simulation.nowNanos() + TIMEOUT_SECONDS * 1_000_000_000L;
     for (int round = 0, remedies = 0; ; round++) {
       DoctorReport diagnosis = examine();
       long nowNanos = site.simulation.nowNanos();
@@ -106,7 +106,7 @@ final class DoctorRemedySteps<S> {
         remedies++;
         round = 0;
         seenNanos.clear();
-        endNanos = site.simulation.nowNanos() + PATIENCE_SECONDS * 1_000_000_000L;
+        endNanos = site.simulation.nowNanos() + TIMEOUT_SECONDS * 1_000_000_000L;
       } else {
         site.run(Math.min(20_000, 2_000L * round));
       }
@@ -209,10 +209,10 @@ final class DoctorRemedySteps<S> {
       console.change(command);
       return true;
     }
-    SimulatedMachine<S> silent = site.named(command.split(" ")[1]);
-    if (silent.dead) {
-      operator.changes.retire(silent);
+    SimulatedMachine<S> unreachable = site.named(command.split(" ")[1]);
+    if (unreachable.dead) {
+      operator.changes.retire(unreachable);
     }
-    return silent.dead;
+    return unreachable.dead;
   }
 }

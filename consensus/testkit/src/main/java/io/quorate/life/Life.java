@@ -29,10 +29,10 @@ public final class Life {
   /** The time since which no fault has been in force; in the far future during one. */
   long calmSinceNanos;
 
-  Life(Simulation simulation, long seed, int founders) {
+  Life(Simulation simulation, long seed, int initialMembers) {
     this.simulation = simulation;
     this.seed = seed;
-    this.losses = new WriteLossTracker(simulation, founders);
+    this.losses = new WriteLossTracker(simulation, initialMembers);
   }
 
   /** The seed of this life. A foreign cluster has another one. */

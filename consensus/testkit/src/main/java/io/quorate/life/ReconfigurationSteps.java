@@ -88,9 +88,9 @@ final class ReconfigurationSteps<S> {
     }
   }
 
-  void replaceFounders() {
-    for (NodeId founder : site.program.founders()) {
-      SimulatedMachine<S> machine = site.named(founder.value());
+  void replaceInitialMembers() {
+    for (NodeId initialMember : site.program.initialMembers()) {
+      SimulatedMachine<S> machine = site.named(initialMember.value());
       if (site.members.contains(machine) && site.members.size() > 4) {
         remove(machine);
       } else if (site.members.contains(machine)) {

@@ -50,9 +50,9 @@ final class SimulatedMachine<S> {
   private String lastExit = "";
 
   /** An application with its settings. The nodes of another site have other host names. */
-  record Program<S>(Application<S> application, List<NodeId> founders, String hostPrefix) {
-    Program(Application<S> application, List<NodeId> founders) {
-      this(application, founders, "");
+  record Program<S>(Application<S> application, List<NodeId> initialMembers, String hostPrefix) {
+    Program(Application<S> application, List<NodeId> initialMembers) {
+      this(application, initialMembers, "");
     }
   }
 
@@ -92,12 +92,12 @@ final class SimulatedMachine<S> {
     if (wanted) {
       environment.shared(CallbackObserver.class, () -> site.callbacks.observerOf(this));
       Process started = new Process(environment);
-      String founders =
-          program.founders().stream().map(this::entry).collect(Collectors.joining(","));
+      String initialMembers =
+          program.initialMembers().stream().map(this::entry).collect(Collectors.joining(","));
       started.cluster =
           Cluster.open(
               environment,
-              site.plan.options().cluster().apply(ClusterOptions.of(entry(id), founders)));
+              site.plan.options().cluster().apply(ClusterOptions.of(entry(id), initialMembers)));
       started.service = program.application().open(started.cluster);
       process = started;
       if (!site.omitsStores) {
@@ -109,8 +109,8 @@ final class SimulatedMachine<S> {
     return environment;
   }
 
-  private String entry(NodeId founder) {
-    return founder + "=" + program.hostPrefix() + SimNode.addressOf(founder);
+  private String entry(NodeId initialMember) {
+    return initialMember + "=" + program.hostPrefix() + SimNode.addressOf(initialMember);
   }
 
   private void openOptional(Process running) {

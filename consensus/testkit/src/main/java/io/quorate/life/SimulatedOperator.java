@@ -95,7 +95,7 @@ final class SimulatedOperator<S> {
               SimulatedSite.pick(site.living(), 1, random), step == Step.DEAD_MACHINE);
       case DISASTER -> diskFaults.disaster(random);
       case BURST -> faults.burst(random);
-      case REPLACE_FOUNDERS -> changes.replaceFounders();
+      case REPLACE_INITIAL_MEMBERS -> changes.replaceInitialMembers();
       case ROLLING_RESTART, UPDATE -> restarts.roll(step == Step.UPDATE, random);
       case RESTART_ALL -> restarts.restartAll();
       case DOCTOR -> remedies.examine();

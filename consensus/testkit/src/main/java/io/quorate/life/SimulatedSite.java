@@ -77,18 +77,18 @@ final class SimulatedSite<S> implements AutoCloseable {
   SimulatedSite(
       SimulationPlan plan,
       Function<Life, ? extends Application<S>> applications,
-      List<NodeId> founders) {
+      List<NodeId> initialMembers) {
     this.plan = plan;
     this.simulation =
         Simulation.of(
             SimulationOptions.seeded(plan.seed()).withBuggify(false).withMaxEvents(MAX_EVENTS));
     this.eventLog = new SimulationEventLog(simulation);
-    this.life = new Life(simulation, plan.seed(), founders.size());
+    this.life = new Life(simulation, plan.seed(), initialMembers.size());
     life.occurred = eventLog::count;
     this.callbacks = new CallbackTracker<>(life, eventLog);
     this.applications = applications;
     this.application = applications.apply(life);
-    this.program = new SimulatedMachine.Program<>(application, founders);
+    this.program = new SimulatedMachine.Program<>(application, initialMembers);
     this.requests = simulation.random("requests");
     for (int one = 0; one < plan.zones() && plan.roundTripMillis() > 0; one++) {
       for (int other = 0; other < one; other++) {
@@ -97,7 +97,7 @@ final class SimulatedSite<S> implements AutoCloseable {
             .roundTrip("z" + one, "z" + other, Duration.ofMillis(plan.roundTripMillis()));
       }
     }
-    founders.forEach(id -> members.add(machine(id, nextZone())));
+    initialMembers.forEach(id -> members.add(machine(id, nextZone())));
     simulation.check(this::throwViolation);
     simulation.every(Duration.ofMillis(500), () -> machines.forEach(SimulatedMachine::supervise));
     simulation.every(
@@ -110,9 +110,9 @@ final class SimulatedSite<S> implements AutoCloseable {
   }
 
   /** A cluster in a simulation of its own, which begins on the same day as this one. */
-  SimulatedSite<S> second(long seed, List<NodeId> founders) {
+  SimulatedSite<S> second(long seed, List<NodeId> initialMembers) {
     SimulatedSite<S> second =
-        new SimulatedSite<>(plan.quiet(seed, founders.size()), applications, founders);
+        new SimulatedSite<>(plan.quiet(seed, initialMembers.size()), applications, initialMembers);
     second.advanceWallClocks(wallOffset);
     return second;
   }
@@ -164,12 +164,12 @@ final class SimulatedSite<S> implements AutoCloseable {
     return machine;
   }
 
-  /** Starts the founders, and waits until they serve. */
+  /** Starts the initial members, and waits until they serve. */
   void found() {
     members.forEach(SimulatedMachine::start);
     if (!within(120, () -> members.stream().allMatch(SimulatedMachine::serves))) {
       throw Check.PROGRESS.violated(
-          "the founders are not ready after 120 s"
+          "the initial members are not ready after 120 s"
               + members.stream()
                   .filter(member -> !member.lastExit().isEmpty())
                   .findFirst()
@@ -322,9 +322,9 @@ final class SimulatedSite<S> implements AutoCloseable {
     failure(nodes, 120 + burstRequests, check)
         .ifPresent(
             failure -> {
-              boolean silent = failure.getValue() instanceof OperationException;
+              boolean unreachable = failure.getValue() instanceof OperationException;
               eventLog.tell("the check on " + failure.getKey() + " has failed for two minutes");
-              throw Violation.of(failure.getValue(), silent ? Check.HONESTY : Check.DATA);
+              throw Violation.of(failure.getValue(), unreachable ? Check.HONESTY : Check.DATA);
             });
   }
 

@@ -17,7 +17,7 @@ import java.util.stream.Stream;
  */
 record SimulationPlan(
     long seed,
-    int founders,
+    int initialMembers,
     int zones,
     int roundTripMillis,
     List<Move> moves,
@@ -25,14 +25,14 @@ record SimulationPlan(
   private static final int[] SIZES = {1, 2, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 5, 6, 7};
   private static final Set<Step> CONDITIONS = EnumSet.range(Step.FAILED_SYNC, Step.UNOPENED_STORES);
   private static final List<Step> OPERATIONS =
-      List.of(Step.REPLACE, Step.REMOVE, Step.REPLACE_FOUNDERS, Step.UPDATE, Step.BACKUP);
+      List.of(Step.REPLACE, Step.REMOVE, Step.REPLACE_INITIAL_MEMBERS, Step.UPDATE, Step.BACKUP);
 
   /** A step with its own random numbers, which stay the same when other steps are dropped. */
   record Move(Step step, long dice) {}
 
   static SimulationPlan of(long seed, LifeOptions options) {
     RandomGenerator random = new SplittableRandom(seed).split();
-    int founders = SIZES[random.nextInt(SIZES.length)];
+    int initialMembers = SIZES[random.nextInt(SIZES.length)];
     int zones = random.nextBoolean() ? 0 : random.nextInt(2, 4);
     int roundTrip = zones > 0 && random.nextBoolean() ? random.nextInt(20, 160) : 0;
     List<Step> steps = Stream.of(Step.values()).filter(options.steps()::contains).toList();
@@ -52,11 +52,11 @@ record SimulationPlan(
         }
       }
     }
-    return new SimulationPlan(seed, founders, zones, roundTrip, moves, options);
+    return new SimulationPlan(seed, initialMembers, zones, roundTrip, moves, options);
   }
 
   SimulationPlan with(List<Move> others) {
-    return new SimulationPlan(seed, founders, zones, roundTripMillis, others, options);
+    return new SimulationPlan(seed, initialMembers, zones, roundTripMillis, others, options);
   }
 
   /** A second cluster with the same options, in one zone and without steps. */
@@ -69,8 +69,8 @@ record SimulationPlan(
   }
 
   String describe() {
-    return founders
-        + (founders == 1 ? " founder" : " founders")
+    return initialMembers
+        + (initialMembers == 1 ? " initial member" : " initial members")
         + (zones == 0 ? "" : " in " + zones + " zones")
         + (roundTripMillis == 0 ? "" : ", " + roundTripMillis + " ms apart");
   }

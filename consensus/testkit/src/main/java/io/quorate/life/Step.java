@@ -15,7 +15,7 @@ public enum Step {
   READ_ONLY_DISK(1),
   WIPED_DISK(2),
   DEAD_MACHINE(1),
-  /** Several machines lose their disks: the founders, a zone, or a majority. */
+  /** Several machines lose their disks: the initial members, a zone, or a majority. */
   DISASTER(2),
   BURST(3),
 
@@ -23,7 +23,7 @@ public enum Step {
   ADD(3),
   REPLACE(2),
   REMOVE(2),
-  REPLACE_FOUNDERS(1),
+  REPLACE_INITIAL_MEMBERS(1),
   ROLLING_RESTART(1),
   /** A rolling restart that gives each node an empty disk, as soon as {@code can-stop} agrees. */
   NEW_DISKS(1),
@@ -68,8 +68,8 @@ public enum Step {
 
   // Further operations and mistakes.
   /**
-   * While some founders are down, copies of their directories run with the settings of another
-   * site.
+   * While some initial members are down, copies of their directories run with the settings of
+   * another site.
    */
   STAGING_COPY(0, 10),
   /** An {@linkplain Application#abandonOptional optional store} is dropped, and opened again. */

@@ -12,7 +12,7 @@ import java.util.random.RandomGenerator;
  */
 final class TargetedFaults<S> {
   private static final int CRASHES = 3;
-  private static final Duration PATIENCE = Duration.ofSeconds(5);
+  private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
   private final SimulatedSite<S> site;
   private final ActiveFaults<S> faults;
@@ -62,10 +62,9 @@ final class TargetedFaults<S> {
     }
     List<SimulatedMachine<S>> reached = new ArrayList<>();
     site.callbacks.aim(moment, reached::add);
-    long endNanos = site.simulation.nowNanos() + PATIENCE.toNanos();
+    long endNanos = site.simulation.nowNanos() + TIMEOUT.toNanos();
     site.simulation.runUntil(
-        () -> !reached.isEmpty() || site.simulation.nowNanos() > endNanos,
-        PATIENCE.multipliedBy(2));
+        () -> !reached.isEmpty() || site.simulation.nowNanos() > endNanos, TIMEOUT.multipliedBy(2));
     double longestNanos = 1e6 * (5 + 3 * site.plan.roundTripMillis());
     site.simulation.run(
         Duration.ofNanos((long) (longestNanos / Math.pow(100, random.nextDouble()))));

@@ -65,10 +65,12 @@ public final class TestCluster implements AutoCloseable {
       throw new IllegalArgumentException("size must be 1 to " + MAX_NODES + ", was " + size);
     }
     Objects.requireNonNull(settings, "settings");
-    List<NodeId> founders = IntStream.range(0, size).mapToObj(i -> NodeId.of("n" + i)).toList();
+    List<NodeId> initialMembers =
+        IntStream.range(0, size).mapToObj(i -> NodeId.of("n" + i)).toList();
     TestCluster cluster = new TestCluster();
     try {
-      founders.forEach(id -> cluster.add(settings.apply(cluster.options(id, founders))));
+      initialMembers.forEach(
+          id -> cluster.add(settings.apply(cluster.options(id, initialMembers))));
       cluster.awaitReady();
       return cluster;
     } catch (RuntimeException e) {
@@ -77,12 +79,12 @@ public final class TestCluster implements AutoCloseable {
     }
   }
 
-  private ClusterOptions options(NodeId self, List<NodeId> founders) {
+  private ClusterOptions options(NodeId self, List<NodeId> initialMembers) {
     List<Address> peers =
         nodes.stream().map(node -> node.environment().transport().address()).toList();
     return new ClusterOptions(
         EnvironmentOptions.of(self, "test").withPeers(peers),
-        new TreeSet<>(founders),
+        new TreeSet<>(initialMembers),
         RaftOptions.defaults(),
         TopicsOptions.defaults(),
         Optional.empty());

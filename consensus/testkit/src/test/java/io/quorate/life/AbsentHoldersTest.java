@@ -74,13 +74,13 @@ class AbsentHoldersTest {
 
   @ParameterizedTest
   @ValueSource(ints = {3, 5})
-  void a_save_on_another_node_follows_the_unreachable_checkpoints(int founders) {
-    start(founders);
+  void a_save_on_another_node_follows_the_unreachable_checkpoints(int initialMembers) {
+    start(initialMembers);
     // The standbys lack the room for a third copy.
     checkpointBytes = 1 << 20;
     shop.node("n1").disk().freeBytes(7 << 20);
     CheckpointId unreachable = saveAsJob();
-    for (int i = founders + 1; i <= 5; i++) {
+    for (int i = initialMembers + 1; i <= 5; i++) {
       shop.start("n" + i);
       shop.node("n" + i).disk().freeBytes(7 << 20);
       shop.run(2);

@@ -60,10 +60,10 @@ class ClusterLifeTest {
 
   private final ClusterLife<Shop> lives = ShopApplication.lives();
 
-  static SimulationPlan plan(int founders, Step... steps) {
+  static SimulationPlan plan(int initialMembers, Step... steps) {
     return new SimulationPlan(
         2,
-        founders,
+        initialMembers,
         0,
         0,
         Stream.of(steps).map(step -> new SimulationPlan.Move(step, 1)).toList(),
@@ -347,11 +347,11 @@ class ClusterLifeTest {
   @Test
   void an_empty_founder_leads_doctor_to_the_member_that_has_called() {
     try (SimulatedSite<Shop> site = founded(1)) {
-      SimulatedMachine<Shop> founder = site.members.get(0);
+      SimulatedMachine<Shop> initialMember = site.members.get(0);
       OperatorConsole<Shop> console = new OperatorConsole<>(site);
       assertThat(console.change("add " + site.newMachine() + " --execute").code()).isZero();
       site.run(10_000);
-      founder.node.wipe();
+      initialMember.node.wipe();
       site.run(10_000);
       assertThat(console.ask("doctor").text()).contains("stop n2, run this on its machine");
     }

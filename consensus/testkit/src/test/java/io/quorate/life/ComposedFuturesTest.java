@@ -34,7 +34,7 @@ import org.junit.jupiter.api.Timeout;
 /** A node under the futures and callbacks of an ordinary service. */
 @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class ComposedFuturesTest {
-  private static final Duration PATIENCE = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final ThreadLocal<String> REQUEST = new ThreadLocal<>();
   private static final Codec<String> OWN =
       new Codec<>() {
@@ -55,7 +55,7 @@ class ComposedFuturesTest {
           options ->
               options
                   .withEnvironment(node -> node.withContext(ComposedFuturesTest::capture))
-                  .withRaft(options.raft().withOperationTimeout(PATIENCE))
+                  .withRaft(options.raft().withOperationTimeout(TIMEOUT))
                   .withName("shop"));
   private final Cluster node = cluster.node(0);
   private final DistributedLock lock = node.coordination().lock("invoices");
@@ -81,10 +81,10 @@ class ComposedFuturesTest {
   void callers_that_have_stopped_waiting_at_a_later_stage_do_not_get_the_lock() {
     DistributedLock.Held first = lock.tryAcquire().join().orElseThrow();
     AtomicInteger runs = new AtomicInteger();
-    lock.acquire(PATIENCE).thenAccept(found -> runs.incrementAndGet()).cancel(false);
-    lock.withLock(PATIENCE, held -> completedFuture(runs.incrementAndGet())).copy().cancel(false);
+    lock.acquire(TIMEOUT).thenAccept(found -> runs.incrementAndGet()).cancel(false);
+    lock.withLock(TIMEOUT, held -> completedFuture(runs.incrementAndGet())).copy().cancel(false);
     first.close();
-    assertThat(lock.acquire(PATIENCE).join()).isPresent();
+    assertThat(lock.acquire(TIMEOUT).join()).isPresent();
     assertThat(runs).hasValue(0);
   }
 
@@ -94,7 +94,7 @@ class ComposedFuturesTest {
     CompletableFuture<Void> work = new CompletableFuture<>();
     CompletableFuture<Void> call =
         lock.withLock(
-            PATIENCE,
+            TIMEOUT,
             held -> {
               begun.complete(null);
               return work;
@@ -104,32 +104,32 @@ class ComposedFuturesTest {
     assertThatThrownBy(lock.withLock(Duration.ZERO, held -> work)::join)
         .hasCauseInstanceOf(RefusedException.class);
     work.complete(null);
-    assertThat(lock.acquire(PATIENCE).join()).isPresent();
+    assertThat(lock.acquire(TIMEOUT).join()).isPresent();
   }
 
   @Test
   void work_that_fails_or_loses_its_permits_fails_the_call_and_holds_nothing() {
     var gpus = node.coordination().semaphore("gpus", 2);
-    assertThatThrownBy(gpus.withPermits(2, PATIENCE, kept -> null)::join)
+    assertThatThrownBy(gpus.withPermits(2, TIMEOUT, kept -> null)::join)
         .hasMessageContaining("returned null");
     assertThatThrownBy(
             gpus.withPermits(
                     2,
-                    PATIENCE,
+                    TIMEOUT,
                     kept -> {
                       kept.close();
                       return kept.lost();
                     })
                 ::join)
         .hasCauseInstanceOf(IndeterminateException.class);
-    assertThat(gpus.withPermits(2, PATIENCE, kept -> completedFuture(7)).join()).isEqualTo(7);
+    assertThat(gpus.withPermits(2, TIMEOUT, kept -> completedFuture(7)).join()).isEqualTo(7);
   }
 
   @Test
   void a_refusal_inside_the_work_does_not_promise_that_nothing_has_happened() {
     RefusedException refusal = new RefusedException("second write");
     assertThatThrownBy(
-            lock.withLock(PATIENCE, held -> CompletableFuture.failedFuture(refusal))::join)
+            lock.withLock(TIMEOUT, held -> CompletableFuture.failedFuture(refusal))::join)
         .hasCauseInstanceOf(IndeterminateException.class)
         .hasRootCause(refusal);
   }
@@ -146,7 +146,7 @@ class ComposedFuturesTest {
                   .join())
           .isEqualTo("request " + i);
     }
-    assertThat(lock.withLock(PATIENCE, held -> completedFuture(REQUEST.get())).join())
+    assertThat(lock.withLock(TIMEOUT, held -> completedFuture(REQUEST.get())).join())
         .isEqualTo(REQUEST.get());
   }
 
@@ -167,8 +167,8 @@ class ComposedFuturesTest {
   @Tag("slow")
   void a_node_works_while_all_its_callback_threads_are_blocked() throws Exception {
     var prices = cluster.open(each -> QuorumStore.open(each, "prices", Codec.STRING, OWN)).get(0);
-    ReadOptions read = ReadOptions.at(Consistency.QUORUM).withTimeout(PATIENCE);
-    WriteOptions write = WriteOptions.at(Consistency.QUORUM).withTimeout(PATIENCE);
+    ReadOptions read = ReadOptions.at(Consistency.QUORUM).withTimeout(TIMEOUT);
+    WriteOptions write = WriteOptions.at(Consistency.QUORUM).withTimeout(TIMEOUT);
     CountDownLatch blocked = new CountDownLatch(1_024);
     CompletableFuture<Void> end = new CompletableFuture<>();
     for (int i = 0; i < 1_024; i++) {
@@ -201,6 +201,6 @@ class ComposedFuturesTest {
   }
 
   private static <T> T within(CompletableFuture<T> call) throws Exception {
-    return call.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+    return call.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
   }
 }

@@ -40,7 +40,7 @@ abstract class Deployment<S> {
   final Simulation simulation;
   final RandomGenerator random;
   final SimulationEventLog eventLog;
-  final List<String> founders;
+  final List<String> initialMembers;
 
   /** True while a new cluster waits for its archive. The service must start no jobs then. */
   boolean restoring;
@@ -63,14 +63,14 @@ abstract class Deployment<S> {
                 .withMaxEvents(100_000_000));
     random = simulation.random("deployment");
     eventLog = new SimulationEventLog(simulation);
-    founders = SimulatedSite.names(size).stream().map(NodeId::value).toList();
+    initialMembers = SimulatedSite.names(size).stream().map(NodeId::value).toList();
     site = new OperatedStores(simulation, size, this::boot);
   }
 
   /** Opens the service at each start of a process. Completes when it can take requests. */
   abstract CompletableFuture<S> open(Cluster cluster);
 
-  /** Runs the script, once the founders serve. */
+  /** Runs the script, once the initial members serve. */
   abstract void live();
 
   /** Applies the limits and settings of a node, before its cluster opens. */
@@ -81,8 +81,8 @@ abstract class Deployment<S> {
   /** Runs the life, and throws an error with its story if it fails. */
   final void check() {
     try (site) {
-      founders.forEach(this::install);
-      founders.forEach(this::admit);
+      initialMembers.forEach(this::install);
+      initialMembers.forEach(this::admit);
       live();
       List.copyOf(serving).forEach(this::drain);
       poll("doctor");
@@ -214,7 +214,7 @@ abstract class Deployment<S> {
 
   /** Prepares an orderly stop. A single node cannot stop without an outage, so it does not ask. */
   void prepareStop(String name) {
-    if (founders.size() > 1) {
+    if (initialMembers.size() > 1) {
       poll("can-stop " + name);
     }
     drain(name);
@@ -229,10 +229,10 @@ abstract class Deployment<S> {
     start(name);
   }
 
-  /** Restarts one founder at a time, as for a new release, and pauses after each. */
+  /** Restarts one initial member at a time, as for a new release, and pauses after each. */
   final void upgrade(Duration pause) {
     eventLog.tell("the upgrade begins");
-    for (String name : founders) {
+    for (String name : initialMembers) {
       restart(name);
       simulation.run(pause);
     }
@@ -244,20 +244,20 @@ abstract class Deployment<S> {
     return command("backup -").output();
   }
 
-  /** Begins a new cluster on the founders' emptied disks, and restores {@code archive}. */
+  /** Begins a new cluster on the initial members' emptied disks, and restores {@code archive}. */
   final void restoreIntoNewCluster(byte[] archive, Runnable forgetNewerWrites) {
-    founders.forEach(this::drain);
+    initialMembers.forEach(this::drain);
     eventLog.tell("a new cluster begins");
-    founders.forEach(name -> node(name).wipe());
+    initialMembers.forEach(name -> node(name).wipe());
     forgetNewerWrites.run();
     site.run(5);
     restoring = true;
-    founders.forEach(name -> node(name).restart());
-    founders.forEach(this::service);
+    initialMembers.forEach(name -> node(name).restart());
+    initialMembers.forEach(this::service);
     poll("doctor");
     command("restore - --from-cluster quorate --replace --execute", archive);
     restoring = false;
-    founders.forEach(this::restart);
+    initialMembers.forEach(this::restart);
   }
 
   final void add(String name) {

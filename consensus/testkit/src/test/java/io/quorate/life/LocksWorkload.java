@@ -159,13 +159,13 @@ final class LocksWorkload {
   }
 
   private CompletableFuture<Optional<DistributedLock.Held>> acquire(
-      Shop shop, String name, Duration patience) {
+      Shop shop, String name, Duration timeout) {
     long beganNanos = life.simulation().nowNanos();
     SimNode<?> node = life.simulation().node(shop.cluster.environment().self());
     return shop.cluster
         .coordination()
         .lock(name)
-        .acquire(patience)
+        .acquire(timeout)
         .thenApply(
             lock -> {
               lock.ifPresent(

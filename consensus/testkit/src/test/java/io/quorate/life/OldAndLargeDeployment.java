@@ -117,14 +117,15 @@ final class OldAndLargeDeployment extends Deployment<OldAndLargeDeployment.Servi
   private void beginNextMonth() {
     int last = month;
     eventLog.tell("month " + (last + 1) + " begins");
-    founders.stream()
+    initialMembers.stream()
         .map(name -> begin(name, service -> service.events(last + 1).ready()))
         .toList()
         .forEach(ready -> await("opening the next month", BULK_LIMIT, ready));
     month++;
     fillMonth();
     simulation.run(CALL_LIMIT);
-    founders.forEach(name -> call("closing the last month", name, service -> service.close(last)));
+    initialMembers.forEach(
+        name -> call("closing the last month", name, service -> service.close(last)));
     simulation.run(Duration.ofMinutes(1));
   }
 

@@ -50,7 +50,7 @@ final class OperatedStores implements AutoCloseable {
   private final SortedMap<String, SimNode<Service>> nodes = new TreeMap<>();
   private final SimNode<Environment> operator;
   private final BiFunction<Environment, ClusterOptions, Cluster> program;
-  private final String founders;
+  private final String initialMembers;
 
   /** The stores that a process opens at its start. */
   List<String> version = List.of();
@@ -73,7 +73,7 @@ final class OperatedStores implements AutoCloseable {
     this.program = program;
     operator = simulation.node(NodeId.of("operator"), own -> own);
     operator.kill();
-    founders =
+    initialMembers =
         SimulatedSite.names(size).stream()
             .map(id -> entry(id.value()))
             .collect(Collectors.joining(","));
@@ -155,7 +155,7 @@ final class OperatedStores implements AutoCloseable {
             environment -> {
               Service service =
                   new Service(
-                      program.apply(environment, ClusterOptions.of(entry(name), founders)),
+                      program.apply(environment, ClusterOptions.of(entry(name), initialMembers)),
                       new TreeMap<>());
               version.forEach(service::store);
               return service;

@@ -100,7 +100,7 @@ final class SlowRolloutDeployment extends Deployment<Cluster> {
     load("billing", Duration.ofSeconds(20), cluster -> bill(cluster, new CompletableFuture<>()));
     upgrade(Duration.ofMinutes(1));
 
-    String canary = SimulatedSite.pick(founders, random);
+    String canary = SimulatedSite.pick(initialMembers, random);
     rate = CANARY_RATE;
     deploy(canary, 3);
     rate = FIRST_RATE;
@@ -108,7 +108,7 @@ final class SlowRolloutDeployment extends Deployment<Cluster> {
 
     rate = LAST_RATE;
     rollOut(10);
-    founders.forEach(name -> verify(name, STEP_TIME.multipliedBy(steps)));
+    initialMembers.forEach(name -> verify(name, STEP_TIME.multipliedBy(steps)));
     steps += 20;
     rollOut(2);
     // The other nodes may have received the finished model before the majority asked for more.
@@ -116,7 +116,7 @@ final class SlowRolloutDeployment extends Deployment<Cluster> {
 
     List<String> saved = List.copyOf(billed);
     restoreIntoNewCluster(backUp(), () -> billed.retainAll(saved));
-    founders.forEach(name -> verify(name, Duration.ofMinutes(1)));
+    initialMembers.forEach(name -> verify(name, Duration.ofMinutes(1)));
     replace("n1", "n4");
     verify("n4", Duration.ofMinutes(1));
   }

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class TestClusterTest {
-  private static final Duration PATIENCE = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
   @Test
   void one_node_has_every_kind_of_store() {
@@ -30,8 +30,8 @@ class TestClusterTest {
   }
 
   private static void useEveryStore(int size) {
-    RaftOptions raft = RaftOptions.defaults().withOperationTimeout(PATIENCE);
-    ReadOptions read = ReadOptions.at(Consistency.QUORUM).withTimeout(PATIENCE);
+    RaftOptions raft = RaftOptions.defaults().withOperationTimeout(TIMEOUT);
+    ReadOptions read = ReadOptions.at(Consistency.QUORUM).withTimeout(TIMEOUT);
     try (TestCluster cluster = TestCluster.start(size, options -> options.withRaft(raft))) {
       var strong = cluster.open(node -> node.store("a", Codec.STRING, Codec.LONG));
       var sharded =
@@ -53,7 +53,7 @@ class TestClusterTest {
   }
 
   private static WriteOptions patient(Consistency level) {
-    return WriteOptions.at(level).withTimeout(PATIENCE);
+    return WriteOptions.at(level).withTimeout(TIMEOUT);
   }
 
   @Test

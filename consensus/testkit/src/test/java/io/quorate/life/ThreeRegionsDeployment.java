@@ -129,11 +129,11 @@ final class ThreeRegionsDeployment extends Deployment<ThreeRegionsDeployment.Ser
   }
 
   private void idle(Duration time) {
-    founders.forEach(this::drain);
+    initialMembers.forEach(this::drain);
     eventLog.tell("no request arrives for " + time);
     simulation.run(time);
-    founders.forEach(this::verify);
-    founders.forEach(this::admit);
+    initialMembers.forEach(this::verify);
+    initialMembers.forEach(this::admit);
     simulation.run(BUSY_TIME);
   }
 

@@ -24,7 +24,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class StateMachineCheckTest {
   private static final List<String> COMMANDS = List.of("+tea", "+mug", "-pot", "-tea", "-mug");
-  private static final Duration PATIENCE = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
   /** The time at which each item was added, with one mistake or none. */
   private static final class Shelf implements StateMachine<String, Long> {
@@ -116,10 +116,10 @@ class StateMachineCheckTest {
       cluster.restart(0);
 
       assertThat(shelves.get(0).read(shelf -> shelf.restored, Read.LOCAL))
-          .succeedsWithin(PATIENCE)
+          .succeedsWithin(TIMEOUT)
           .isEqualTo(true);
       cluster.restart(0, 1, 2);
-      assertThat(shelves.get(2).submit("+pot")).succeedsWithin(PATIENCE).isEqualTo(3L);
+      assertThat(shelves.get(2).submit("+pot")).succeedsWithin(TIMEOUT).isEqualTo(3L);
     }
   }
 }

@@ -56,7 +56,7 @@ public final class Admin {
   private static final String EXPIRY = "transport_certificate_expiry_seconds";
   private static final String INVALID = "quorate.invalid";
   private static final int HALF_REASON_LENGTH = 490;
-  private static final Duration PATIENCE = Duration.ofMillis(1_500);
+  private static final Duration TIMEOUT = Duration.ofMillis(1_500);
 
   private final Environment environment;
   private final Scope scope;
@@ -156,33 +156,33 @@ public final class Admin {
 
   /**
    * The reports of all {@code nodes} that the components name; needs no quorum. The {@code state}
-   * of a node is {@code up}, {@code silent}, or {@code older} for a release without this service.
-   * The field {@code gaps} lists the components that some of their members do not serve.
+   * of a node is {@code up}, {@code unreachable}, or {@code older} for a release without this
+   * service. The field {@code gaps} lists the components that some of their members do not serve.
    *
-   * @param patience the time after which a node counts as silent
+   * @param maxWait the time after which a node counts as unreachable
    */
-  public CompletableFuture<Report> gather(Duration patience) {
-    if (patience.isNegative() || patience.isZero()) {
-      throw new IllegalArgumentException("patience must be positive, was " + patience);
+  public CompletableFuture<Report> gather(Duration maxWait) {
+    if (maxWait.isNegative() || maxWait.isZero()) {
+      throw new IllegalArgumentException("maxWait must be positive, was " + maxWait);
     }
-    return ReplyFuture.of(environment, gatherNow(patience));
+    return ReplyFuture.of(environment, gatherNow(maxWait));
   }
 
-  private CompletableFuture<Report> gatherNow(Duration patience) {
-    return survey(patience).thenApply(StatusReportCodec::encodeSurvey).thenApply(Report::from);
+  private CompletableFuture<Report> gatherNow(Duration maxWait) {
+    return survey(maxWait).thenApply(StatusReportCodec::encodeSurvey).thenApply(Report::from);
   }
 
-  private CompletableFuture<ClusterSurvey> survey(Duration patience) {
+  private CompletableFuture<ClusterSurvey> survey(Duration maxWait) {
     return scope.call(
         () ->
-            new NodeReportCollector(self(), node -> send(node, "report", Report.EMPTY, patience))
+            new NodeReportCollector(self(), node -> send(node, "report", Report.EMPTY, maxWait))
                 .run());
   }
 
   private CompletableFuture<ClusterSurvey> surveyFrom(NodeId node) {
     return node.equals(self())
-        ? survey(PATIENCE)
-        : send(node, "gather", Report.EMPTY, PATIENCE.multipliedBy(8))
+        ? survey(TIMEOUT)
+        : send(node, "gather", Report.EMPTY, TIMEOUT.multipliedBy(8))
             .thenApply(all -> StatusReportCodec.survey(all.toMap(), node.value()));
   }
 
@@ -254,7 +254,7 @@ public final class Admin {
       case "/can-stop" -> probe(probes.canStop(), "can stop");
       case "/health" -> probe(probes.health(), "ready");
       case "/report" -> report().thenApply(Admin::json);
-      case "/cluster" -> gather(PATIENCE).thenApply(Admin::json);
+      case "/cluster" -> gather(TIMEOUT).thenApply(Admin::json);
       case "/metrics" -> metrics();
       default -> CompletableFuture.completedFuture(text(404, "no such page"));
     };
@@ -314,7 +314,7 @@ public final class Admin {
             NodeId.of(request.text("of")),
             action,
             relayed,
-            WriteHandoffScheduler.PATIENCE.multipliedBy(2));
+            WriteHandoffScheduler.TIMEOUT.multipliedBy(2));
       } else if (request.flag("handoff")) {
         return components.reportAfterHandoff();
       }
@@ -322,7 +322,7 @@ public final class Admin {
           ? components.tryRead(true).thenCompose(tried -> components.report(request.text("kind")))
           : components.report(request.text("kind"));
     } else if (action.equals("gather")) {
-      long millis = request.has("millis") ? request.number("millis") : PATIENCE.toMillis();
+      long millis = request.has("millis") ? request.number("millis") : TIMEOUT.toMillis();
       return gatherNow(Duration.ofMillis(Math.max(1, Math.min(60_000, millis))));
     }
     Optional<String> objection = objection(from);

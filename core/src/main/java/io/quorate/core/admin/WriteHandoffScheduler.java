@@ -19,7 +19,7 @@ import java.util.concurrent.CompletableFuture;
  */
 final class WriteHandoffScheduler {
   /** A request is answered after this time, while its round continues. */
-  static final Duration PATIENCE = Duration.ofSeconds(10);
+  static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   private final Scope scope;
 
@@ -82,7 +82,7 @@ final class WriteHandoffScheduler {
         });
     CompletableFuture<SortedMap<String, String>> result = new CompletableFuture<>();
     Runnable answer = () -> result.complete(new TreeMap<>(failures));
-    EventLoop.Timer limit = scope.schedule(PATIENCE.toNanos(), answer);
+    EventLoop.Timer limit = scope.schedule(TIMEOUT.toNanos(), answer);
     scope.then(
         FutureCombinators.all(all),
         (done, failure) -> {

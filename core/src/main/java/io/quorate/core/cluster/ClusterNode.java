@@ -31,13 +31,13 @@ public interface ClusterNode {
   AgreedValue<byte[]> agreed(String name);
 
   /**
-   * Reads the list of nodes, sorted by name. Completes once this node is a member and a majority
+   * Reads the membership, sorted by name. Completes once this node is a member and a majority
    * answers, however long that takes.
    */
   CompletableFuture<List<ListedNode>> listedNodes();
 
   /**
-   * Calls {@code listener} with the present list of nodes, and after each change. Lists may be
+   * Calls {@code listener} with the present membership, and after each change. Lists may be
    * skipped, but never go back.
    *
    * @return ends the calls when closed
@@ -48,7 +48,8 @@ public interface ClusterNode {
   Election election(String name);
 
   /**
-   * As {@link #election(String)}, with the time for which the others wait for a silent leader.
+   * As {@link #election(String)}, with the time for which the others wait for an unreachable
+   * leader.
    *
    * @param lease at least 100 ms
    * @since 0.2.0
@@ -69,7 +70,7 @@ public interface ClusterNode {
    */
   Registration adopt(String kind, String name, Component component);
 
-  /** A part of a node that follows the list of nodes. */
+  /** A part of a node that follows the membership. */
   interface Component extends Lifecycle {
     /**
      * Makes the component use exactly {@code nodes}, with their zones. One node of the cluster

@@ -9,8 +9,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * An entry in a cluster's list of nodes. The cluster stores it, so it is known while the node is
- * down.
+ * An entry in a cluster's membership. The cluster stores it, so it is known while the node is down.
  *
  * @param address empty until the node has run as a member
  * @param zone empty if the node has stated none

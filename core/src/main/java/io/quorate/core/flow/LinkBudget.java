@@ -211,7 +211,7 @@ public final class LinkBudget {
     }
     reviewedNanos = nowNanos;
     for (Share share : List.copyOf(active)) {
-      if (nowNanos - share.progressNanos > share.patienceNanos()) {
+      if (nowNanos - share.progressNanos > share.timeoutNanos()) {
         share.count(0, true);
         share.queueUp();
       }
@@ -344,7 +344,7 @@ public final class LinkBudget {
       }
     }
 
-    private long patienceNanos() {
+    private long timeoutNanos() {
       return 2 * ((recentNanos == 0 ? FIRST_NANOS : recentNanos) + AdaptiveByteLimit.QUEUE_NANOS);
     }
 

@@ -55,13 +55,13 @@ public final class CheckedEnvironment implements Environment {
   /**
    * Returns {@code environment} for a node of {@code cluster}, with the checks that it lacks.
    *
-   * @param founders become known to a user's transport, which may be unable to find peers
+   * @param initialMembers become known to a user's transport, which may be unable to find peers
    * @param durable true if the node keeps the id of its cluster in its storage
    */
   public static Environment of(
       Environment environment,
       String cluster,
-      SortedMap<NodeId, Address> founders,
+      SortedMap<NodeId, Address> initialMembers,
       boolean durable) {
     Transport own = environment.transport();
     if (own instanceof PeerCheckingTransport) {
@@ -73,16 +73,16 @@ public final class CheckedEnvironment implements Environment {
                 + " was "
                 + environment.getClass().getName());
       }
-      return durable ? withLineage(environment, founders.keySet()) : environment;
+      return durable ? withLineage(environment, initialMembers.keySet()) : environment;
     }
-    founders.forEach(
+    initialMembers.forEach(
         (id, address) -> {
           if (!id.equals(environment.self())) {
             own.suggestPeer(id, address);
           }
         });
     if (delegates(environment, ActiveTransport.of(environment).current())) {
-      return durable ? withLineage(environment, founders.keySet()) : environment;
+      return durable ? withLineage(environment, initialMembers.keySet()) : environment;
     }
     CheckedEnvironment checked = new CheckedEnvironment(environment);
     // Before the first handshake, in which a node without an id is admitted by name.
@@ -99,13 +99,13 @@ public final class CheckedEnvironment implements Environment {
   }
 
   /** Covers a real node whose files are in a user's storage. Simulated nodes have no settings. */
-  private static Environment withLineage(Environment environment, Set<NodeId> founders) {
+  private static Environment withLineage(Environment environment, Set<NodeId> initialMembers) {
     Identity identity = Identity.of(environment);
     if (!identity.settings().name().isEmpty()
         && identity.lineages().own().equals(DirectoryLineage.UNKNOWN)) {
       LineageDriver driver = load(environment);
       driver.start(environment);
-      driver.announceTo(founders);
+      driver.announceTo(initialMembers);
     }
     return environment;
   }

@@ -24,9 +24,9 @@ import java.util.UUID;
  *     leader, so their id names the node that drew it. One system may have several such ids
  * @param number random
  * @param drawnMillis the wall time of the node that drew the id
- * @param founders a checksum of the founders' names and addresses
+ * @param initialMembers a checksum of the initial members' names and addresses
  */
-public record ClusterId(String origin, long number, long drawnMillis, int founders) {
+public record ClusterId(String origin, long number, long drawnMillis, int initialMembers) {
   static final int VERSION = 1;
 
   private static final int MAX_ORIGIN_BYTES = 64;
@@ -37,7 +37,7 @@ public record ClusterId(String origin, long number, long drawnMillis, int founde
         @Override
         public void write(ByteWriter out, ClusterId id) {
           out.int8(VERSION).text(id.origin).int64(id.number).int64(id.drawnMillis);
-          out.int32(id.founders);
+          out.int32(id.initialMembers);
         }
 
         @Override
@@ -49,14 +49,14 @@ public record ClusterId(String origin, long number, long drawnMillis, int founde
       };
 
   /** Draws a new id. */
-  public static ClusterId draw(Environment environment, String origin, int founders) {
+  public static ClusterId draw(Environment environment, String origin, int initialMembers) {
     long number = environment.random("cluster-id").nextLong();
-    return new ClusterId(origin, number, environment.clock().wallMillis(), founders);
+    return new ClusterId(origin, number, environment.clock().wallMillis(), initialMembers);
   }
 
   /**
    * The id of the copies called {@code name}, which is the same on every machine. It matches no
-   * founders, so a fork never uses the addresses in its log, and stops no other cluster.
+   * initial members, so a fork never uses the addresses in its log, and stops no other cluster.
    */
   public ClusterId fork(String name) {
     UUID digest = UUID.nameUUIDFromBytes(Codec.STRING.encode(text() + " " + name));
@@ -73,10 +73,11 @@ public record ClusterId(String origin, long number, long drawnMillis, int founde
   }
 
   /**
-   * Returns whether this is a {@link #fork} of separately opened stores, which have no founders.
+   * Returns whether this is a {@link #fork} of separately opened stores, which have no initial
+   * members.
    */
   public boolean isForkOfStores() {
-    return !isAgreed() && founders != 0;
+    return !isAgreed() && initialMembers != 0;
   }
 
   /** Returns whether nodes with this id and with {@code other} must refuse each other. */

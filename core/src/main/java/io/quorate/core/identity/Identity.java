@@ -409,7 +409,7 @@ public final class Identity implements PeerGate {
    */
   private static boolean repeats(ClusterId id, ClusterId older) {
     return id.isAgreed()
-        && id.founders() == older.founders()
+        && id.initialMembers() == older.initialMembers()
         && id.drawnMillis() > older.drawnMillis();
   }
 }

@@ -207,7 +207,7 @@ public final class Scope implements EventLoop {
     then(
         FutureCombinators.begun(step),
         (value, failure) -> {
-          long leftNanos = rule.patienceNanos() - (nowNanos() - beganNanos);
+          long leftNanos = rule.timeoutNanos() - (nowNanos() - beganNanos);
           if (failure == null) {
             result.complete(value);
           } else if (leftNanos <= 0 || !rule.repeats().test(failure)) {

@@ -8,11 +8,11 @@ import java.util.function.Predicate;
  *
  * @param firstPauseNanos the pause after the first failure
  * @param maxPauseNanos the longest pause
- * @param patienceNanos no attempt begins later than this after the first
+ * @param timeoutNanos no attempt begins later than this after the first
  * @param repeats selects the failures after which the step is repeated
  */
 public record StepRetryRule(
-    long firstPauseNanos, long maxPauseNanos, long patienceNanos, Predicate<Throwable> repeats) {
+    long firstPauseNanos, long maxPauseNanos, long timeoutNanos, Predicate<Throwable> repeats) {
   public StepRetryRule {
     if (firstPauseNanos < 1 || maxPauseNanos < firstPauseNanos) {
       throw new IllegalArgumentException(
@@ -30,12 +30,12 @@ public record StepRetryRule(
   }
 
   /** The same rule with a deadline. */
-  public StepRetryRule within(long patienceNanos) {
-    return new StepRetryRule(firstPauseNanos, maxPauseNanos, patienceNanos, repeats);
+  public StepRetryRule within(long timeoutNanos) {
+    return new StepRetryRule(firstPauseNanos, maxPauseNanos, timeoutNanos, repeats);
   }
 
   /** The same rule for other failures. */
   public StepRetryRule after(Predicate<Throwable> repeats) {
-    return new StepRetryRule(firstPauseNanos, maxPauseNanos, patienceNanos, repeats);
+    return new StepRetryRule(firstPauseNanos, maxPauseNanos, timeoutNanos, repeats);
   }
 }

@@ -80,7 +80,7 @@ public final class PeerFinder {
   private static final long FORGET_NANOS = TimeUnit.HOURS.toNanos(3);
 
   /** Failed searches after which a warning is logged. */
-  private static final int PATIENCE = 10;
+  private static final int WARNING_FAILURES = 10;
 
   private final Environment environment;
   private final List<Address> places;
@@ -244,7 +244,9 @@ public final class PeerFinder {
     for (Address place : searched) {
       environment.transport().meet(place).thenAccept(met -> scope.execute(() -> met(met)));
     }
-    if (attempts == PATIENCE && connected.isEmpty() && !places.stream().allMatch(this::isOwn)) {
+    if (attempts == WARNING_FAILURES
+        && connected.isEmpty()
+        && !places.stream().allMatch(this::isOwn)) {
       log.warn("no other node answers yet node={} at={}", environment.self(), places);
     }
     stayConnected();

@@ -50,10 +50,10 @@ public final class LevelProbe {
         .handle(
             (answer, failure) -> {
               if (failure != null
-                  && Result.ofFailure(failure) instanceof Result.Unreachable<?> silent) {
+                  && Result.ofFailure(failure) instanceof Result.Unreachable<?> unreachable) {
                 throw new RefusedException(
                     "the level of " + peer + " is unknown: " + FailureInspector.reason(failure),
-                    silent.failure());
+                    unreachable.failure());
               }
               // Any response proves a connection, so the transport has seen the peer's handshake.
               int stated =

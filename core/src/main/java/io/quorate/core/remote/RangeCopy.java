@@ -66,12 +66,12 @@ public final class RangeCopy {
    */
   public record Gap(Throwable first, Throwable last, int attempts, long nanos) {
     /**
-     * Returns whether the gap may close by itself. A broken connection gets {@code patienceNanos}
-     * to return. A refusal is repeated once, since the send queue may have been full.
+     * Returns whether the gap may close by itself. A broken connection gets {@code timeoutNanos} to
+     * return. A refusal is repeated once, since the send queue may have been full.
      */
-    public boolean isTransient(long patienceNanos) {
+    public boolean isTransient(long timeoutNanos) {
       return !(last instanceof NotListeningException)
-          && (attempts == 1 || (first instanceof IndeterminateException && nanos < patienceNanos));
+          && (attempts == 1 || (first instanceof IndeterminateException && nanos < timeoutNanos));
     }
   }
 

@@ -18,7 +18,10 @@ import java.util.List;
  * @param <T> the type of items
  */
 public final class SendQueue<T> {
-  /** The budget has no timer, and notices a silent destination only when a queue asks for room. */
+  /**
+   * The budget has no timer, and notices an unreachable destination only when a queue asks for
+   * room.
+   */
   private static final long POLL_NANOS = 50_000_000;
 
   private final Scope scope;

@@ -28,9 +28,9 @@ final class TrafficGate {
   private final Scope scope;
   private final Map<Route, Lane> lanes = new LinkedHashMap<>();
 
-  /** The needs of one request, which waits for at most {@code patienceNanos}. */
+  /** The needs of one request, which waits for at most {@code timeoutNanos}. */
   record Demand(
-      NodeId peer, Traffic traffic, int requestBytes, int answerBytes, long patienceNanos) {}
+      NodeId peer, Traffic traffic, int requestBytes, int answerBytes, long timeoutNanos) {}
 
   private record Route(NodeId peer, boolean isBulk, boolean isInbound) {}
 
@@ -45,7 +45,7 @@ final class TrafficGate {
     this.scope = scope;
   }
 
-  /** Calls {@code send} on the loop, with the remaining patience, once the budget has room. */
+  /** Calls {@code send} on the loop, with the remaining timeout, once the budget has room. */
   CompletableFuture<byte[]> submit(Demand demand, LongFunction<CompletableFuture<byte[]>> send) {
     boolean isBulk = demand.traffic == Traffic.BULK;
     Route route =
@@ -53,7 +53,7 @@ final class TrafficGate {
     Held held =
         new Held(
             Math.max(demand.requestBytes, demand.answerBytes),
-            scope.nowNanos() + demand.patienceNanos,
+            scope.nowNanos() + demand.timeoutNanos,
             send,
             new CompletableFuture<>());
     if (scope.inLoop()) {

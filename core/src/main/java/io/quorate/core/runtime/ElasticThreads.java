@@ -39,7 +39,7 @@ final class ElasticThreads implements Executor {
   private static final long REFUSED_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   /** Checks after which a task that runs without waiting is overtaken. */
-  private static final int PATIENCE_LOOKS = 5;
+  private static final int OVERTAKE_CHECKS = 5;
 
   /** Consecutive checks with too little progress after which more threads take tasks. */
   private static final int SLOW_LOOKS = 8;
@@ -269,7 +269,7 @@ final class ElasticThreads implements Executor {
   private void lookNow() {
     boolean behind = isBehind();
     int takers = taking.get();
-    int patience = PATIENCE_LOOKS + busy / 4;
+    int maxChecks = OVERTAKE_CHECKS + busy / 4;
     long progress = 0;
     int nowBusy = 0;
     int stalled = 0;
@@ -280,7 +280,7 @@ final class ElasticThreads implements Executor {
         stalled++;
         boolean runs = worker.thread.getState() == Thread.State.RUNNABLE;
         nowBusy += runs ? 1 : 0;
-        if (behind && (!runs || worker.looksAtTask >= patience)) {
+        if (behind && (!runs || worker.looksAtTask >= maxChecks)) {
           worker.endTaking();
         }
       }

@@ -22,7 +22,7 @@ final class HeapExhaustionMonitor {
   private static final long MAX_RESERVE_BYTES = (1 << 20) - 16;
 
   /** Consecutive checks with little free memory after which the shortage counts as lasting. */
-  private static final int PATIENCE = 4;
+  private static final int LASTING_CHECKS = 4;
 
   private final Consumer<OutOfMemoryError> exhausted;
   private int scarceLooks;
@@ -61,7 +61,7 @@ final class HeapExhaustionMonitor {
    */
   void look(boolean scarce, int pieces) {
     scarceLooks = scarce ? scarceLooks + 1 : 0;
-    if (scarceLooks < PATIENCE || reserve == null) {
+    if (scarceLooks < LASTING_CHECKS || reserve == null) {
       return;
     }
     scarceLooks = 0;

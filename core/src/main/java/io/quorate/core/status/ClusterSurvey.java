@@ -178,8 +178,8 @@ public final class ClusterSurvey {
   }
 
   /** The unreachable nodes that any of {@code parts} names as a member. */
-  public List<String> silentMembers(List<ReportedComponent> parts) {
-    return silent().stream()
+  public List<String> unreachableMembers(List<ReportedComponent> parts) {
+    return unreachable().stream()
         .filter(node -> parts.stream().anyMatch(part -> part.status().members().contains(node)))
         .toList();
   }
@@ -231,12 +231,12 @@ public final class ClusterSurvey {
     return node(node).isUp();
   }
 
-  public boolean isSilent(String node) {
+  public boolean isUnreachable(String node) {
     return node(node).state() == NodeStatus.State.SILENT;
   }
 
-  public List<String> silent() {
-    return nodes.keySet().stream().filter(this::isSilent).toList();
+  public List<String> unreachable() {
+    return nodes.keySet().stream().filter(this::isUnreachable).toList();
   }
 
   /** The parts of each component whose first part passes {@code test}. */

@@ -15,7 +15,7 @@ import java.util.Optional;
  */
 public record ComponentCoverageGap(
     ComponentId id,
-    List<String> silent,
+    List<String> unreachable,
     List<String> unopened,
     List<String> unready,
     boolean outage,
@@ -24,7 +24,7 @@ public record ComponentCoverageGap(
   static Optional<ComponentCoverageGap> of(ClusterSurvey survey, List<ReportedComponent> parts) {
     ComponentId id = parts.get(0).id();
     ComponentStatus known = mostCommon(parts);
-    List<String> silent = new ArrayList<>();
+    List<String> unreachable = new ArrayList<>();
     List<String> unopened = new ArrayList<>();
     List<String> unready = new ArrayList<>();
     for (String member : known.members()) {
@@ -35,17 +35,17 @@ public record ComponentCoverageGap(
           unready.add(member);
         }
       } else {
-        (survey.isUp(member) ? unopened : silent).add(member);
+        (survey.isUp(member) ? unopened : unreachable).add(member);
       }
     }
-    int missing = silent.size() + unopened.size() + unready.size();
+    int missing = unreachable.size() + unopened.size() + unready.size();
     boolean outage =
         known.spare().filter(spare -> known.members().size() - missing <= spare).isPresent();
     return missing == 0 || !known.conditions().containsKey(HealthAspect.SERVING)
         ? Optional.empty()
         : Optional.of(
             new ComponentCoverageGap(
-                id, silent, unopened, unready, outage, survey.isPending(id.toString())));
+                id, unreachable, unopened, unready, outage, survey.isPending(id.toString())));
   }
 
   /** A node that has left may name former members. */

@@ -14,7 +14,7 @@ public sealed interface ComponentDetail {
    * A replica of a Raft group.
    *
    * @param outgoing the former voters during a joint configuration
-   * @param listed true if the group follows the list of nodes
+   * @param listed true if the group follows the membership
    * @param driver empty unless the replica runs
    */
   record Replica(
@@ -99,7 +99,7 @@ public sealed interface ComponentDetail {
       implements ComponentDetail {}
 
   /**
-   * The list of nodes.
+   * The membership.
    *
    * @param problem the progress or the obstacle of a reconfiguration; may be empty
    */
@@ -125,7 +125,7 @@ public sealed interface ComponentDetail {
    */
   record Cluster(
       Standing standing,
-      List<String> founders,
+      List<String> initialMembers,
       List<ComponentId> opened,
       List<ComponentId> awaited,
       List<ComponentId> pending,
@@ -136,12 +136,13 @@ public sealed interface ComponentDetail {
     /** Creates the details of a node whose reads succeed, and that has no closed entries. */
     public Cluster(
         Standing standing,
-        List<String> founders,
+        List<String> initialMembers,
         List<ComponentId> opened,
         List<ComponentId> awaited,
         List<ComponentId> pending,
         Catalog catalog) {
-      this(standing, founders, opened, awaited, pending, catalog, Reads.ANSWERED, Closed.NONE);
+      this(
+          standing, initialMembers, opened, awaited, pending, catalog, Reads.ANSWERED, Closed.NONE);
     }
   }
 

@@ -61,7 +61,7 @@ final class ComponentRules {
             "Open it on all nodes.");
     // An unreachable node may be using the component.
     findings.add(
-        !now.silent().isEmpty()
+        !now.unreachable().isEmpty()
             ? finding
             : new HealthFinding(
                     finding.problem(),
@@ -132,7 +132,8 @@ final class ComponentRules {
                     "They belong to cluster "
                         + id
                         + ". They have its directories, copied directories or former addresses of"
-                        + " this one, or the founders have begun a second cluster.",
+                        + " this one, or the initial members have bootstrapped twice (split"
+                        + " brain).",
                     "Decide which cluster has the data. Stop the nodes of the other one, or start"
                         + " them with their own or with empty directories.")));
   }
@@ -156,7 +157,7 @@ final class ComponentRules {
 
   /** Names a component that does not serve on {@code node}. */
   private Optional<HealthFinding> checkReady(NodeStatus node) {
-    // A node that was silent in the first survey was not ready either.
+    // A node that was unreachable in the first survey was not ready either.
     List<ComponentId> unready = notServing(node);
     if (before.isUp(node.name())) {
       unready.retainAll(notServing(before.node(node.name())));

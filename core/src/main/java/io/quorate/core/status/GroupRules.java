@@ -75,7 +75,7 @@ final class GroupRules {
           group.name(),
           new HealthFinding(
               "Two nodes lead " + GROUPS + ".",
-              "Nodes with directories from before a recovery form a second cluster.",
+              "Nodes with directories from before a recovery cause a split brain.",
               "Stop these nodes, and start them with empty directories."));
     } else {
       group.members().stream().filter(now::isUp).forEach(node -> check(earlier, group, node));
@@ -188,17 +188,18 @@ final class GroupRules {
   }
 
   private HealthFinding notBegun() {
-    List<String> silent = now.silent();
-    return silent.isEmpty()
+    List<String> unreachable = now.unreachable();
+    return unreachable.isEmpty()
         ? new HealthFinding(
             "No node has data of " + GROUPS + ".",
-            "Too few nodes have opened these groups, or the nodes name different founders.",
-            "Run all nodes with the same components and founders.")
+            "Too few nodes have opened these groups, or the nodes name different initial members.",
+            "Run all nodes with the same components and initial members.")
         : new HealthFinding(
             "No node that answers has data of " + GROUPS + ".",
-            "A new cluster begins once its founders run, and an existing one needs its disks.",
+            "A new cluster begins once its initial members run, and an existing one needs its"
+                + " disks.",
             "Start "
-                + PhraseFormatter.names(silent)
+                + PhraseFormatter.names(unreachable)
                 + ". Only if all disks with that data are lost for good: restore a backup into a"
                 + " new cluster.");
   }
@@ -228,7 +229,7 @@ final class GroupRules {
     }
     return new HealthFinding(
             "There is no majority for " + PhraseFormatter.names(names) + ".",
-            "These voters are silent, have stopped or have lost their data: "
+            "These voters are unreachable, have stopped or have lost their data: "
                 + PhraseFormatter.names(missing)
                 + ".",
             "Start them with their directories. Only if these are lost for good: stop "
@@ -252,7 +253,7 @@ final class GroupRules {
             name,
             new HealthFinding(
                 "No node that answers has the shards " + GROUPS + ".",
-                "All their replicas are silent, or have lost their data.",
+                "All their replicas are unreachable, or have lost their data.",
                 "Start these nodes with their directories, or restore a backup into a new"
                     + " cluster."));
       }

@@ -238,7 +238,7 @@ public final class HealthEvaluator {
   }
 
   private static List<NodeId> reachable(ClusterSurvey survey, Collection<NodeId> nodes) {
-    return nodes.stream().filter(node -> !survey.isSilent(node.value())).toList();
+    return nodes.stream().filter(node -> !survey.isUnreachable(node.value())).toList();
   }
 
   private static List<NodeId> mustOpen(

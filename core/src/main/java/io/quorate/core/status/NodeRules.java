@@ -29,7 +29,7 @@ final class NodeRules {
   }
 
   List<HealthFinding> findings() {
-    now.nodes().stream().filter(this::staysSilent).forEach(this::silent);
+    now.nodes().stream().filter(this::staysUnreachable).forEach(this::unreachable);
     now.up().forEach(this::checkCertificate);
     now.up().stream().filter(NodeStatus::hasHungDisk).forEach(this::hungDisk);
     checkClocks();
@@ -42,13 +42,13 @@ final class NodeRules {
     return findings;
   }
 
-  private boolean staysSilent(NodeStatus node) {
-    return now.isSilent(node.name())
+  private boolean staysUnreachable(NodeStatus node) {
+    return now.isUnreachable(node.name())
         && !now.foreign().containsKey(node.name())
-        && before.silent().contains(node.name());
+        && before.unreachable().contains(node.name());
   }
 
-  private void silent(NodeStatus report) {
+  private void unreachable(NodeStatus report) {
     String node = report.name();
     HealthFinding finding =
         new HealthFinding(
@@ -163,29 +163,30 @@ final class NodeRules {
     }
   }
 
-  /** Returns whether keys wait for a quorum that silent nodes and new disks cannot form. */
+  /** Returns whether keys wait for a quorum that unreachable nodes and new disks cannot form. */
   private boolean checkLoss(List<ReportedComponent> parts) {
-    List<String> silent = now.silentMembers(parts);
+    List<String> unreachable = now.unreachableMembers(parts);
     boolean stuck =
-        parts.stream().anyMatch(part -> persists(part, status -> isStuck(status, silent.size())));
-    if (stuck && !silent.isEmpty()) {
+        parts.stream()
+            .anyMatch(part -> persists(part, status -> isStuck(status, unreachable.size())));
+    if (stuck && !unreachable.isEmpty()) {
       String store = parts.get(0).name();
       findings.add(
           new HealthFinding(
                   "Keys of " + store + " cannot reach their new replicas.",
-                  "Most of their replicas are silent, or have new disks. Silent: "
-                      + PhraseFormatter.names(silent)
+                  "Most of their replicas are unreachable, or have new disks. Unreachable: "
+                      + PhraseFormatter.names(unreachable)
                       + ".",
                   "Start these nodes. If they are gone for good, give up the writes that only they"
                       + " have:")
               .run("accept-loss", store));
     }
-    return stuck && !silent.isEmpty();
+    return stuck && !unreachable.isEmpty();
   }
 
-  private static boolean isStuck(ComponentStatus status, int silent) {
+  private static boolean isStuck(ComponentStatus status, int unreachable) {
     return status.detail() instanceof ComponentDetail.Quorum quorum
-        && (quorum.lacksSources() || quorum.moving() && silent > status.spare().orElse(0L));
+        && (quorum.lacksSources() || quorum.moving() && unreachable > status.spare().orElse(0L));
   }
 
   private void checkQuorum(List<ReportedComponent> parts) {

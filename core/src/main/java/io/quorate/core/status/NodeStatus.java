@@ -26,7 +26,7 @@ public record NodeStatus(
   /** The outcome of a request for a node's report. */
   public enum State {
     UP,
-    /** The node is unreachable, or has not opened its service for operators. */
+    /** The node is unreachable, or has not opened its service. Reports contain this name. */
     SILENT
   }
 

@@ -110,7 +110,7 @@ public final class StatusReportCodec {
       return out.put("directory", directory.path());
     } else if (detail instanceof ComponentDetail.Cluster cluster) {
       return out.put("standing", cluster.standing())
-          .put("founders", cluster.founders())
+          .put("founders", cluster.initialMembers())
           .put("opened", texts(cluster.opened()))
           .put("awaited", texts(cluster.awaited()))
           .put("pending", texts(cluster.pending()))
@@ -188,7 +188,7 @@ public final class StatusReportCodec {
           new ReportFields()
               .put("kind", gap.id().kind())
               .put("name", gap.id().name())
-              .put("silent", gap.silent())
+              .put("silent", gap.unreachable())
               .put("unopened", gap.unopened())
               .put("unready", gap.unready())
               .put("outage", gap.outage())

@@ -81,9 +81,9 @@ class LinkBudgetTest {
 
   @Test
   void a_silent_destination_leaves_the_link_to_the_others() {
-    Sender silent = new Sender(budget, 80);
+    Sender unreachable = new Sender(budget, 80);
     run(3_000);
-    silent.tripNanos = 100_000 * MILLI;
+    unreachable.tripNanos = 100_000 * MILLI;
     run(100);
     new Sender(budget, 80);
     run(1_500);

@@ -48,7 +48,7 @@ class TransferBudgetTest {
   @Test
   void a_silent_peer_blocks_only_its_own_transfer() {
     Transfer stuck = new Transfer("a");
-    stuck.isSilent = true;
+    stuck.isUnreachable = true;
     Transfer other = new Transfer("b");
     sim.run(Duration.ofSeconds(12));
 
@@ -191,7 +191,7 @@ class TransferBudgetTest {
   private final class Transfer {
     final TransferBudget.Lane lane;
     boolean hasMore = true;
-    boolean isSilent;
+    boolean isUnreachable;
     int sent;
     int answered;
 
@@ -211,7 +211,7 @@ class TransferBudgetTest {
         lane.sent(number, pieceBytes);
         freeNanos = Math.max(freeNanos, sim.nowNanos()) + pieceNanos;
         longestQueueNanos = Math.max(longestQueueNanos, freeNanos - sim.nowNanos());
-        if (!isSilent) {
+        if (!isUnreachable) {
           scope.later(freeNanos - sim.nowNanos() + distanceNanos, () -> answer(number));
         }
       }

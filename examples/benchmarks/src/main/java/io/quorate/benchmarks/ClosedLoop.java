@@ -21,7 +21,7 @@ import java.util.function.Supplier;
  */
 final class ClosedLoop {
   private static final int MOST_TIMES = 1 << 22;
-  private static final int PATIENCE_SECONDS = 60;
+  private static final int TIMEOUT_SECONDS = 60;
 
   private final long[] nanos = new long[MOST_TIMES];
   private final AtomicInteger done = new AtomicInteger();
@@ -42,7 +42,7 @@ final class ClosedLoop {
       ProductResourceUsage before = ProductResourceUsage.now();
       long begin = System.nanoTime();
       Callable<Void> caller = () -> loop.call(depth, begin + (long) (seconds * 1e9));
-      long limit = (long) seconds + PATIENCE_SECONDS;
+      long limit = (long) seconds + TIMEOUT_SECONDS;
       for (Future<Void> ended :
           threads.invokeAll(Collections.nCopies(callers, caller), limit, TimeUnit.SECONDS)) {
         if (ended.isCancelled()) {

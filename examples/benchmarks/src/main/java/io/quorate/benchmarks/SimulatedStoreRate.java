@@ -55,12 +55,12 @@ final class SimulatedStoreRate {
 
   private SimulatedStoreRate(Kind kind, int nodes) {
     List<NodeId> ids = IntStream.range(0, nodes).mapToObj(i -> NodeId.of("node-" + i)).toList();
-    String founders =
+    String initialMembers =
         ids.stream().map(id -> id + "=" + SimNode.addressOf(id)).collect(Collectors.joining(","));
     List<Cluster> clusters = new ArrayList<>();
     for (NodeId id : ids) {
       Cluster cluster =
-          sim.node(id, node -> Cluster.open(node, ClusterOptions.of(id.value(), founders)))
+          sim.node(id, node -> Cluster.open(node, ClusterOptions.of(id.value(), initialMembers)))
               .service();
       clusters.add(cluster);
       clients.add(open(kind, cluster, nodes));

@@ -22,7 +22,7 @@ final class VisitorLookups implements AutoCloseable {
   private static final int ROWS = 100;
   private static final int AT_ONCE = 64;
   private static final int LISTED = 10;
-  private static final Duration PATIENCE = Duration.ofSeconds(10);
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   private final ParameterReader reader;
   private final NextAreaModel model;
@@ -64,7 +64,7 @@ final class VisitorLookups implements AutoCloseable {
       }
       long before = System.nanoTime();
       try {
-        reader.lookup(model.table(), keys.build().toArray(), PATIENCE).join();
+        reader.lookup(model.table(), keys.build().toArray(), TIMEOUT).join();
         if (served) {
           nanos.add(System.nanoTime() - before);
         }
@@ -112,7 +112,7 @@ final class VisitorLookups implements AutoCloseable {
       List<Visitor> some = judged.subList(from, Math.min(judged.size(), from + AT_ONCE));
       List<CompletableFuture<Lookup>> lookups =
           some.stream()
-              .map(visitor -> reader.lookup(model.table(), keys(visitor.known()), PATIENCE))
+              .map(visitor -> reader.lookup(model.table(), keys(visitor.known()), TIMEOUT))
               .toList();
       for (int i = 0; i < some.size(); i++) {
         Visitor visitor = some.get(i);

@@ -103,10 +103,10 @@ public final class JobsProgram implements Callable<Integer> {
   }
 
   private MessageBus start(Simulation simulation, Environment environment) {
-    String founders =
+    String initialMembers =
         NODES.stream().map(id -> id + "=" + SimNode.addressOf(id)).collect(Collectors.joining(","));
     Cluster cluster =
-        Cluster.open(environment, ClusterOptions.of(environment.self().value(), founders));
+        Cluster.open(environment, ClusterOptions.of(environment.self().value(), initialMembers));
     MessageBus bus =
         Worker.start(cluster, (job, finished) -> work(simulation, environment, job, finished));
     readGivenUp(environment, bus);

@@ -24,14 +24,17 @@ import picocli.CommandLine.Option;
 public final class MemberProgram implements Callable<Integer> {
   private static final int THREADS = 8;
 
-  @Option(names = "--node", required = true, description = "NAME of a founder, or NAME=HOST:PORT.")
+  @Option(
+      names = "--node",
+      required = true,
+      description = "NAME of an initial member, or NAME=HOST:PORT.")
   private String node;
 
   @Option(
       names = "--founders",
       required = true,
       description = "NAME=HOST:PORT of each initial member, separated by commas.")
-  private String founders;
+  private String initialMembers;
 
   @Option(
       names = "--listen",
@@ -80,7 +83,7 @@ public final class MemberProgram implements Callable<Integer> {
 
   private ClusterOptions options() {
     ClusterOptions options =
-        ClusterOptions.of(node, founders)
+        ClusterOptions.of(node, initialMembers)
             .withEnvironment(own -> own.withMetrics(new MetricsRegistry()))
             .withEnvironment(
                 own ->

@@ -26,7 +26,7 @@ final class Cluster implements AutoCloseable {
   static final NodeId CLIENT = NodeId.of("client");
 
   /** The longest wait for one operation, and for a component to recover. */
-  static final Duration PATIENCE = Duration.ofMinutes(3);
+  static final Duration TIMEOUT = Duration.ofMinutes(3);
 
   private static final long MAX_EVENTS = 5_000_000;
   private static final Duration MAX_RUNNING_TIME = Duration.ofHours(1);
@@ -208,7 +208,7 @@ final class Cluster implements AutoCloseable {
 
   <T> T await(CompletableFuture<T> future) {
     requireTime();
-    return sim.await(future, PATIENCE);
+    return sim.await(future, TIMEOUT);
   }
 
   /** Begins a call. A call on a component that has closed yields a failed future. */
@@ -230,9 +230,9 @@ final class Cluster implements AutoCloseable {
     }
   }
 
-  /** Repeats {@code call} until it succeeds, for up to {@link #PATIENCE}. */
+  /** Repeats {@code call} until it succeeds, for up to {@link #TIMEOUT}. */
   <T> T retry(String description, Supplier<CompletableFuture<? extends T>> call) {
-    long endNanos = sim.nowNanos() + PATIENCE.toNanos();
+    long endNanos = sim.nowNanos() + TIMEOUT.toNanos();
     while (true) {
       CompletableFuture<? extends T> future = this.<T>begin(call);
       Optional<Throwable> failure = failureOf(future);
@@ -240,7 +240,7 @@ final class Cluster implements AutoCloseable {
         return await(future);
       }
       if (sim.nowNanos() > endNanos) {
-        throw new StalledException(description + " fails for " + PATIENCE + ": " + failure.get());
+        throw new StalledException(description + " fails for " + TIMEOUT + ": " + failure.get());
       }
       run(Duration.ofMillis(500));
     }

@@ -129,7 +129,7 @@ final class Trial {
     cluster.stop(node);
     cluster.run(Duration.ofSeconds(1));
     cluster.restart(node);
-    sim.runUntil(operation::isDone, Cluster.PATIENCE);
+    sim.runUntil(operation::isDone, Cluster.TIMEOUT);
   }
 
   void measureLatency(Duration clientTrip, Duration memberTrip) {
@@ -163,7 +163,7 @@ final class Trial {
     hold(liveBytes + transfer.bytes());
     // The time that a restarted node needs to connect is not part of the transfer.
     long flowingBytes = sim.network().sentBytes() + (64 << 10);
-    sim.runUntil(() -> sim.network().sentBytes() > flowingBytes, Cluster.PATIENCE);
+    sim.runUntil(() -> sim.network().sentBytes() > flowingBytes, Cluster.TIMEOUT);
     long beginNanos = sim.nowNanos();
     awaitArrival(transfer);
     double seconds = (sim.nowNanos() - beginNanos) / 1e9;
@@ -248,10 +248,10 @@ final class Trial {
   }
 
   private void awaitArrival(Workload.Transfer transfer) {
-    long endNanos = sim.nowNanos() + Cluster.PATIENCE.toNanos();
+    long endNanos = sim.nowNanos() + Cluster.TIMEOUT.toNanos();
     while (!cluster.<Boolean>retry("the transfer", () -> transfer.arrived().get())) {
       if (sim.nowNanos() > endNanos) {
-        throw new StalledException("the transfer does not end within " + Cluster.PATIENCE);
+        throw new StalledException("the transfer does not end within " + Cluster.TIMEOUT);
       }
       cluster.run(Duration.ofMillis(50));
     }

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class WholeServiceTest {
-  private static final Duration PATIENCE = Duration.ofMinutes(2);
+  private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
   @TempDir private Path directory;
 
@@ -38,7 +38,7 @@ class WholeServiceTest {
   @Tag("slow")
   void all_data_and_the_balancer_follow_when_every_founder_is_replaced() {
     int[] ports = Ports.free(6);
-    String founders =
+    String initialMembers =
         String.format(
             Locale.ROOT,
             "n0=127.0.0.1:%d,n1=127.0.0.1:%d,n2=127.0.0.1:%d",
@@ -47,15 +47,15 @@ class WholeServiceTest {
             ports[2]);
     List<CompletableFuture<WholeService>> nodes = new ArrayList<>();
     for (int i = 0; i < 3; i++) {
-      nodes.add(start(ClusterOptions.of("n" + i, founders)));
+      nodes.add(start(ClusterOptions.of("n" + i, initialMembers)));
     }
     nodes.get(0).join().click("ada", 7);
     nodes.get(1).join().train();
 
     for (int i = 3; i < 6; i++) {
-      nodes.add(start(ClusterOptions.of("n" + i + "=127.0.0.1:" + ports[i], founders)));
+      nodes.add(start(ClusterOptions.of("n" + i + "=127.0.0.1:" + ports[i], initialMembers)));
       Cluster old = nodes.get(i - 3).join().cluster;
-      old.nodes().replace(old.environment().self(), NodeId.of("n" + i), PATIENCE).join();
+      old.nodes().replace(old.environment().self(), NodeId.of("n" + i), TIMEOUT).join();
       nodes.get(i).join();
       close(nodes.get(i - 3));
     }

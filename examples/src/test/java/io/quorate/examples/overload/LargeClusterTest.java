@@ -39,10 +39,11 @@ class LargeClusterTest {
   @BeforeEach
   void start() {
     List<NodeId> ids = IntStream.range(10, 22).mapToObj(i -> NodeId.of("n" + i)).toList();
-    String founders =
+    String initialMembers =
         ids.stream().map(id -> id + "=" + SimNode.addressOf(id)).collect(Collectors.joining(","));
     for (NodeId id : ids) {
-      nodes.add(sim.node(id, its -> Cluster.open(its, ClusterOptions.of(id.value(), founders))));
+      nodes.add(
+          sim.node(id, its -> Cluster.open(its, ClusterOptions.of(id.value(), initialMembers))));
     }
     nodes.forEach(node -> sim.await(node.service().ready(), Duration.ofMinutes(1)));
     sim.run(Duration.ofSeconds(5));

@@ -119,11 +119,11 @@ class LongMessagesTest {
 
   private void found(int size) {
     List<NodeId> ids = IntStream.range(0, size).mapToObj(i -> NodeId.of("n" + i)).toList();
-    String founders =
+    String initialMembers =
         ids.stream().map(id -> id + "=" + SimNode.addressOf(id)).collect(Collectors.joining(","));
     for (NodeId id : ids) {
       nodes.add(
-          sim.node(id, its -> Cluster.open(its, ClusterOptions.of(id.value(), founders)))
+          sim.node(id, its -> Cluster.open(its, ClusterOptions.of(id.value(), initialMembers)))
               .service());
     }
   }

@@ -42,7 +42,7 @@ class NarrowLinksTest {
   private final Simulation sim =
       Simulation.of(SimulationOptions.seeded(Long.getLong("test.seed", 1)).withBuggify(false));
   private final List<SimNode<Service>> nodes = new ArrayList<>();
-  private String founders;
+  private String initialMembers;
 
   @ParameterizedTest
   @EnumSource(names = {"SHARDED", "QUORUM"})
@@ -130,7 +130,7 @@ class NarrowLinksTest {
       Environment pod = sim.environment(NodeId.of(name));
       replicas.add(
           ModelRegistry.remote(
-              pod, ReplicaOptions.of(founders), files -> model, options, answer -> true));
+              pod, ReplicaOptions.of(initialMembers), files -> model, options, answer -> true));
     }
     CompletableFuture<Void> served = new CompletableFuture<>();
     sim.every(
@@ -186,7 +186,7 @@ class NarrowLinksTest {
   }
 
   private void found(Kind kind, String... names) {
-    founders = Stream.of(names).map(NarrowLinksTest::entry).collect(Collectors.joining(","));
+    initialMembers = Stream.of(names).map(NarrowLinksTest::entry).collect(Collectors.joining(","));
     Stream.of(names).forEach(name -> nodes.add(start(kind, name)));
     nodes.forEach(node -> await(node.service().cluster().ready()));
     sim.run(Duration.ofSeconds(10));
@@ -196,7 +196,8 @@ class NarrowLinksTest {
     return sim.node(
         NodeId.of(name),
         environment -> {
-          Cluster cluster = Cluster.open(environment, ClusterOptions.of(entry(name), founders));
+          Cluster cluster =
+              Cluster.open(environment, ClusterOptions.of(entry(name), initialMembers));
           return new Service(cluster, kind.open(cluster));
         });
   }

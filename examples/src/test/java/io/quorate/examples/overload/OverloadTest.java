@@ -196,11 +196,11 @@ class OverloadTest {
           .roundTrip("us", "ap", Duration.ofMillis(150))
           .roundTrip("eu", "ap", Duration.ofMillis(220));
     }
-    String founders =
+    String initialMembers =
         ids.stream().map(id -> id + "=" + SimNode.addressOf(id)).collect(Collectors.joining(","));
     for (NodeId id : ids) {
       ClusterOptions options =
-          ClusterOptions.of(id.value(), founders)
+          ClusterOptions.of(id.value(), initialMembers)
               .withRaft(RaftOptions.defaults().withLeaderZone("eu"));
       Cluster cluster = sim.node(id, environment -> Cluster.open(environment, options)).service();
       clusters.add(cluster);

@@ -32,7 +32,7 @@ import java.util.stream.Collectors;
 /** The demo's application and front on virtual time, under the demo's 300 requests per second. */
 final class SimulatedPlatform implements AutoCloseable {
   private static final Exam EXAM = Exam.languages();
-  private static final Duration PATIENCE = Duration.ofMinutes(2);
+  private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
   final Simulation sim;
   final Map<NodeId, SimNode<PlatformApplication>> nodes = new TreeMap<>();
@@ -52,11 +52,11 @@ final class SimulatedPlatform implements AutoCloseable {
         .roundTrip("eu", "us", Platform.roundTrip("eu", "us"))
         .roundTrip("us", "ap", Platform.roundTrip("us", "ap"))
         .roundTrip("eu", "ap", Platform.roundTrip("eu", "ap"));
-    String founders =
+    String initialMembers =
         regions.keySet().stream()
             .map(id -> id + "=" + SimNode.addressOf(id))
             .collect(Collectors.joining(","));
-    regions.keySet().forEach(id -> nodes.put(id, sim.node(id, node -> open(node, founders))));
+    regions.keySet().forEach(id -> nodes.put(id, sim.node(id, node -> open(node, initialMembers))));
     nodes.values().forEach(node -> await(node.service().cluster.ready()));
     await(release("1", 0, ReleaseOptions.defaults()));
     front = front(regions, seed);
@@ -90,10 +90,10 @@ final class SimulatedPlatform implements AutoCloseable {
     front.predict(region, "user-" + requests++, "Vereinigtes Königreich");
   }
 
-  private PlatformApplication open(Environment node, String founders) {
+  private PlatformApplication open(Environment node, String initialMembers) {
     PlatformApplication application =
         new PlatformApplication(
-            Cluster.open(node, ClusterOptions.of(node.self().value(), founders)), EXAM);
+            Cluster.open(node, ClusterOptions.of(node.self().value(), initialMembers)), EXAM);
     EventLoop loop = node.eventLoop(PlatformNode.PREDICT);
     Handler handler =
         new Handler() {
@@ -146,13 +146,13 @@ final class SimulatedPlatform implements AutoCloseable {
   }
 
   <T> T await(CompletableFuture<T> future) {
-    return sim.await(future, PATIENCE);
+    return sim.await(future, TIMEOUT);
   }
 
   /** Runs until {@code condition} holds, and returns the virtual time that took. */
   Duration timeUntil(BooleanSupplier condition) {
     long beganNanos = sim.nowNanos();
-    while (!condition.getAsBoolean() && sim.nowNanos() - beganNanos < PATIENCE.toNanos()) {
+    while (!condition.getAsBoolean() && sim.nowNanos() - beganNanos < TIMEOUT.toNanos()) {
       sim.run(Duration.ofMillis(20));
     }
     return Duration.ofNanos(sim.nowNanos() - beganNanos);

@@ -66,9 +66,10 @@ abstract class OverviewExamples {
   abstract String ask(URI replica);
 
   void start(Throwable failure) {
-    String founders = "a=10.0.0.1:7400,b=10.0.0.2:7400,c=10.0.0.3:7400";
+    String initialMembers = "a=10.0.0.1:7400,b=10.0.0.2:7400,c=10.0.0.3:7400";
     TlsOptions tls = TlsOptions.of(Path.of("a.crt"), Path.of("a.key"), Path.of("ca.crt"));
-    Cluster node = Cluster.open(ClusterOptions.of("a", founders).withName("shop").withTls(tls));
+    Cluster node =
+        Cluster.open(ClusterOptions.of("a", initialMembers).withName("shop").withTls(tls));
     node.ready().join();
 
     var stock = cluster.store("stock", Codec.STRING, Codec.LONG);

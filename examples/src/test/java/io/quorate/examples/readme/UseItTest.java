@@ -53,8 +53,8 @@ class UseItTest {
         program
             .text()
             .replace(
-                "of(name, founders)",
-                "of(name, founders).withDirectory(java.nio.file.Path.of(\"" + directory + "\", name))");
+                "of(name, members)",
+                "of(name, members).withDirectory(java.nio.file.Path.of(\"" + directory + "\", name))");
     for (int i = 0; i < ports.length; i++) {
       text = text.replace(":740" + (i + 1) + (i < 2 ? "," : "\""), ":" + ports[i] + (i < 2 ? "," : "\""));
     }

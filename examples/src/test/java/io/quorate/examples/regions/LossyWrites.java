@@ -29,12 +29,13 @@ final class LossyWrites {
   }
 
   private static QuorumStore<String, byte[]> open(int region) {
-    String founders =
+    String initialMembers =
         RegionNode.REGIONS.stream()
             .map(each -> RegionNode.name(each) + "=" + RegionNode.address(each))
             .collect(Collectors.joining(","));
     String name = RegionNode.name(region);
-    Cluster cluster = Cluster.open(ClusterOptions.of(name, founders).withDirectory(Rig.file(name)));
+    Cluster cluster =
+        Cluster.open(ClusterOptions.of(name, initialMembers).withDirectory(Rig.file(name)));
     return QuorumStore.open(cluster, "store", Codec.STRING, Codec.BYTES);
   }
 

@@ -34,7 +34,7 @@ final class ModelDownload {
   private static final int FLOWING_BYTES = 50_000;
 
   /** A download that takes this many times as long as plain TCP is abandoned. */
-  private static final int PATIENCE_FACTOR = 4;
+  private static final int TIMEOUT_FACTOR = 4;
 
   private ModelDownload() {}
 
@@ -80,7 +80,7 @@ final class ModelDownload {
       Rig.until(() -> Rig.linkBytes() - before > FLOWING_BYTES);
       double start = Rig.seconds();
       SteadyCalls beside = new SteadyCalls(READS_PER_SECOND, read);
-      if (!loads.tryAcquire((long) (PATIENCE_FACTOR * plainSeconds), TimeUnit.SECONDS)) {
+      if (!loads.tryAcquire((long) (TIMEOUT_FACTOR * plainSeconds), TimeUnit.SECONDS)) {
         double megabits = (Rig.linkBytes() - before) * 8e-6 / (Rig.seconds() - start);
         Rig.judge(
             false,

@@ -47,13 +47,13 @@ final class RegionNode {
   private final ModelRegistry<Integer, Float> models;
 
   private RegionNode(int region) {
-    String founders =
+    String initialMembers =
         REGIONS.stream()
             .map(each -> name(each) + "=" + address(each))
             .collect(Collectors.joining(","));
     cluster =
         Cluster.open(
-            ClusterOptions.of(name(region), founders)
+            ClusterOptions.of(name(region), initialMembers)
                 .withDirectory(Rig.file(name(region)))
                 .withTls(tls(name(region)))
                 .withRaft(RaftOptions.defaults().withLeaderZone("zone-2"))

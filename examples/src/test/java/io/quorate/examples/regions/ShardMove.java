@@ -19,7 +19,7 @@ final class ShardMove {
   /** A slower move crawls. */
   private static final double GOAL = 0.3;
 
-  private static final List<String> FOUNDERS =
+  private static final List<String> INITIAL_MEMBERS =
       Stream.of(1, 2, 3).map(n -> "n" + n + "=" + Rig.host(1) + ":740" + n).toList();
   private static final String NEWCOMER = "n4=" + Rig.host(2) + ":7404";
 
@@ -32,7 +32,7 @@ final class ShardMove {
 
   private static void measure(Operator operator) throws Exception {
     double plainSeconds = PlainTcp.seconds(BYTES);
-    var stores = FOUNDERS.stream().map(ShardMove::open).toList();
+    var stores = INITIAL_MEMBERS.stream().map(ShardMove::open).toList();
     stores.forEach(store -> store.ready().join());
     Origin.fill(stores.get(0)::put, BYTES);
     new RemoteProcess(2, Rig.java(Newcomer.class)).answer();
@@ -54,10 +54,10 @@ final class ShardMove {
   }
 
   private static ShardedStore<String, byte[]> open(String node) {
-    String founders = String.join(",", FOUNDERS);
+    String initialMembers = String.join(",", INITIAL_MEMBERS);
     Cluster cluster =
         Cluster.open(
-            ClusterOptions.of(node, founders).withDirectory(Rig.file(node.substring(0, 2))));
+            ClusterOptions.of(node, initialMembers).withDirectory(Rig.file(node.substring(0, 2))));
     return cluster.sharded("profiles", Codec.STRING, Codec.BYTES, ShardOptions.forNodes(3));
   }
 

@@ -60,12 +60,12 @@ class CatalogTest {
     fleet.close();
   }
 
-  private void start(String founders, String... stores) {
+  private void start(String initialMembers, String... stores) {
     version = List.of(stores);
     fleet =
         new Fleet<>(
             1,
-            founders,
+            initialMembers,
             cluster -> {
               Map<String, Store> open = new TreeMap<>();
               version.forEach(title -> open.put(title, open(cluster, ComponentId.parse(title))));

@@ -29,8 +29,8 @@ import org.junit.jupiter.api.Test;
 
 /** Checkpoints that are opened on a cluster. */
 class ClusterCheckpointsTest {
-  private static Fleet<CheckpointStore> fleet(long seed, String founders) {
-    return new Fleet<>(seed, founders, cluster -> CheckpointStore.open(cluster, "ranker"));
+  private static Fleet<CheckpointStore> fleet(long seed, String initialMembers) {
+    return new Fleet<>(seed, initialMembers, cluster -> CheckpointStore.open(cluster, "ranker"));
   }
 
   private static CheckpointInfo save(Fleet<CheckpointStore> fleet, String node, long step) {

@@ -235,13 +235,13 @@ class ClusterTrainingTest {
   @Test
   @Tag("slow")
   void a_job_with_tables_continues_when_its_master_is_removed_and_a_zone_is_lost() {
-    String founders = "ap-1 ap-2 eu-1 eu-2 us-1 us-2";
+    String initialMembers = "ap-1 ap-2 eu-1 eu-2 us-1 us-2";
     float[] expected;
-    try (var fleet = new Fleet<>(3, founders, cluster -> withTables(cluster, true))) {
+    try (var fleet = new Fleet<>(3, initialMembers, cluster -> withTables(cluster, true))) {
       reportOf(fleet, Node::job);
       expected = served(fleet, "ap-1");
     }
-    try (var fleet = new Fleet<>(3, founders, cluster -> withTables(cluster, true))) {
+    try (var fleet = new Fleet<>(3, initialMembers, cluster -> withTables(cluster, true))) {
       fleet
           .sim
           .network()

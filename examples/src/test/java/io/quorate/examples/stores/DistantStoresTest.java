@@ -23,8 +23,8 @@ import org.junit.jupiter.api.Test;
 /** Bulk calls and leftovers of stores in three regions. */
 @Tag("slow")
 class DistantStoresTest {
-  private static <T> Fleet<T> distant(String founders, Function<Cluster, T> open) {
-    Fleet<T> fleet = new Fleet<>(1, founders, open).ready();
+  private static <T> Fleet<T> distant(String initialMembers, Function<Cluster, T> open) {
+    Fleet<T> fleet = new Fleet<>(1, initialMembers, open).ready();
     spread(fleet);
     fleet.run(20);
     return fleet;

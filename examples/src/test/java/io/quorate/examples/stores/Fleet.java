@@ -26,26 +26,27 @@ final class Fleet<T> implements AutoCloseable {
   private record Service<T>(Cluster cluster, T components) {}
 
   final Simulation sim;
-  private final String founders;
+  private final String initialMembers;
   private final UnaryOperator<ClusterOptions> options;
   private final Function<Cluster, T> open;
   private final Map<String, SimNode<Service<T>>> nodes = new TreeMap<>();
 
-  /** Starts the founders, which are separated by blanks. */
-  Fleet(long seed, String founders, Function<Cluster, T> open) {
-    this(seed, founders, options -> options, open);
+  /** Starts the initial members, which are separated by blanks. */
+  Fleet(long seed, String initialMembers, Function<Cluster, T> open) {
+    this(seed, initialMembers, options -> options, open);
   }
 
   Fleet(
       long seed,
-      String founders,
+      String initialMembers,
       UnaryOperator<ClusterOptions> options,
       Function<Cluster, T> open) {
     this.options = options;
     this.sim = Simulation.of(SimulationOptions.seeded(seed).withBuggify(false));
     this.open = open;
-    this.founders = names(founders).stream().map(Fleet::entry).collect(Collectors.joining(","));
-    names(founders).forEach(this::start);
+    this.initialMembers =
+        names(initialMembers).stream().map(Fleet::entry).collect(Collectors.joining(","));
+    names(initialMembers).forEach(this::start);
   }
 
   private static List<String> names(String names) {
@@ -67,7 +68,7 @@ final class Fleet<T> implements AutoCloseable {
             environment -> {
               Cluster cluster =
                   Cluster.open(
-                      environment, options.apply(ClusterOptions.of(entry(name), founders)));
+                      environment, options.apply(ClusterOptions.of(entry(name), initialMembers)));
               return new Service<>(cluster, open.apply(cluster));
             }));
   }

@@ -37,7 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("slow")
 @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class OwnTransportClusterTest {
-  private static final String FOUNDERS = "a=127.0.0.1:1,b=127.0.0.1:2,c=127.0.0.1:3";
+  private static final String INITIAL_MEMBERS = "a=127.0.0.1:1,b=127.0.0.1:2,c=127.0.0.1:3";
 
   @TempDir private Path directory;
   private final InMemoryNetwork network = new InMemoryNetwork();
@@ -78,7 +78,7 @@ class OwnTransportClusterTest {
     BiFunction<String, String, Cluster> start =
         (name, files) -> {
           ClusterOptions options =
-              ClusterOptions.of(name, FOUNDERS).withDirectory(directory.resolve(files));
+              ClusterOptions.of(name, INITIAL_MEMBERS).withDirectory(directory.resolve(files));
           Cluster node =
               Cluster.open(
                   ownPart.equals("storage")
@@ -138,7 +138,7 @@ class OwnTransportClusterTest {
     close();
     List<Cluster> nodes =
         Stream.of("a", "b", "c")
-            .map(name -> start.apply(ClusterOptions.of(name, FOUNDERS), name))
+            .map(name -> start.apply(ClusterOptions.of(name, INITIAL_MEMBERS), name))
             .toList();
     nodes.forEach(node -> node.ready().join());
     nodes.get(0).coordination().counter("orders").add(5).join();
@@ -149,7 +149,8 @@ class OwnTransportClusterTest {
         .containsExactly("up", "up", "up");
 
     nodes.get(2).close();
-    NodeId foreign = start.apply(ClusterOptions.of("c", FOUNDERS), "foreign").environment().self();
+    NodeId foreign =
+        start.apply(ClusterOptions.of("c", INITIAL_MEMBERS), "foreign").environment().self();
     String outcome = "";
     while (!outcome.contains("is of cluster")) {
       Thread.sleep(20);

@@ -92,13 +92,13 @@ class ReleasedMessagesTest {
   }
 
   private void operate(Simulation sim) {
-    String founders =
+    String initialMembers =
         NODES.stream().map(id -> id + "=" + SimNode.addressOf(id)).collect(Collectors.joining(","));
     NODES.forEach(id -> sim.network().zone("z", id));
     List<Cluster> clusters = new ArrayList<>();
     List<QuorumStore<String, Long>> stores = new ArrayList<>();
     for (NodeId id : NODES) {
-      ClusterOptions options = ClusterOptions.of(id.value(), founders);
+      ClusterOptions options = ClusterOptions.of(id.value(), initialMembers);
       Cluster cluster = sim.node(id, node -> Cluster.open(tapped(node), options)).service();
       clusters.add(cluster);
       stores.add(QuorumStore.open(cluster, "q", Codec.STRING, Codec.LONG));

@@ -20,7 +20,7 @@ import java.util.stream.IntStream;
  */
 final class ModelFileTransfer implements RangeCopy.Mover {
   /** A broken connection gets this time to return. Another source would begin at the first byte. */
-  private static final long PATIENCE_NANOS = 10_000_000_000L;
+  private static final long TIMEOUT_NANOS = 10_000_000_000L;
 
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
@@ -111,7 +111,7 @@ final class ModelFileTransfer implements RangeCopy.Mover {
   public boolean resumes(RangeCopy.Gap gap) {
     // A source that has let a request time out is hung, and another one is the better choice.
     boolean isHung = context.scope().nowNanos() - answeredNanos >= TIMEOUT.toNanos();
-    return !stopped && !isHung && gap.isTransient(PATIENCE_NANOS);
+    return !stopped && !isHung && gap.isTransient(TIMEOUT_NANOS);
   }
 
   private CompletableFuture<byte[]> ask(RegistryMessage request) {

@@ -46,7 +46,7 @@ class FleetTest {
   void all_replicas_are_replaced_during_a_release_and_no_call_fails() {
     try (Replicas all = serving()) {
       Environment caller = all.sim.node(NodeId.of("caller"), environment -> environment).service();
-      ReplicaResolver resolver = ReplicaResolver.open(caller, all.founders, MODEL);
+      ReplicaResolver resolver = ReplicaResolver.open(caller, all.initialMembers, MODEL);
       all.await(resolver.ready());
       all.sim.every(
           Duration.ofMillis(500),

@@ -91,7 +91,7 @@ class RemoteReplicaTest {
       all.sim.network().zone("eu", NodeId.of("caller"));
       ReplicaResolver resolver =
           ReplicaResolver.open(
-              all.sim.node(NodeId.of("caller"), node -> node).service(), all.founders, MODEL);
+              all.sim.node(NodeId.of("caller"), node -> node).service(), all.initialMembers, MODEL);
       assertThatThrownBy(resolver::resolve).hasMessageContaining("no member has answered");
       all.run(3);
       assertThat(resolver.resolve()).isEmpty();

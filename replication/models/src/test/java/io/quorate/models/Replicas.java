@@ -93,7 +93,7 @@ final class Replicas implements AutoCloseable {
   /** The answers that callers have received, and {@code failed}, with their numbers. */
   final Map<String, Integer> answers = new TreeMap<>();
 
-  final String founders;
+  final String initialMembers;
   private final RegistryOptions options;
   private final Map<String, SimNode<Service>> nodes = new TreeMap<>();
   final RandomGenerator random;
@@ -103,7 +103,8 @@ final class Replicas implements AutoCloseable {
         Simulation.of(SimulationOptions.seeded(seed).withBuggify(false).withMaxEvents(500_000_000));
     this.random = sim.random("users");
     this.options = options;
-    this.founders = names.stream().limit(3).map(Replicas::entry).collect(Collectors.joining(","));
+    this.initialMembers =
+        names.stream().limit(3).map(Replicas::entry).collect(Collectors.joining(","));
     names.forEach(this::start);
     if (names.size() > 3) {
       await(cluster(names.get(0)).ready());
@@ -128,7 +129,8 @@ final class Replicas implements AutoCloseable {
     start(
         name,
         environment -> {
-          Cluster cluster = Cluster.open(environment, ClusterOptions.of(entry(name), founders));
+          Cluster cluster =
+              Cluster.open(environment, ClusterOptions.of(entry(name), initialMembers));
           var registry =
               ModelRegistry.open(cluster, files -> load(name, files), options, Replicas::isNumber);
           return new Service(Optional.of(cluster), registry, registry.ready());
@@ -158,7 +160,7 @@ final class Replicas implements AutoCloseable {
   /** Starts remote replicas with new names, in the zones of the {@link #MEMBERS}. */
   List<String> join(int count) {
     ReplicaOptions remote =
-        ReplicaOptions.of(founders)
+        ReplicaOptions.of(initialMembers)
             .withPeers(PEERS + ":" + SimNode.addressOf(NodeId.of("a")).port());
     List<String> names =
         Stream.generate(() -> MEMBERS.get(joined % 3).replace("member", "pod" + joined++))

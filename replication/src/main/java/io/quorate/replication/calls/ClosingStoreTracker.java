@@ -17,7 +17,7 @@ import java.util.function.Supplier;
  */
 public final class ClosingStoreTracker {
   /** Limit for the wait. Stores close within about a second, unless their disk hangs. */
-  private static final long PATIENCE_NANOS = 5_000_000_000L;
+  private static final long TIMEOUT_NANOS = 5_000_000_000L;
 
   private final List<CompletableFuture<?>> underWay = new CopyOnWriteArrayList<>();
 
@@ -42,7 +42,7 @@ public final class ClosingStoreTracker {
     CompletableFuture<?>[] now = underWay.toArray(CompletableFuture<?>[]::new);
     CompletableFuture<Void> ended = new CompletableFuture<>();
     if (now.length > 0) {
-      loop.schedule(PATIENCE_NANOS, () -> ended.complete(null));
+      loop.schedule(TIMEOUT_NANOS, () -> ended.complete(null));
     }
     CompletableFuture.allOf(now).whenComplete((all, failure) -> ended.complete(null));
     return ended;

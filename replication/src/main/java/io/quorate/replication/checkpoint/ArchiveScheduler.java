@@ -41,7 +41,7 @@ final class ArchiveScheduler {
   /** Attempts after which the wait for another store's download is logged. */
   private static final int LOCKED_ATTEMPTS = 10;
 
-  private static final long PATIENCE_NANOS = 5_000_000_000L;
+  private static final long TIMEOUT_NANOS = 5_000_000_000L;
   private static final long HOUR_NANOS = 3_600_000_000_000L;
   private static final String STEP = "checkpoint_archived_step";
 
@@ -132,7 +132,7 @@ final class ArchiveScheduler {
     metrics.describe(STEP, "Step of the newest checkpoint that was archived here since the start.");
     metrics.gauge(STEP, () -> newestArchived == null ? 0 : newestArchived.step(), labels);
     // Saves do not wait longer for an archive that hangs.
-    scope.schedule(PATIENCE_NANOS, this::releaseSaves);
+    scope.schedule(TIMEOUT_NANOS, this::releaseSaves);
     compare(0);
   }
 

@@ -27,7 +27,7 @@ final class ConflictingCheckpointCleaner {
     this.scope = scope;
   }
 
-  /** Fails if an id was used twice and a silent peer may still hold the other checkpoint. */
+  /** Fails if an id was used twice and an unreachable peer may still hold the other checkpoint. */
   CompletableFuture<Void> delete(CheckpointBackup.Restored restored) {
     replaced.addAll(restored.replaced());
     return CheckpointHolderSurvey.ask(peers, nodes, nodes.size(), scope)
@@ -57,10 +57,10 @@ final class ConflictingCheckpointCleaner {
   }
 
   private void requireAll(SortedSet<NodeId> answered) {
-    List<NodeId> silent = nodes.stream().filter(node -> !answered.contains(node)).toList();
-    if (!replaced.isEmpty() && !silent.isEmpty()) {
+    List<NodeId> unreachable = nodes.stream().filter(node -> !answered.contains(node)).toList();
+    if (!replaced.isEmpty() && !unreachable.isEmpty()) {
       throw new IndeterminateException(
-          silent
+          unreachable
               + " may hold other checkpoints with the ids "
               + replaced
               + ": repeat the restore when they answer or are removed");

@@ -101,8 +101,10 @@ final class JobPlacement implements JobStoreRegistry.Placement {
       }
       scope.then(
           copies.isSpare(node),
-          (answer, silent) -> {
-            if (silent == null && !answer.equals(isSpare.put(node, answer)) && asked.isDone()) {
+          (answer, unreachable) -> {
+            if (unreachable == null
+                && !answer.equals(isSpare.put(node, answer))
+                && asked.isDone()) {
               place();
             }
             answered.complete(null);
@@ -114,8 +116,8 @@ final class JobPlacement implements JobStoreRegistry.Placement {
   }
 
   /**
-   * A single silent holder outside the jobs is taken for a spare that is down. Several such holders
-   * may have all copies of a checkpoint, so they count.
+   * A single unreachable holder outside the jobs is taken for a spare that is down. Several such
+   * holders may have all copies of a checkpoint, so they count.
    */
   private void place() {
     List<NodeId> unknown =

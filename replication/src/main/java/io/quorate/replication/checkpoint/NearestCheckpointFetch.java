@@ -134,12 +134,12 @@ final class NearestCheckpointFetch {
       for (NodeId node : nodes) {
         scope.then(
             peers.list(node),
-            (listed, silent) -> {
+            (listed, unreachable) -> {
               unanswered--;
               without.remove(node);
-              if (silent == null && listed.ids().contains(id)) {
+              if (unreachable == null && listed.ids().contains(id)) {
                 holders.add(node);
-              } else if (silent == null) {
+              } else if (unreachable == null) {
                 lacking.add(node);
                 without.add(node);
               }

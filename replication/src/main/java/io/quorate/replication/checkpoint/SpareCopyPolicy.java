@@ -86,7 +86,7 @@ final class SpareCopyPolicy {
     if (keepLast <= MAX_THIRD_COPIES || !roles.isSpare() || !allowsThirdCopy()) {
       return CompletableFuture.completedFuture(keepLast);
     } else if (!survey.answered().containsAll(others)) {
-      // A silent trainer still has its disk, so the older checkpoints need no new copy.
+      // An unreachable trainer still has its disk, so the older checkpoints need no new copy.
       return CompletableFuture.completedFuture(MAX_THIRD_COPIES);
     }
     return FutureCombinators.values(others.stream().map(peers::isSpare).toList())

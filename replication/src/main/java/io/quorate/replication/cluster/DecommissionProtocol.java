@@ -222,7 +222,7 @@ public final class DecommissionProtocol implements AutoCloseable {
       FutureCombinators.onSuccess(
           peers.ask(node, asked),
           done,
-          result -> result.answer().ifPresentOrElse(this::heard, () -> silent(result)));
+          result -> result.answer().ifPresentOrElse(this::heard, () -> unreachable(result)));
       return done;
     }
 
@@ -248,7 +248,7 @@ public final class DecommissionProtocol implements AutoCloseable {
       }
     }
 
-    private void silent(Result<Answer> result) {
+    private void unreachable(Result<Answer> result) {
       if (scope.nowNanos() - heardNanos < SILENCE_NANOS || result.mayBeSlow()) {
         scope.later(POLL_NANOS, this::run);
       } else if (result instanceof Result.NotOpen) {

@@ -1,5 +1,5 @@
 /**
  * The steps that all components of this module take in a cluster: waiting until they are formed,
- * following the list of nodes, and handing data over before a node leaves.
+ * following the membership, and handing data over before a node leaves.
  */
 package io.quorate.replication.cluster;

@@ -69,7 +69,8 @@ public final class InitialSync {
       if (now != contact && (answers(now) || answers(contact))) {
         sinceNanos = nowNanos;
       }
-      // A member that was silent stays so until it answers, even if a new connection is pending.
+      // A member that was unreachable stays so until it answers, even if a new connection is
+      // pending.
       if (now != Repair.Contact.SLOW || contact != Repair.Contact.SILENT || !isOverdue(nowNanos)) {
         contact = now;
       }

@@ -132,8 +132,11 @@ final class OrphanedKeyHandoff implements AutoCloseable {
             (answer, failure) -> {
               Result<?> result =
                   failure == null ? new Result.Answered<>(answer) : Result.ofFailure(failure);
-              if (result instanceof Result.Unreachable<?> silent) {
-                return "replica " + peer + " does not answer: " + silent.failure().getMessage();
+              if (result instanceof Result.Unreachable<?> unreachable) {
+                return "replica "
+                    + peer
+                    + " does not answer: "
+                    + unreachable.failure().getMessage();
               }
               // A replica has both services, unless it is opening or closing the store.
               return "replica " + peer + " has not opened the store";

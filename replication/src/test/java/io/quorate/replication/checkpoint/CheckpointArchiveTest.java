@@ -29,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests checkpoints that are copied to an archive outside the cluster. */
 class CheckpointArchiveTest {
-  private static final Duration PATIENCE = Duration.ofMinutes(5);
+  private static final Duration TIMEOUT = Duration.ofMinutes(5);
 
   private final MemoryArchive archive = new MemoryArchive();
 
@@ -56,7 +56,7 @@ class CheckpointArchiveTest {
   private static CheckpointInfo save(
       Simulation simulation, SimNode<CheckpointStore> node, long step, SaveProgress progress) {
     Map<String, ShardSource> shards = Map.of("w", ShardSource.of(new byte[] {(byte) step}));
-    return simulation.await(node.service().save(step, Map.of(), shards, progress), PATIENCE);
+    return simulation.await(node.service().save(step, Map.of(), shards, progress), TIMEOUT);
   }
 
   @Test
@@ -75,13 +75,13 @@ class CheckpointArchiveTest {
       for (int step = 0; step < 8; step++) {
         // One save of the first job, then many of the second one.
         String job = step == 0 ? "first model=a" : "second model=a seed=" + step;
-        simulation.await(node.service().save(step, Map.of("job", job), shards, progress), PATIENCE);
+        simulation.await(node.service().save(step, Map.of("job", job), shards, progress), TIMEOUT);
         int saved = step + 1;
-        simulation.runUntil(() -> archived.size() == saved, PATIENCE);
-        simulation.await(node.service().collect(), PATIENCE);
+        simulation.runUntil(() -> archived.size() == saved, TIMEOUT);
+        simulation.await(node.service().collect(), TIMEOUT);
       }
 
-      assertThat(simulation.await(node.service().list(), PATIENCE))
+      assertThat(simulation.await(node.service().list(), TIMEOUT))
           .extracting(CheckpointInfo::step)
           .containsExactly(7L, 6L, 5L, 0L);
       assertThat(archive.objects.keySet().stream().filter(name -> name.endsWith("/manifest")))
@@ -92,7 +92,7 @@ class CheckpointArchiveTest {
   private static byte[] read(
       Simulation simulation, SimNode<CheckpointStore> node, CheckpointInfo info) {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
-    simulation.await(node.service().read(info, "w", out), PATIENCE);
+    simulation.await(node.service().read(info, "w", out), TIMEOUT);
     return out.toByteArray();
   }
 
@@ -119,7 +119,7 @@ class CheckpointArchiveTest {
       trainer.wipe();
       trainer.restart();
       for (SimNode<CheckpointStore> each : List.of(evaluator, trainer)) {
-        assertThat(simulation.await(each.service().latest(), PATIENCE)).contains(info);
+        assertThat(simulation.await(each.service().latest(), TIMEOUT)).contains(info);
         assertThat(read(simulation, each, info)).containsExactly(7);
       }
       assertThat(save(simulation, trainer, 8).id()).isGreaterThan(info.id());
@@ -135,14 +135,14 @@ class CheckpointArchiveTest {
       for (int step = 1; step <= 5; step++) {
         save(simulation, trainer, step);
       }
-      assertThatThrownBy(() -> simulation.await(trainer.service().latest(), PATIENCE))
+      assertThatThrownBy(() -> simulation.await(trainer.service().latest(), TIMEOUT))
           .hasCauseInstanceOf(RefusedException.class)
           .hasMessageContaining("the archive is down");
       simulation.run(Duration.ofMinutes(1));
       archive.isDown = false;
       simulation.run(Duration.ofMinutes(2));
 
-      assertThat(simulation.await(trainer.service().latest(), PATIENCE).orElseThrow().step())
+      assertThat(simulation.await(trainer.service().latest(), TIMEOUT).orElseThrow().step())
           .isEqualTo(5);
       assertThat(archive.objects.keySet().stream().filter(name -> name.endsWith("/manifest")))
           .hasSize(1);
@@ -197,7 +197,7 @@ class CheckpointArchiveTest {
 
       CompletableFuture<java.util.Optional<CheckpointInfo>> found =
           node(simulation, "evaluator").service().latest();
-      assertThat(simulation.await(found, PATIENCE)).contains(second);
+      assertThat(simulation.await(found, TIMEOUT)).contains(second);
     }
   }
 
@@ -214,7 +214,7 @@ class CheckpointArchiveTest {
 
       CompletableFuture<java.util.Optional<CheckpointInfo>> found =
           node(simulation, "evaluator").service().latest();
-      assertThat(simulation.await(found, PATIENCE)).contains(older);
+      assertThat(simulation.await(found, TIMEOUT)).contains(older);
     }
   }
 
@@ -239,7 +239,7 @@ class CheckpointArchiveTest {
       List<CheckpointInfo> saved = archiveSteps(simulation, 2);
       archive.objects.keySet().removeIf(name -> name.startsWith(saved.get(1).id() + "/w"));
 
-      assertThat(simulation.await(node(simulation, "evaluator").service().latest(), PATIENCE))
+      assertThat(simulation.await(node(simulation, "evaluator").service().latest(), TIMEOUT))
           .contains(saved.get(0));
     }
   }
@@ -250,7 +250,7 @@ class CheckpointArchiveTest {
       List<CheckpointInfo> saved = archiveSteps(simulation, 2);
       archive.objects.put(saved.get(1).id() + "/manifest", new byte[] {1, 2, 3});
 
-      assertThat(simulation.await(node(simulation, "evaluator").service().latest(), PATIENCE))
+      assertThat(simulation.await(node(simulation, "evaluator").service().latest(), TIMEOUT))
           .contains(saved.get(0));
     }
   }
@@ -262,7 +262,7 @@ class CheckpointArchiveTest {
       archive.objects.keySet().removeIf(name -> !name.endsWith("/manifest"));
 
       CheckpointStore evaluator = node(simulation, "evaluator").service();
-      assertThatThrownBy(() -> simulation.await(evaluator.latest(), PATIENCE))
+      assertThatThrownBy(() -> simulation.await(evaluator.latest(), TIMEOUT))
           .hasCauseInstanceOf(RefusedException.class)
           .hasMessageContaining("all its checkpoints are damaged")
           .hasMessageContaining(only.id().toString());
@@ -325,7 +325,7 @@ class CheckpointArchiveTest {
       for (String job : List.of("first", "first", "second", "third", "third")) {
         saved.add(
             simulation.await(
-                node.service().save(1, Map.of("job", job), shards, SaveProgress.NONE), PATIENCE));
+                node.service().save(1, Map.of("job", job), shards, SaveProgress.NONE), TIMEOUT));
       }
       archive.isDown = false;
       simulation.run(Duration.ofMinutes(1));
@@ -357,7 +357,7 @@ class CheckpointArchiveTest {
       for (String job : List.of("first", "second")) {
         saved.add(
             simulation.await(
-                node.service().save(1, Map.of("job", job), shards, SaveProgress.NONE), PATIENCE));
+                node.service().save(1, Map.of("job", job), shards, SaveProgress.NONE), TIMEOUT));
       }
       archive.refusedId = saved.get(0).id().toString();
       archive.isDown = false;
@@ -376,7 +376,7 @@ class CheckpointArchiveTest {
       archive.isDown = false;
       simulation.run(Duration.ofMinutes(1));
 
-      assertThat(simulation.await(node(simulation, "evaluator").service().latest(), PATIENCE))
+      assertThat(simulation.await(node(simulation, "evaluator").service().latest(), TIMEOUT))
           .contains(during);
     }
   }
@@ -387,7 +387,7 @@ class CheckpointArchiveTest {
       List<CheckpointInfo> saved = archiveSteps(simulation, 2);
       archive.damagedDownloads = 1;
 
-      assertThat(simulation.await(node(simulation, "evaluator").service().latest(), PATIENCE))
+      assertThat(simulation.await(node(simulation, "evaluator").service().latest(), TIMEOUT))
           .contains(saved.get(1));
     }
   }
@@ -397,12 +397,12 @@ class CheckpointArchiveTest {
     try (Simulation simulation = Simulation.seeded(16)) {
       SimNode<CheckpointStore> trainer = node(simulation, "trainer");
       CheckpointId best = save(simulation, trainer, 1).id();
-      simulation.await(trainer.service().pin(best), PATIENCE);
+      simulation.await(trainer.service().pin(best), TIMEOUT);
       simulation.run(Duration.ofSeconds(1));
       // The pin also survives a repair from the archive.
       new CheckpointFiles(trainer.environment().storage(), "checkpoints")
           .writeChunk(best, "w", 0, new byte[] {99});
-      assertThat(simulation.await(trainer.service().latest(), PATIENCE)).isPresent();
+      assertThat(simulation.await(trainer.service().latest(), TIMEOUT)).isPresent();
       for (int step = 2; step <= 6; step++) {
         simulation.run(Duration.ofSeconds(1));
         save(simulation, trainer, step);
@@ -411,7 +411,7 @@ class CheckpointArchiveTest {
       assertThat(archive.objects).containsKey(best + "/manifest");
       assertThat(manifests()).isEqualTo(4);
 
-      simulation.await(trainer.service().unpin(best), PATIENCE);
+      simulation.await(trainer.service().unpin(best), TIMEOUT);
       save(simulation, trainer, 7);
       simulation.run(Duration.ofSeconds(1));
       assertThat(manifests()).isEqualTo(3);
@@ -432,7 +432,7 @@ class CheckpointArchiveTest {
       other.writeChunk(saved.id(), "w", 0, new byte[] {1});
       other.commit(saved);
 
-      assertThat(simulation.await(found, PATIENCE)).contains(saved);
+      assertThat(simulation.await(found, TIMEOUT)).contains(saved);
       assertThat(archive.downloads).isZero();
     }
   }
@@ -449,9 +449,9 @@ class CheckpointArchiveTest {
       }
       var earlier = store.save(1, Map.of(), many, SaveProgress.NONE);
       var later = store.save(2, Map.of(), Map.of("w", many.get("w0")), SaveProgress.NONE);
-      CheckpointInfo newest = simulation.await(later, PATIENCE);
+      CheckpointInfo newest = simulation.await(later, TIMEOUT);
       assertThat(earlier).isNotDone();
-      assertThat(simulation.await(earlier, PATIENCE).id()).isLessThan(newest.id());
+      assertThat(simulation.await(earlier, TIMEOUT).id()).isLessThan(newest.id());
       archive.isDown = false;
       simulation.run(Duration.ofMinutes(1));
 
@@ -465,7 +465,7 @@ class CheckpointArchiveTest {
     try (Simulation simulation = Simulation.seeded(20)) {
       SimNode<CheckpointStore> trainer = node(simulation, "trainer");
       String manifest = save(simulation, trainer, 1).id() + "/manifest";
-      simulation.runUntil(() -> archive.objects.containsKey(manifest), PATIENCE);
+      simulation.runUntil(() -> archive.objects.containsKey(manifest), TIMEOUT);
       byte[] intact = archive.objects.put(manifest, new byte[] {1, 2, 3});
       simulation.run(Duration.ofMinutes(1));
       archive.objects.put(manifest, intact);
@@ -525,7 +525,7 @@ class CheckpointArchiveTest {
         save(simulation, trainer, step);
       }
       simulation.run(Duration.ofSeconds(1));
-      simulation.await(trainer.service().pin(best), PATIENCE);
+      simulation.await(trainer.service().pin(best), TIMEOUT);
       archive.keepsManifests = false;
       save(simulation, trainer, 5);
       simulation.run(Duration.ofSeconds(1));
@@ -539,21 +539,21 @@ class CheckpointArchiveTest {
     try (Simulation simulation = Simulation.seeded(24)) {
       SimNode<CheckpointStore> trainer = node(simulation, "trainer");
       CheckpointId best = save(simulation, trainer, 1).id();
-      simulation.await(trainer.service().pin(best), PATIENCE);
+      simulation.await(trainer.service().pin(best), TIMEOUT);
       simulation.run(Duration.ofSeconds(1));
       filesOf(trainer).writeChunk(best, "w", 0, new byte[] {99});
       archive.beforeRead = () -> archive.isDown = true;
-      assertThatThrownBy(() -> simulation.await(trainer.service().latest(), PATIENCE))
+      assertThatThrownBy(() -> simulation.await(trainer.service().latest(), TIMEOUT))
           .hasMessageContaining("the archive is down");
       trainer.kill();
       archive.isDown = false;
       trainer.restart();
 
-      assertThat(simulation.await(trainer.service().latest(), PATIENCE)).isPresent();
+      assertThat(simulation.await(trainer.service().latest(), TIMEOUT)).isPresent();
       assertThat(filesOf(trainer).pinned(best)).isTrue();
 
       filesOf(trainer).abandonDownload(best);
-      simulation.await(trainer.service().unpin(best), PATIENCE);
+      simulation.await(trainer.service().unpin(best), TIMEOUT);
       assertThat(filesOf(trainer).pinned(best)).isFalse();
     }
   }
@@ -586,7 +586,7 @@ class CheckpointArchiveTest {
       archive.refusedId = "000000000001";
       for (String job : List.of("first", "second")) {
         simulation.await(
-            trainer.service().save(1, Map.of("job", job), shards, SaveProgress.NONE), PATIENCE);
+            trainer.service().save(1, Map.of("job", job), shards, SaveProgress.NONE), TIMEOUT);
       }
       simulation.run(Duration.ofMinutes(1));
       trainer.kill();
@@ -608,7 +608,7 @@ class CheckpointArchiveTest {
       simulation.run(Duration.ofSeconds(1));
       CheckpointId damaged = archiveSteps(simulation, 2).get(1).id();
       archive.objects.keySet().removeIf(name -> name.startsWith(damaged + "/w"));
-      simulation.await(standby.service().latest(), PATIENCE);
+      simulation.await(standby.service().latest(), TIMEOUT);
 
       assertThat(save(simulation, standby, 2).id().sequence()).isGreaterThan(damaged.sequence());
     }
@@ -668,7 +668,7 @@ class CheckpointArchiveTest {
     try (Simulation simulation = Simulation.seeded(30)) {
       archive.maxObjects = 6;
       SimNode<CheckpointStore> trainer = node(simulation, "trainer");
-      simulation.await(trainer.service().pin(save(simulation, trainer, 1).id()), PATIENCE);
+      simulation.await(trainer.service().pin(save(simulation, trainer, 1).id()), TIMEOUT);
       simulation.run(Duration.ofSeconds(1));
       saveSteps(simulation, trainer, 2, 6);
 
@@ -725,7 +725,7 @@ class CheckpointArchiveTest {
       SimNode<CheckpointStore> trainer = node(simulation, "trainer");
       saveSteps(simulation, trainer, 1, 3);
       SimNode<CheckpointStore> evaluator = node(simulation, "evaluator");
-      simulation.await(evaluator.service().latest(), PATIENCE);
+      simulation.await(evaluator.service().latest(), TIMEOUT);
       archive.objects.keySet().removeIf(name -> name.startsWith("000000000003"));
       for (SimNode<CheckpointStore> each : List.of(trainer, evaluator)) {
         each.kill();
@@ -742,7 +742,7 @@ class CheckpointArchiveTest {
       simulation.run(Duration.ofMinutes(1));
       assertThat(archive.objects).isEmpty();
 
-      simulation.await(evaluator.service().whenArchived(), PATIENCE);
+      simulation.await(evaluator.service().whenArchived(), TIMEOUT);
       assertThat(archivedSequences()).containsExactly(3L);
     }
   }
@@ -753,7 +753,7 @@ class CheckpointArchiveTest {
       SimNode<CheckpointStore> trainer = node(simulation, "trainer");
       saveSteps(simulation, trainer, 1, 2);
       SimNode<CheckpointStore> evaluator = node(simulation, "evaluator");
-      CheckpointId deleted = simulation.await(evaluator.service().latest(), PATIENCE).get().id();
+      CheckpointId deleted = simulation.await(evaluator.service().latest(), TIMEOUT).get().id();
       archive.objects.keySet().removeIf(name -> name.startsWith(deleted + "/"));
       trainer.wipe();
       trainer.restart();
@@ -761,7 +761,7 @@ class CheckpointArchiveTest {
       simulation.run(Duration.ofSeconds(1));
 
       assertThat(again.id()).isEqualTo(deleted);
-      assertThat(simulation.await(evaluator.service().latest(), PATIENCE)).contains(again);
+      assertThat(simulation.await(evaluator.service().latest(), TIMEOUT)).contains(again);
       assertThat(read(simulation, evaluator, again)).containsExactly(20);
     }
   }
@@ -775,9 +775,9 @@ class CheckpointArchiveTest {
         saveSteps(simulation, trainer, 1, 1);
         archive.isDown = true;
         CheckpointId formerBest = save(simulation, trainer, 2).id();
-        simulation.await(trainer.service().pin(formerBest), PATIENCE);
-        simulation.await(trainer.service().pin(save(simulation, trainer, 3).id()), PATIENCE);
-        simulation.await(trainer.service().unpin(formerBest), PATIENCE);
+        simulation.await(trainer.service().pin(formerBest), TIMEOUT);
+        simulation.await(trainer.service().pin(save(simulation, trainer, 3).id()), TIMEOUT);
+        simulation.await(trainer.service().unpin(formerBest), TIMEOUT);
         saveSteps(simulation, trainer, 4, 5);
         simulation.run(Duration.ofMinutes(1));
         if (restarts) {
@@ -796,7 +796,7 @@ class CheckpointArchiveTest {
   void a_job_can_wait_for_the_upload_of_its_last_save_or_of_a_newer_one() {
     try (Simulation simulation = Simulation.seeded(37)) {
       SimNode<CheckpointStore> trainer = node(simulation, "trainer");
-      simulation.await(trainer.service().whenArchived(), PATIENCE);
+      simulation.await(trainer.service().whenArchived(), TIMEOUT);
       archive.isDown = true;
       save(simulation, trainer, 1);
       CompletableFuture<Void> archived = trainer.service().whenArchived();
@@ -804,7 +804,7 @@ class CheckpointArchiveTest {
       assertThat(archived).isNotDone();
       archive.isDown = false;
 
-      simulation.await(archived, PATIENCE);
+      simulation.await(archived, TIMEOUT);
       assertThat(archivedSequences()).containsExactly(2L);
     }
   }
@@ -821,7 +821,7 @@ class CheckpointArchiveTest {
       simulation.run(Duration.ofMinutes(1));
       archive.isDown = false;
 
-      simulation.await(archived, PATIENCE);
+      simulation.await(archived, TIMEOUT);
       assertThat(manifests()).isEqualTo(1);
     }
   }
@@ -832,7 +832,7 @@ class CheckpointArchiveTest {
       SimNode<CheckpointStore> trainer = node(simulation, "trainer");
       Map<String, ShardSource> shards = Map.of("w", ShardSource.of(new byte[1]));
       var running = trainer.service().save(1, Map.of(), shards, SaveProgress.NONE);
-      simulation.await(trainer.service().whenArchived(), PATIENCE);
+      simulation.await(trainer.service().whenArchived(), TIMEOUT);
       assertThat(archivedSequences()).containsExactly(1L);
 
       // Written like a peer's copy, without a save of this store.
@@ -842,8 +842,8 @@ class CheckpointArchiveTest {
       files.writeChunk(copy, "w", 0, new byte[1]);
       files.commit(
           new CheckpointInfo(
-              copy, 2, 0, new TreeMap<>(), simulation.await(running, PATIENCE).shards()));
-      simulation.await(trainer.service().whenArchived(), PATIENCE);
+              copy, 2, 0, new TreeMap<>(), simulation.await(running, TIMEOUT).shards()));
+      simulation.await(trainer.service().whenArchived(), TIMEOUT);
       assertThat(archivedSequences()).containsExactly(1L, 2L);
     }
   }
@@ -855,14 +855,14 @@ class CheckpointArchiveTest {
       SimNode<CheckpointStore> trainer = node(simulation, "trainer");
       filesOf(trainer).writeChunk(save(simulation, trainer, 1).id(), "w", 0, new byte[] {99});
       archive.isDown = false;
-      assertThatThrownBy(() -> simulation.await(trainer.service().whenArchived(), PATIENCE))
+      assertThatThrownBy(() -> simulation.await(trainer.service().whenArchived(), TIMEOUT))
           .hasMessageContaining("save again");
 
       archive.isDown = true;
       CheckpointId incomplete = save(simulation, trainer, 2).id();
       trainer.environment().storage().delete("checkpoints/" + incomplete + "/shard-w");
       archive.isDown = false;
-      assertThatThrownBy(() -> simulation.await(trainer.service().whenArchived(), PATIENCE))
+      assertThatThrownBy(() -> simulation.await(trainer.service().whenArchived(), TIMEOUT))
           .hasMessageContaining(incomplete.toString());
     }
   }
@@ -881,17 +881,17 @@ class CheckpointArchiveTest {
       trainer.kill();
       trainer.restart();
       CheckpointStore store = trainer.service();
-      assertThatThrownBy(() -> simulation.await(store.whenArchived(), PATIENCE))
+      assertThatThrownBy(() -> simulation.await(store.whenArchived(), TIMEOUT))
           .hasCauseInstanceOf(RefusedException.class)
           .hasMessageContaining("save again");
       save(simulation, trainer, 1);
-      simulation.await(store.whenArchived(), PATIENCE);
+      simulation.await(store.whenArchived(), TIMEOUT);
 
       archive.isDown = true;
       save(simulation, trainer, 2);
       CompletableFuture<Void> archived = store.whenArchived();
       store.close();
-      assertThatThrownBy(() -> simulation.await(archived, PATIENCE))
+      assertThatThrownBy(() -> simulation.await(archived, TIMEOUT))
           .hasCauseInstanceOf(RefusedException.class);
     }
   }
@@ -913,12 +913,12 @@ class CheckpointArchiveTest {
       SimNode<CheckpointStore> trainer = delayedTrainer(simulation, Duration.ofSeconds(10));
       CheckpointId id = save(simulation, trainer, 5).id();
       trainer.service().close();
-      simulation.run(PATIENCE);
+      simulation.run(TIMEOUT);
       assertThat(archive.objects).doesNotContainKey(id + "/manifest");
 
       CheckpointStore reopened =
           CheckpointStore.open(trainer.environment(), CheckpointOptions.in("checkpoints"), archive);
-      simulation.await(reopened.whenArchived(), PATIENCE);
+      simulation.await(reopened.whenArchived(), TIMEOUT);
       assertThat(archive.objects).containsKey(id + "/manifest");
     }
   }
@@ -930,7 +930,7 @@ class CheckpointArchiveTest {
       CheckpointId id = save(simulation, trainer, 5).id();
       assertThat(archive.objects).doesNotContainKey(id + "/manifest");
       trainer.service().close();
-      simulation.run(PATIENCE);
+      simulation.run(TIMEOUT);
 
       assertThat(archive.objects).containsKey(id + "/manifest");
     }
@@ -944,7 +944,7 @@ class CheckpointArchiveTest {
       trainer.service().latest();
       simulation.run(Duration.ofSeconds(1));
       trainer.service().close();
-      simulation.run(PATIENCE);
+      simulation.run(TIMEOUT);
 
       assertThat(archive.downloads).isZero();
       assertThat(trainer.environment().storage().list("checkpoints")).doesNotContain(id.toString());
@@ -962,23 +962,23 @@ class CheckpointArchiveTest {
         for (String job : List.of("first", "second")) {
           String settings = job + " settings";
           simulation.await(
-              trainer.save(step, Map.of("job", settings), shards, SaveProgress.NONE), PATIENCE);
+              trainer.save(step, Map.of("job", settings), shards, SaveProgress.NONE), TIMEOUT);
         }
-        simulation.await(trainer.whenArchived(), PATIENCE);
+        simulation.await(trainer.whenArchived(), TIMEOUT);
 
-        CheckpointInfo found = simulation.await(reader.latestOf("first"), PATIENCE).orElseThrow();
+        CheckpointInfo found = simulation.await(reader.latestOf("first"), TIMEOUT).orElseThrow();
         assertThat(found.metadata()).containsEntry("job", "first settings");
         assertThat(found.step()).isEqualTo(step);
 
         filesOf(readerNode).writeChunk(found.id(), "w", 0, new byte[] {99});
-        assertThat(simulation.await(reader.latestOf("first"), PATIENCE)).contains(found);
+        assertThat(simulation.await(reader.latestOf("first"), TIMEOUT)).contains(found);
         assertThat(read(simulation, readerNode, found)).containsExactly(0);
       }
-      assertThat(simulation.await(reader.latestOf("third"), PATIENCE)).isEmpty();
+      assertThat(simulation.await(reader.latestOf("third"), TIMEOUT)).isEmpty();
 
       // The newest checkpoint belongs to no job.
-      simulation.await(trainer.save(9, Map.of(), shards, SaveProgress.NONE), PATIENCE);
-      assertThat(simulation.await(trainer.latestOf("first"), PATIENCE).get().step()).isEqualTo(2);
+      simulation.await(trainer.save(9, Map.of(), shards, SaveProgress.NONE), TIMEOUT);
+      assertThat(simulation.await(trainer.latestOf("first"), TIMEOUT).get().step()).isEqualTo(2);
     }
   }
 
@@ -987,7 +987,7 @@ class CheckpointArchiveTest {
     try (Simulation simulation = Simulation.seeded(43)) {
       SimNode<CheckpointStore> trainer = node(simulation, "trainer");
       saveSteps(simulation, trainer, 1, 5);
-      simulation.await(trainer.service().pin(new CheckpointId(1, NodeId.of("trainer"))), PATIENCE);
+      simulation.await(trainer.service().pin(new CheckpointId(1, NodeId.of("trainer"))), TIMEOUT);
       simulation.run(Duration.ofSeconds(1));
 
       assertThat(archivedSequences()).containsExactly(1L, 3L, 4L, 5L);
@@ -1000,15 +1000,15 @@ class CheckpointArchiveTest {
       archive.isDown = true;
       SimNode<CheckpointStore> trainer = node(simulation, "trainer");
       CheckpointId best = save(simulation, trainer, 1).id();
-      simulation.await(trainer.service().pin(best), PATIENCE);
+      simulation.await(trainer.service().pin(best), TIMEOUT);
       save(simulation, trainer, 2);
       filesOf(trainer).writeChunk(best, "w", 0, new byte[] {99});
       archive.isDown = false;
-      assertThatThrownBy(() -> simulation.await(trainer.service().whenArchived(), PATIENCE))
+      assertThatThrownBy(() -> simulation.await(trainer.service().whenArchived(), TIMEOUT))
           .hasMessageContaining(best.toString());
 
-      simulation.await(trainer.service().unpin(best), PATIENCE);
-      simulation.await(trainer.service().whenArchived(), PATIENCE);
+      simulation.await(trainer.service().unpin(best), TIMEOUT);
+      simulation.await(trainer.service().whenArchived(), TIMEOUT);
     }
   }
 
@@ -1024,7 +1024,7 @@ class CheckpointArchiveTest {
       simulation.run(Duration.ofSeconds(30));
       assertThat(archived).isNotDone();
 
-      simulation.await(archived, PATIENCE);
+      simulation.await(archived, TIMEOUT);
       assertThat(archivedSequences()).containsExactly(2L, 3L, 4L);
     }
   }
@@ -1034,17 +1034,17 @@ class CheckpointArchiveTest {
     try (Simulation simulation = Simulation.seeded(46)) {
       SimNode<CheckpointStore> trainer = node(simulation, "trainer");
       CheckpointInfo saved = save(simulation, trainer, 1);
-      simulation.await(trainer.service().whenArchived(), PATIENCE);
+      simulation.await(trainer.service().whenArchived(), TIMEOUT);
       assertThat(archive.downloads).isZero();
       archive.objects.keySet().removeIf(name -> !name.endsWith("/manifest"));
       trainer.kill();
       trainer.restart();
-      simulation.await(trainer.service().whenArchived(), PATIENCE);
-      simulation.await(trainer.service().whenArchived(), PATIENCE);
+      simulation.await(trainer.service().whenArchived(), TIMEOUT);
+      simulation.await(trainer.service().whenArchived(), TIMEOUT);
 
       CheckpointStore reader = node(simulation, "reader").service();
-      assertThat(simulation.await(reader.latest(), PATIENCE)).contains(saved);
-      simulation.await(reader.whenArchived(), PATIENCE);
+      assertThat(simulation.await(reader.latest(), TIMEOUT)).contains(saved);
+      simulation.await(reader.whenArchived(), TIMEOUT);
       assertThat(archive.downloads).isEqualTo(2);
     }
   }
@@ -1054,7 +1054,7 @@ class CheckpointArchiveTest {
     try (Simulation simulation = Simulation.seeded(47)) {
       SimNode<CheckpointStore> trainer = node(simulation, "trainer");
       CheckpointInfo info = save(simulation, trainer, 1);
-      simulation.await(trainer.service().whenArchived(), PATIENCE);
+      simulation.await(trainer.service().whenArchived(), TIMEOUT);
       archive.objects.clear();
       archive.beforeWrite = () -> simulation.takeTime(Duration.ofSeconds(10));
       Environment environment = trainer.environment();
@@ -1090,7 +1090,7 @@ class CheckpointArchiveTest {
         for (int step = 1; step <= 5; step++) {
           save(simulation, trainer, step);
           simulation.run(Duration.ofSeconds(1));
-          simulation.await(trainer.service().collect(), PATIENCE);
+          simulation.await(trainer.service().collect(), TIMEOUT);
         }
         archive.isDown = false;
         if (waits) {
@@ -1113,7 +1113,7 @@ class CheckpointArchiveTest {
       Map<String, ShardSource> shards = Map.of("w", ShardSource.of(new byte[100_000]));
       for (int step = 1; step <= 4; step++) {
         simulation.await(
-            trainer.service().save(step, Map.of(), shards, SaveProgress.NONE), PATIENCE);
+            trainer.service().save(step, Map.of(), shards, SaveProgress.NONE), TIMEOUT);
         simulation.run(Duration.ofSeconds(5));
       }
       archive.isDown = false;
@@ -1128,7 +1128,7 @@ class CheckpointArchiveTest {
     try (Simulation simulation = Simulation.seeded(52)) {
       archiveSteps(simulation, 1);
       SimNode<CheckpointStore> reader = node(simulation, "reader");
-      simulation.await(reader.service().latest(), PATIENCE);
+      simulation.await(reader.service().latest(), TIMEOUT);
       reader.kill();
       reader.restart();
       archive.refusedId = "0";
@@ -1137,7 +1137,7 @@ class CheckpointArchiveTest {
       simulation.run(Duration.ofSeconds(10));
       archive.isDown = false;
 
-      simulation.await(archived, PATIENCE);
+      simulation.await(archived, TIMEOUT);
     }
   }
 
@@ -1162,13 +1162,12 @@ class CheckpointArchiveTest {
       int step = 10;
       for (String job : List.of("c", "a", "d", "b")) {
         simulation.await(
-            trainer.service().save(step++, Map.of("job", job), shards, SaveProgress.NONE),
-            PATIENCE);
+            trainer.service().save(step++, Map.of("job", job), shards, SaveProgress.NONE), TIMEOUT);
       }
       assertThat(archivedStep(trainer)).isEqualTo(2);
 
       archive.isDown = false;
-      simulation.await(trainer.service().whenArchived(), PATIENCE);
+      simulation.await(trainer.service().whenArchived(), TIMEOUT);
       assertThat(archivedStep(trainer)).isEqualTo(13);
     }
   }
@@ -1182,18 +1181,18 @@ class CheckpointArchiveTest {
       archive.refusedId = "0";
       CheckpointId id =
           simulation
-              .await(store.save(1, Map.of("job", "first"), shards, SaveProgress.NONE), PATIENCE)
+              .await(store.save(1, Map.of("job", "first"), shards, SaveProgress.NONE), TIMEOUT)
               .id();
       filesOf(trainer).writeChunk(id, "w", 0, new byte[] {99});
       for (int start = 0; start < 2; start++) {
-        assertThatThrownBy(() -> simulation.await(store.latestOf("first"), PATIENCE))
+        assertThatThrownBy(() -> simulation.await(store.latestOf("first"), TIMEOUT))
             .hasCauseInstanceOf(UnreadableCheckpointsException.class);
       }
-      assertThat(simulation.await(store.latestOf("second"), PATIENCE)).isEmpty();
+      assertThat(simulation.await(store.latestOf("second"), TIMEOUT)).isEmpty();
 
       // A damaged manifest may belong to any job.
       trainer.environment().storage().replace("checkpoints/" + id + "/manifest", new byte[1]);
-      assertThatThrownBy(() -> simulation.await(store.latestOf("first"), PATIENCE))
+      assertThatThrownBy(() -> simulation.await(store.latestOf("first"), TIMEOUT))
           .hasCauseInstanceOf(UnreadableCheckpointsException.class);
     }
   }

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 
 /** Saves on a disk with room for three checkpoints. */
 class FullDiskTest {
-  private static final Duration PATIENCE = Duration.ofMinutes(5);
+  private static final Duration TIMEOUT = Duration.ofMinutes(5);
   private static final int SHARD_BYTES = 1 << 20;
 
   private final Simulation simulation =
@@ -40,11 +40,11 @@ class FullDiskTest {
   private CheckpointInfo save(String job, long step, int bytes) {
     Map<String, ShardSource> shards = Map.of("w", ShardSource.of(new byte[bytes]));
     return simulation.await(
-        node.service().save(step, Map.of("job", job), shards, SaveProgress.NONE), PATIENCE);
+        node.service().save(step, Map.of("job", job), shards, SaveProgress.NONE), TIMEOUT);
   }
 
   private List<Long> steps() {
-    return simulation.await(node.service().list(), PATIENCE).stream()
+    return simulation.await(node.service().list(), TIMEOUT).stream()
         .map(CheckpointInfo::step)
         .toList();
   }
@@ -56,14 +56,14 @@ class FullDiskTest {
     }
 
     assertThat(steps()).containsExactly(6L, 5L, 4L);
-    assertThat(simulation.await(node.service().latest(), PATIENCE).orElseThrow().step())
+    assertThat(simulation.await(node.service().latest(), TIMEOUT).orElseThrow().step())
         .isEqualTo(6);
   }
 
   @Test
   void pinned_checkpoints_and_the_last_one_of_each_job_stay() {
     CheckpointInfo pinned = save("a", 1, SHARD_BYTES);
-    simulation.await(node.service().pin(pinned.id()), PATIENCE);
+    simulation.await(node.service().pin(pinned.id()), TIMEOUT);
     save("a", 2, SHARD_BYTES);
     save("b", 3, SHARD_BYTES);
 
@@ -84,6 +84,6 @@ class FullDiskTest {
     assertThatThrownBy(() -> save("a", 4, 2 * SHARD_BYTES))
         .hasStackTraceContaining("no space left");
     assertThat(steps()).containsExactly(3L, 2L);
-    assertThat(simulation.await(node.service().latest(), PATIENCE)).contains(intact);
+    assertThat(simulation.await(node.service().latest(), TIMEOUT)).contains(intact);
   }
 }

@@ -21,7 +21,7 @@ import java.util.stream.IntStream;
 public final class QuorumGrowth {
   private static final int KEYS_PER_NODE = Integer.getInteger("figures.keys", 100);
   private static final int COUNTED_PUTS = 200;
-  private static final Duration PATIENCE = Duration.ofMinutes(5);
+  private static final Duration TIMEOUT = Duration.ofMinutes(5);
 
   private QuorumGrowth() {}
 
@@ -111,13 +111,13 @@ public final class QuorumGrowth {
     }
 
     QuorumStore<String, byte[]> store(int node) {
-      return simulation.await(nodes.get(node).service(), PATIENCE);
+      return simulation.await(nodes.get(node).service(), TIMEOUT);
     }
 
     void put(int count) {
       for (int i = 0; i < count; i++) {
         int key = puts++;
-        simulation.await(store(key % (ids.size() - 1)).put("key-" + key, new byte[100]), PATIENCE);
+        simulation.await(store(key % (ids.size() - 1)).put("key-" + key, new byte[100]), TIMEOUT);
       }
     }
 
@@ -138,11 +138,11 @@ public final class QuorumGrowth {
     }
 
     void repair() {
-      simulation.await(store(0).repair(), PATIENCE);
+      simulation.await(store(0).repair(), TIMEOUT);
     }
 
     void change(PlacementChange change) {
-      simulation.await(store(0).change(change), PATIENCE);
+      simulation.await(store(0).change(change), TIMEOUT);
     }
 
     @Override

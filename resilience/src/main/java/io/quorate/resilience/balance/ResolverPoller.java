@@ -38,7 +38,7 @@ final class ResolverPoller<T> {
   private static final int SUSPICIOUS = 3;
 
   /** A resolver that takes longer than this and the interval is interrupted and called again. */
-  private static final long PATIENCE_NANOS = 30_000_000_000L;
+  private static final long TIMEOUT_NANOS = 30_000_000_000L;
 
   private final Resolver<T> resolver;
   private final long intervalNanos;
@@ -119,7 +119,7 @@ final class ResolverPoller<T> {
     Throwable failure = null;
     InterruptibleCall call = new InterruptibleCall();
     Runnable cancelInterrupt =
-        timer.schedule(Math.max(intervalNanos, PATIENCE_NANOS), call::interrupt);
+        timer.schedule(Math.max(intervalNanos, TIMEOUT_NANOS), call::interrupt);
     try {
       Collection<Replica<T>> named =
           Objects.requireNonNull(call.run(resolver::resolve), "replicas");

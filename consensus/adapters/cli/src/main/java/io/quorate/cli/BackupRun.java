@@ -213,10 +213,7 @@ final class BackupRun implements AutoCloseable {
 
   private CompletableFuture<Report> begin(ReportedComponent part, Report arguments) {
     return session.begin(
-        part,
-        part.status().recoverable() ? "secure" : "backup",
-        arguments,
-        BackupTransfer.PATIENCE);
+        part, part.status().recoverable() ? "secure" : "backup", arguments, BackupTransfer.TIMEOUT);
   }
 
   private BackupTransfer open(ReportedComponent part, CompletableFuture<Report> begun) {
@@ -396,7 +393,8 @@ final class BackupRun implements AutoCloseable {
 
   /** A node may be reachable from this command, but not from the node that saves {@code part}. */
   private void noteUnread(ReportedComponent part, List<String> nodes) {
-    List<String> unnamed = nodes.stream().filter(node -> !survey.silent().contains(node)).toList();
+    List<String> unnamed =
+        nodes.stream().filter(node -> !survey.unreachable().contains(node)).toList();
     if (!unnamed.isEmpty()) {
       trailer
           .omissions()
@@ -416,7 +414,7 @@ final class BackupRun implements AutoCloseable {
   }
 
   private List<String> omissions() {
-    List<String> unheard = survey.silent();
+    List<String> unheard = survey.unreachable();
     List<String> sentences = new ArrayList<>();
     if (!unheard.isEmpty()) {
       sentences.add(

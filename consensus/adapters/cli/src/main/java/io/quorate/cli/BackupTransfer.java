@@ -23,7 +23,7 @@ import java.util.concurrent.CompletableFuture;
  */
 final class BackupTransfer implements AutoCloseable {
   /** A store may repair itself before its first chunk. The transport notices a dead node. */
-  static final Duration PATIENCE = Duration.ofHours(6);
+  static final Duration TIMEOUT = Duration.ofHours(6);
 
   /** A sixth of the lease. */
   private static final long RENEWAL_NANOS = 20_000_000_000L;
@@ -137,7 +137,7 @@ final class BackupTransfer implements AutoCloseable {
   }
 
   private void request(String action, Report arguments) {
-    flying.add(session.begin(part, action, arguments.with("sequence", sequence++), PATIENCE));
+    flying.add(session.begin(part, action, arguments.with("sequence", sequence++), TIMEOUT));
   }
 
   /** Ends a stream to the node, and returns the result. */
@@ -147,7 +147,7 @@ final class BackupTransfer implements AutoCloseable {
       sendUnsent(0);
     }
     awaitWrites(0);
-    Report result = session.await(session.begin(part, "finish", id, PATIENCE));
+    Report result = session.await(session.begin(part, "finish", id, TIMEOUT));
     ended = true;
     return result;
   }

@@ -136,10 +136,10 @@ final class CatalogCommands {
                     + " again."
                 : "Its directories are " + names(spec.directories()) + ".");
       }
-      if (!survey.silent().isEmpty()) {
+      if (!survey.unreachable().isEmpty()) {
         out.say(
             "The name stays in use until these nodes return or are removed: "
-                + names(survey.silent())
+                + names(survey.unreachable())
                 + ".");
       }
     }

@@ -37,7 +37,7 @@ record ClusterInventory(ClusterSurvey survey) {
   boolean isPending(ReportedComponent component) {
     return survey.isPending(component.title())
         || component.kind().equals("group")
-            && survey.silent().isEmpty()
+            && survey.unreachable().isEmpty()
             && survey.parts(component.id()).stream()
                 .allMatch(part -> part.replica().driver().isPresent())
             && !survey.requireGroup(component.name()).hasLog();

@@ -80,7 +80,7 @@ final class ConnectionOptions {
       paramLabel = "TIME",
       converter = UnitFormat.Time.class,
       scope = ScopeType.INHERIT,
-      description = "The time after which a node counts as silent. Default: 1500ms.")
+      description = "The time after which a node counts as unreachable. Default: 1500ms.")
   private Duration silence = Duration.ofMillis(1_500);
 
   ClusterSession connect(Map<String, String> variables) {

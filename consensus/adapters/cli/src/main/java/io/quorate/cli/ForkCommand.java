@@ -124,7 +124,7 @@ final class ForkCommand extends CliCommand.Planned {
           copy.files.await(copy.node.orderRecovery(groupsToRecover(node, missing)));
         });
     out.say(
-        "Done. Start the nodes with their own addresses as founders."
+        "Done. Start the nodes with their own addresses as initial members."
             + (missing.isEmpty() ? "" : " Then remove " + absent + " from the new cluster."));
   }
 

@@ -21,7 +21,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** The commands that change the list of nodes. */
+/** The commands that change the membership. */
 final class MemberCommands {
   private static final Duration POLL = Duration.ofSeconds(3);
 
@@ -31,7 +31,7 @@ final class MemberCommands {
     @Option(
         names = "--group",
         paramLabel = "NAME",
-        description = "Change this Raft group, in an application without a list of nodes.")
+        description = "Change this Raft group, in an application without a membership.")
     private String group = "";
 
     @Option(
@@ -39,7 +39,7 @@ final class MemberCommands {
         paramLabel = "TIME",
         converter = UnitFormat.Time.class,
         description = "The time to wait for the change. Default: 30m.")
-    private Duration patience = Duration.ofMinutes(30);
+    private Duration timeout = Duration.ofMinutes(30);
 
     Change(CommandContext context) {
       super(context);
@@ -78,7 +78,7 @@ final class MemberCommands {
       requireOpen(survey, leaving, next);
       noteLoss(survey, leaving);
       requireMovable(survey, leaving);
-      noteSilent(survey, present.stream().filter(next::contains).toList());
+      noteUnreachable(survey, present.stream().filter(next::contains).toList());
       if (confirm("Change the nodes from " + present + " to " + next + ", and move their data.")) {
         Report arguments =
             Report.of("node", leaving.isEmpty() ? joining.get(0) : leaving.get(0))
@@ -87,11 +87,11 @@ final class MemberCommands {
                 .with("joining", joining)
                 .with("leaving", leaving)
                 .with("receipts", true)
-                .with("millis", patience.toMillis());
+                .with("millis", timeout.toMillis());
         String name = group.isEmpty() ? action : "change-members";
         Report result =
             follow(
-                session().begin(part, name, arguments, patience.plus(ClusterSession.TIMEOUT)),
+                session().begin(part, name, arguments, timeout.plus(ClusterSession.TIMEOUT)),
                 !joining.isEmpty());
         if (result.has("missed")) {
           out.say("The list has changed, but " + result.text("missed") + ".");
@@ -108,17 +108,17 @@ final class MemberCommands {
     }
 
     /** The change itself would report these nodes only after all earlier steps. */
-    private void noteSilent(ClusterSurvey survey, List<String> staying) {
-      List<String> silent = staying.stream().filter(survey::isSilent).toList();
-      if (group.isEmpty() && !silent.isEmpty()) {
+    private void noteUnreachable(ClusterSurvey survey, List<String> staying) {
+      List<String> unreachable = staying.stream().filter(survey::isUnreachable).toList();
+      if (group.isEmpty() && !unreachable.isEmpty()) {
         out.say(
             "No answer from "
-                + PhraseFormatter.names(silent)
+                + PhraseFormatter.names(unreachable)
                 + ". The change may have to wait until you start or remove these nodes.");
       }
     }
 
-    /** A silent node cannot hand over the data that has not reached other nodes. */
+    /** An unreachable node cannot hand over the data that has not reached other nodes. */
     private void noteLoss(ClusterSurvey survey, List<String> leaving) {
       for (String node : leaving) {
         List<ComponentId> weak = HealthEvaluator.removalLosses(survey, node);
@@ -169,7 +169,9 @@ final class MemberCommands {
       }
     }
 
-    /** The node still has data if it fell silent, or if a component does not follow the list. */
+    /**
+     * The node still has data if it fell unreachable, or if a component does not follow the list.
+     */
     private int checkGone(String node) {
       ClusterSurvey survey;
       try {
@@ -206,9 +208,9 @@ final class MemberCommands {
 
     private static ReportedComponent list(ClusterSurvey survey) {
       if (survey.ofKind("list").isEmpty()) {
-        throw new RefusedException("the cluster has no list of nodes; change each --group");
+        throw new RefusedException("the cluster has no membership; change each --group");
       }
-      return survey.find("list of nodes", List.of("list"), "");
+      return survey.find("membership", List.of("list"), "");
     }
 
     private static ReportedComponent replica(ReportedRaftGroup group) {

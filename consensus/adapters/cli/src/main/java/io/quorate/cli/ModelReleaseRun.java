@@ -19,7 +19,7 @@ final class ModelReleaseRun {
   private static final long PROGRESS_MILLIS = 5_000;
 
   /** The time for the other nodes to take over from a node that has died. */
-  private static final long PATIENCE_MILLIS = 60_000;
+  private static final long TIMEOUT_MILLIS = 60_000;
 
   @Option(
       names = "--steps",
@@ -173,7 +173,7 @@ final class ModelReleaseRun {
                 ? Optional.of(part.on(outcome.text("releasing")))
                 : Optional.empty();
       } catch (OperationException e) {
-        if (session.nowMillis() - answeredMillis > PATIENCE_MILLIS) {
+        if (session.nowMillis() - answeredMillis > TIMEOUT_MILLIS) {
           throw new IndeterminateException("the release may continue, but " + e.getMessage(), e);
         }
         registry = Optional.empty();

@@ -187,11 +187,11 @@ final class RecoveryCommands {
       }
       String title = survey.find("quorum store", List.of("quorum"), store).title();
       List<ReportedComponent> parts = survey.components(part -> part.title().equals(title)).get(0);
-      List<String> silent = survey.silentMembers(parts);
+      List<String> unreachable = survey.unreachableMembers(parts);
       List<ReportedComponent> waiting =
           parts.stream()
               .filter(part -> part.status().keys().isPresent())
-              .filter(part -> !silent.isEmpty() || !part.status().is(HealthAspect.CAUGHT_UP))
+              .filter(part -> !unreachable.isEmpty() || !part.status().is(HealthAspect.CAUGHT_UP))
               .toList();
       if (waiting.isEmpty()) {
         out.say("All replicas of " + store + " have caught up.");
@@ -200,11 +200,11 @@ final class RecoveryCommands {
               + UnitFormat.names(waiting.stream().map(ReportedComponent::node).toList())
               + " serve with the keys that they get from the other nodes. Writes that only the lost"
               + " disks stored are lost."
-              + (silent.isEmpty()
+              + (unreachable.isEmpty()
                   ? ""
-                  : " Keys may move without " + UnitFormat.names(silent) + "."))) {
+                  : " Keys may move without " + UnitFormat.names(unreachable) + "."))) {
         for (ReportedComponent part : waiting) {
-          session().act(part, "accept-loss", Report.of("nodes", silent));
+          session().act(part, "accept-loss", Report.of("nodes", unreachable));
           out.stepDone("accepted on " + part.node());
         }
         out.say("Done.");
@@ -213,15 +213,15 @@ final class RecoveryCommands {
     }
 
     private void acceptForClosed(ClusterSurvey survey, ComponentId id) {
-      List<String> silent =
-          survey.silent().stream()
+      List<String> unreachable =
+          survey.unreachable().stream()
               .filter(node -> survey.entries().get(id).holders().contains(NodeId.of(node)))
               .toList();
-      if (silent.isEmpty()) {
+      if (unreachable.isEmpty()) {
         out.say("All nodes with data of " + id + " answer.");
       } else if (confirm(
           "Let "
-              + UnitFormat.names(silent)
+              + UnitFormat.names(unreachable)
               + " be removed although "
               + id
               + " is closed. It may lose any or all of its data.")) {
@@ -229,7 +229,7 @@ final class RecoveryCommands {
             .act(
                 ClusterSession.catalogHolder(survey),
                 "accept-loss",
-                Report.of("entry", id.toString()).with("nodes", silent));
+                Report.of("entry", id.toString()).with("nodes", unreachable));
         out.say("Done.");
       }
     }

@@ -66,7 +66,7 @@ final class RestoreChecks {
 
   private long count(ReportedComponent part, Report arguments) {
     return session
-        .await(session.begin(part, "count", arguments, BackupTransfer.PATIENCE))
+        .await(session.begin(part, "count", arguments, BackupTransfer.TIMEOUT))
         .number("items");
   }
 

@@ -171,7 +171,7 @@ final class RestoreRun {
     if (part.status().recoverable()) {
       reached = part.title();
       session.await(
-          session.begin(part, "clear", targets.arguments(reached), BackupTransfer.PATIENCE));
+          session.begin(part, "clear", targets.arguments(reached), BackupTransfer.TIMEOUT));
     }
   }
 

@@ -32,7 +32,7 @@ class CommandsTest {
   @Test
   void status_names_silent_nodes_without_a_quorum() {
     try (Simulated cluster = new Simulated(1, 3)) {
-      // A node without components has no service for operators, and counts as silent.
+      // A node without components has no service for operators, and counts as unreachable.
       cluster.simulation.environment(NodeId.of("bare")).transport();
       ConsistentStore.open(
           cluster.on(1).cluster().raft(),

@@ -32,7 +32,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("slow")
 @Timeout(300)
 class CopiesTest {
-  private static final List<String> FOUNDERS = List.of("n1", "n2", "n3");
+  private static final List<String> INITIAL_MEMBERS = List.of("n1", "n2", "n3");
 
   @TempDir private Path directory;
 
@@ -129,25 +129,26 @@ class CopiesTest {
     }
   }
 
-  private static String newFounders() throws IOException {
+  private static String newInitialMembers() throws IOException {
     Iterator<Integer> ports = Running.freePorts(3).iterator();
-    return FOUNDERS.stream()
+    return INITIAL_MEMBERS.stream()
         .map(name -> name + "=127.0.0.1:" + ports.next())
         .collect(Collectors.joining(","));
   }
 
-  private Cluster open(String node, String founders) {
+  private Cluster open(String node, String initialMembers) {
     return Cluster.open(
-        ClusterOptions.of(node, founders).withDirectory(directory.resolve(node.substring(0, 2))));
+        ClusterOptions.of(node, initialMembers)
+            .withDirectory(directory.resolve(node.substring(0, 2))));
   }
 
   @Test
   void directories_with_other_founders_do_not_call_the_addresses_in_their_log() throws IOException {
     List<Cluster> nodes = new ArrayList<>();
-    String production = newFounders();
+    String production = newInitialMembers();
     NodeId added = NodeId.of("n4");
     try (Cluster fourth = open("n4=127.0.0.1:0", production)) {
-      FOUNDERS.forEach(name -> nodes.add(open(name, production)));
+      INITIAL_MEMBERS.forEach(name -> nodes.add(open(name, production)));
       nodes.forEach(node -> node.ready().join());
       nodes.get(0).nodes().add(added, Duration.ofMinutes(1)).join();
       fourth.ready().join();
@@ -156,11 +157,11 @@ class CopiesTest {
               Admin.of(nodes.get(0).environment())
                   .ask(added, "report", Report.EMPTY, Duration.ofSeconds(5));
       call.get().join();
-      String staging = newFounders();
+      String staging = newInitialMembers();
       nodes.forEach(Cluster::close);
       nodes.clear();
 
-      FOUNDERS.forEach(name -> nodes.add(open(name, staging)));
+      INITIAL_MEMBERS.forEach(name -> nodes.add(open(name, staging)));
       nodes.forEach(node -> node.ready().join());
 
       assertThatThrownBy(() -> call.get().join()).hasCauseInstanceOf(RefusedException.class);
@@ -174,7 +175,7 @@ class CopiesTest {
     try (Simulated cluster = new Simulated(5, 3)) {
       NodeId deposed =
           cluster.on(1).cluster().coordination().node().status().leader().orElseThrow();
-      int longest = FOUNDERS.indexOf(deposed.value()) + 1;
+      int longest = INITIAL_MEMBERS.indexOf(deposed.value()) + 1;
       int newest = longest % 3 + 1;
       cluster.await(cluster.on(longest).prices().put("mug", 1L));
       cluster
@@ -182,7 +183,7 @@ class CopiesTest {
           .network()
           .partition(
               List.of(deposed),
-              FOUNDERS.stream().map(NodeId::of).filter(id -> !id.equals(deposed)).toList());
+              INITIAL_MEMBERS.stream().map(NodeId::of).filter(id -> !id.equals(deposed)).toList());
       IntStream.range(0, 50).forEach(i -> cluster.on(longest).prices().put("mug", 0L));
       cluster.run(15);
       cluster.await(cluster.on(newest).prices().put("mug", 300L));

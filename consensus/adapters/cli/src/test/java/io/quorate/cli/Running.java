@@ -60,15 +60,15 @@ final class Running implements AutoCloseable {
   }
 
   private Service start(int node, UnaryOperator<ClusterOptions> change) {
-    String founders =
+    String initialMembers =
         IntStream.range(0, ports.size())
             .mapToObj(each -> "n" + (each + 1) + "=127.0.0.1:" + ports.get(each))
             .collect(Collectors.joining(","));
     ClusterOptions options =
-        ClusterOptions.of("n" + (node + 1), founders).withDirectory(directoryOf(node + 1));
+        ClusterOptions.of("n" + (node + 1), initialMembers).withDirectory(directoryOf(node + 1));
     Cluster cluster = Cluster.open(change.apply(options));
     cluster.store("prices", Codec.STRING, Codec.LONG);
-    List<NodeId> ids = List.copyOf(options.founders());
+    List<NodeId> ids = List.copyOf(options.initialMembers());
     RingOptions ring = RingOptions.defaults().withReplicas(Math.min(3, ids.size()));
     return new Service(
         cluster,

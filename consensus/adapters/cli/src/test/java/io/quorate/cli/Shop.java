@@ -23,7 +23,9 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletionException;
 
-/** A plain Java service without code for operations. Arguments: the node and the founders. */
+/**
+ * A plain Java service without code for operations. Arguments: the node and the initial members.
+ */
 public final class Shop {
   private Shop() {}
 

@@ -50,8 +50,9 @@ final class Simulated implements AutoCloseable {
   Simulated(long seed, int size, Consumer<Cluster> more) {
     this.simulation = Simulation.seeded(seed);
     List<NodeId> ids = IntStream.rangeClosed(1, size).mapToObj(i -> NodeId.of("n" + i)).toList();
-    String founders = ids.stream().map(id -> id + "=" + id + ":1").collect(Collectors.joining(","));
-    ClusterOptions options = ClusterOptions.of("n1", founders);
+    String initialMembers =
+        ids.stream().map(id -> id + "=" + id + ":1").collect(Collectors.joining(","));
+    ClusterOptions options = ClusterOptions.of("n1", initialMembers);
     this.nodes =
         ids.stream()
             .map(

@@ -36,11 +36,11 @@ class UnforkedCopiesTest {
 
   @TempDir private Path directory;
   private final Map<String, Cluster> nodes = new TreeMap<>();
-  private String founders;
+  private String initialMembers;
 
   @BeforeEach
   void startProductionAndStopOneNode() throws IOException {
-    founders =
+    initialMembers =
         "n1=127.0.0.1:%s,n2=127.0.0.1:%s,n3=127.0.0.1:%s".formatted(Running.freePorts(3).toArray());
     List.of("n1", "n2", "n3").forEach(name -> start(name, name));
     nodes.values().forEach(node -> node.ready().join());
@@ -55,7 +55,8 @@ class UnforkedCopiesTest {
   private Cluster start(String name, String folder) {
     nodes.put(
         folder,
-        Cluster.open(ClusterOptions.of(name, founders).withDirectory(directory.resolve(folder))));
+        Cluster.open(
+            ClusterOptions.of(name, initialMembers).withDirectory(directory.resolve(folder))));
     return nodes.get(folder);
   }
 
@@ -139,7 +140,7 @@ class UnforkedCopiesTest {
     Address elsewhere = new Address("127.0.0.1", Running.freePorts(1).get(0));
     Cluster copy =
         Cluster.open(
-            ClusterOptions.of("n3", founders)
+            ClusterOptions.of("n3", initialMembers)
                 .withDirectory(directory.resolve("staging"))
                 .withEnvironment(node -> node.withListen(elsewhere)));
     nodes.put("staging", copy);
@@ -177,7 +178,7 @@ class UnforkedCopiesTest {
       throws Exception {
     copy("n3", "staging");
     rejoinAndStop("n3");
-    ClusterOptions options = ClusterOptions.of("n3", founders);
+    ClusterOptions options = ClusterOptions.of("n3", initialMembers);
     EnvironmentOptions given = options.environment();
     try (Storage files = Storage.directory(directory.resolve("staging"));
         Environment base =

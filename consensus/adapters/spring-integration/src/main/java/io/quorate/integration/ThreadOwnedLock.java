@@ -137,7 +137,7 @@ final class ThreadOwnedLock implements Lock {
     request.thenAccept(held -> held.ifPresent(Held::close));
   }
 
-  private <E extends Exception> boolean enter(Duration patience, Waiting<E> waiting) throws E {
+  private <E extends Exception> boolean enter(Duration timeout, Waiting<E> waiting) throws E {
     Holding mine = holdings.get().get(key);
     if (mine != null) {
       if (!mine.lossReported && mine.held.isHeld()) {
@@ -153,7 +153,7 @@ final class ThreadOwnedLock implements Lock {
       holdings.get().remove(key);
     }
     try {
-      Optional<Held> held = waiting.await(lock.acquire(patience));
+      Optional<Held> held = waiting.await(lock.acquire(timeout));
       held.ifPresent(acquired -> holdings.get().put(key, new Holding(acquired)));
       return held.isPresent();
     } catch (CompletionException e) {

@@ -139,7 +139,7 @@ public final class GroupOperations implements Operable {
                 .after(failure -> scope.nowNanos() - beganNanos < MAJORITY_NANOS))
         .thenAccept(
             answered -> log.info("recovery not needed, a majority answers group={}", node.group()))
-        .exceptionallyCompose(silent -> force());
+        .exceptionallyCompose(unreachable -> force());
   }
 
   /** The other members stay as learners, so that they follow this node when they return. */

@@ -12,7 +12,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.Supplier;
 
-/** The groups of a node whose members follow a list of nodes. Thread-safe. */
+/** The groups of a node whose members follow a membership. Thread-safe. */
 public final class ManagedGroupRegistry {
   private final Map<String, Owned> groups = new ConcurrentSkipListMap<>();
 
@@ -22,7 +22,7 @@ public final class ManagedGroupRegistry {
     CompletableFuture<Void> change(
         SortedSet<NodeId> joining,
         SortedSet<NodeId> leaving,
-        Duration patience,
+        Duration timeout,
         Supplier<CompletableFuture<Void>> direct);
   }
 

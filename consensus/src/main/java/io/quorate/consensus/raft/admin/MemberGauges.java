@@ -18,7 +18,7 @@ import java.util.concurrent.atomic.AtomicLong;
  * starts the next one, so that a group stays at rest while no monitoring reads it. Thread-safe.
  */
 final class MemberGauges {
-  private static final String SILENT = "raft_silent_members";
+  private static final String UNREACHABLE = "raft_silent_members";
   private static final String LAG = "raft_member_lag";
   private static final long PAUSE_NANOS = 5_000_000_000L;
 
@@ -28,7 +28,7 @@ final class MemberGauges {
   private final AtomicLong nextNanos;
   private volatile Measurement measured = Measurement.NONE;
 
-  private record Measurement(long silent, long lag) {
+  private record Measurement(long unreachable, long lag) {
     static final Measurement NONE = new Measurement(0, 0);
   }
 
@@ -38,8 +38,8 @@ final class MemberGauges {
     this.environment = environment;
     this.nextNanos = new AtomicLong(environment.clock().monotonicNanos() + PAUSE_NANOS);
     Metrics metrics = environment.metrics();
-    metrics.describe(SILENT, "On the leader: members that do not answer.");
-    metrics.gauge(SILENT, () -> read().silent(), "group", node.group());
+    metrics.describe(UNREACHABLE, "On the leader: members that do not answer.");
+    metrics.gauge(UNREACHABLE, () -> read().unreachable(), "group", node.group());
     metrics.describe(LAG, "On the leader: committed entries that the slowest member lacks.");
     metrics.gauge(LAG, () -> read().lag(), "group", node.group());
   }
@@ -56,7 +56,7 @@ final class MemberGauges {
           .details()
           .thenCompose(
               details ->
-                  silent()
+                  unreachable()
                       .thenApply(
                           count ->
                               new Measurement(
@@ -70,7 +70,7 @@ final class MemberGauges {
     return measured;
   }
 
-  private CompletableFuture<Integer> silent() {
+  private CompletableFuture<Integer> unreachable() {
     NodeQueryClient queries = new NodeQueryClient(environment);
     SortedSet<NodeId> members = node.status().configuration().members();
     CompletableFuture<Integer> count = CompletableFuture.completedFuture(0);
@@ -86,7 +86,7 @@ final class MemberGauges {
   }
 
   void close() {
-    environment.metrics().remove(SILENT, "group", node.group());
+    environment.metrics().remove(UNREACHABLE, "group", node.group());
     environment.metrics().remove(LAG, "group", node.group());
   }
 }

@@ -75,10 +75,10 @@ public final class PendingQuery<M, T> extends InFlightTable.Operation
   /** Sets the deadline, or the earlier time at which the read counts as delayed. */
   public void startClock(long nowNanos, long timeoutNanos) {
     endNanos = nowNanos + timeoutNanos;
-    if (callback != null && callback.patienceNanos() >= timeoutNanos) {
+    if (callback != null && callback.timeoutNanos() >= timeoutNanos) {
       callback = null;
     }
-    expireAt(callback == null ? endNanos : nowNanos + callback.patienceNanos());
+    expireAt(callback == null ? endNanos : nowNanos + callback.timeoutNanos());
   }
 
   /** For a late reader: reports the delay and returns true if the read has time left. */

@@ -67,7 +67,7 @@ public final class ClientService {
   public static final int REPAIR_SNAPSHOT = 12;
   private static final int VERSION = 1;
   private static final int VERSION_WITH_DIGEST = 2;
-  private static final long SILENT_NANOS = 30_000_000_000L;
+  private static final long UNREACHABLE_NANOS = 30_000_000_000L;
 
   private record Follower(long group, Consumer<NodeId> heard, Consumer<List<NodeId>> moved) {}
 
@@ -77,7 +77,7 @@ public final class ClientService {
   private final Clock clock;
   private final PeerChannel channel;
   private final PeerChannel bundles;
-  private final Map<NodeId, Long> silentSinceNanos = new ConcurrentSkipListMap<>();
+  private final Map<NodeId, Long> unreachableSinceNanos = new ConcurrentSkipListMap<>();
   private final List<Follower> followers = new CopyOnWriteArrayList<>();
 
   /** Null while this node is in no group. */
@@ -188,18 +188,18 @@ public final class ClientService {
   /** Records whether {@code node} has answered a client, or has let a request time out. */
   public void noteContact(NodeId node, boolean answered) {
     if (answered) {
-      silentSinceNanos.remove(node);
+      unreachableSinceNanos.remove(node);
     } else {
-      silentSinceNanos.put(node, clock.monotonicNanos());
+      unreachableSinceNanos.put(node, clock.monotonicNanos());
     }
   }
 
   /**
    * Returns whether a request from a client of any group to {@code node} has recently timed out.
    */
-  public boolean isSilent(NodeId node) {
-    Long since = silentSinceNanos.get(node);
-    return since != null && clock.monotonicNanos() - since < SILENT_NANOS;
+  public boolean isUnreachable(NodeId node) {
+    Long since = unreachableSinceNanos.get(node);
+    return since != null && clock.monotonicNanos() - since < UNREACHABLE_NANOS;
   }
 
   /** Answers the requests to the groups of this node. */

@@ -375,7 +375,7 @@ public final class CommandSubmitter<C, R> {
    * The time to wait for the answer to an attempt: {@code least}, or longer on a slow path. A large
    * command gets more time, since small ones reveal nothing about the rate of the path.
    */
-  public Duration patience(Duration least, List<Proposal> batch) {
+  public Duration timeout(Duration least, List<Proposal> batch) {
     int largestBytes = 0;
     for (Proposal proposal : batch) {
       largestBytes = Math.max(largestBytes, proposal.payload().length);

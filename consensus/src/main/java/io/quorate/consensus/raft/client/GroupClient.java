@@ -257,7 +257,7 @@ public final class GroupClient<C, R> {
       long timeoutNanos = options.operationTimeout().toNanos();
       long leastNanos = TIMEOUTS_PER_ATTEMPT * options.electionTimeout().toNanos();
       // A member that waits for an index may take long; one that confirms its leadership may fail.
-      long patienceNanos =
+      long maxWaitNanos =
           mode instanceof Read.AtLeast
               ? timeoutNanos
               : Math.max(
@@ -268,12 +268,12 @@ public final class GroupClient<C, R> {
       NodeId host = isSmall ? router.chooseLeader() : chooseReplica(self);
       BudgetClaim claim = reads.sent(host.equals(self) ? 0 : linkBytes);
       byte[] payload = router.header(ClientService.QUESTION, host).bytes(body).toByteArray();
-      Duration patience = Duration.ofNanos(Math.min(leftNanos, patienceNanos));
+      Duration timeout = Duration.ofNanos(Math.min(leftNanos, maxWaitNanos));
       long sentNanos = scope.nowNanos();
       CompletableFuture<byte[]> attempt =
           isSmall
-              ? router.attemptRead(host, payload, patience, this::answered)
-              : router.attempt(host, payload, patience, this::answered);
+              ? router.attemptRead(host, payload, timeout, this::answered)
+              : router.attempt(host, payload, timeout, this::answered);
       attempt.whenComplete(
           (answer, error) -> {
             claim.ended(error == null);
@@ -287,7 +287,7 @@ public final class GroupClient<C, R> {
               return;
             }
             // An attempt that the deadline cut short would hide the reason of the failures.
-            if (leftNanos >= Math.min(patienceNanos, timeoutNanos) / 2
+            if (leftNanos >= Math.min(maxWaitNanos, timeoutNanos) / 2
                 || deadlineNanos() - scope.nowNanos() > 0) {
               router.failed(host, error);
             }
@@ -407,8 +407,7 @@ public final class GroupClient<C, R> {
           .attempt(
               host,
               out.toByteArray(),
-              commands.patience(
-                  options.electionTimeout().multipliedBy(TIMEOUTS_PER_ATTEMPT), batch),
+              commands.timeout(options.electionTimeout().multipliedBy(TIMEOUTS_PER_ATTEMPT), batch),
               tell)
           .whenComplete(
               (answer, error) -> {

@@ -13,7 +13,10 @@ import java.util.TreeMap;
  * the loop of Raft.
  */
 final class LargeReadRouter {
-  /** Each return to a member that is still silent or slow delays some reads by a second or more. */
+  /**
+   * Each return to a member that is still unreachable or slow delays some reads by a second or
+   * more.
+   */
   private static final long PAUSE_NANOS = 1_800_000_000_000L;
 
   /** The number of answers in each median. A single answer may be unusually slow or fast. */

@@ -149,14 +149,14 @@ public final class MemberRouter {
 
   /**
    * The member that follows {@code member}, for requests that wait at one member after the other.
-   * Skips the members that are known to be silent, unless all others are.
+   * Skips the members that are known to be unreachable, unless all others are.
    */
   public NodeId memberAfter(NodeId member) {
     List<NodeId> all = members;
     int next = all.indexOf(member) + 1;
     for (int i = 0; i < all.size(); i++) {
       NodeId candidate = all.get((next + i) % all.size());
-      if (!candidate.equals(member) && !service.isSilent(candidate)) {
+      if (!candidate.equals(member) && !service.isUnreachable(candidate)) {
         return candidate;
       }
     }
@@ -188,7 +188,7 @@ public final class MemberRouter {
 
   /** Returns the member for commands: the leader, if this node can reach it. */
   NodeId chooseLeader() {
-    return leader != null && !service.isSilent(leader) ? leader : choose();
+    return leader != null && !service.isUnreachable(leader) ? leader : choose();
   }
 
   /** Makes the next answer start the search for the leader, which single reads do not need. */
@@ -251,7 +251,7 @@ public final class MemberRouter {
    * out, unless this client is trying all members itself.
    */
   NodeId choose() {
-    for (int i = 0; i < members.size() && tried.isEmpty() && service.isSilent(host()); i++) {
+    for (int i = 0; i < members.size() && tried.isEmpty() && service.isUnreachable(host()); i++) {
       at = (at + 1) % members.size();
     }
     return host();
@@ -273,7 +273,7 @@ public final class MemberRouter {
 
   /** Returns whether {@code member} is a confirmed voter without a recent time-out. */
   boolean isResponsiveVoter(NodeId member) {
-    return confirmed.contains(member) && !service.isSilent(member);
+    return confirmed.contains(member) && !service.isUnreachable(member);
   }
 
   public ByteWriter header(int kind, NodeId host) {
@@ -418,25 +418,25 @@ public final class MemberRouter {
   }
 
   /**
-   * Sends a request that fails after {@code patience}, so that another member can be tried. All
+   * Sends a request that fails after {@code maxWait}, so that another member can be tried. All
    * members may be that slow, so after a recent time-out the request stays open, and an answer that
    * still arrives goes to {@code late}.
    */
   CompletableFuture<byte[]> attempt(
-      NodeId member, byte[] payload, Duration patience, Consumer<byte[]> late) {
+      NodeId member, byte[] payload, Duration maxWait, Consumer<byte[]> late) {
     if (nowNanos() - slowUntilNanos >= 0) {
-      return request(member, payload, patience);
+      return request(member, payload, maxWait);
     }
     CompletableFuture<byte[]> inTime = new CompletableFuture<>();
     EventLoop.Timer timer =
         scope.schedule(
-            patience.toNanos(),
+            maxWait.toNanos(),
             () -> {
               noteSilence(member);
               inTime.completeExceptionally(
-                  new IndeterminateException("no answer from " + member + " within " + patience));
+                  new IndeterminateException("no answer from " + member + " within " + maxWait));
             });
-    request(member, payload, patience.plus(options.operationTimeout()))
+    request(member, payload, maxWait.plus(options.operationTimeout()))
         .whenComplete(
             (answer, error) -> {
               timer.cancel();
@@ -451,10 +451,10 @@ public final class MemberRouter {
 
   /** As {@link #attempt}, for a read with a small answer, which may share its messages. */
   CompletableFuture<byte[]> attemptRead(
-      NodeId member, byte[] payload, Duration patience, Consumer<byte[]> late) {
+      NodeId member, byte[] payload, Duration maxWait, Consumer<byte[]> late) {
     return nowNanos() - slowUntilNanos >= 0
-        ? observe(member, reads.request(member, payload, patience))
-        : attempt(member, payload, patience, late);
+        ? observe(member, reads.request(member, payload, maxWait))
+        : attempt(member, payload, maxWait, late);
   }
 
   private void noteSilence(NodeId member) {

@@ -83,7 +83,7 @@ public final class NodeQueryClient {
         .orElseThrow(() -> in.malformed("no member"));
   }
 
-  /** The zones of {@code nodes}. Leaves out nodes that have none or are silent. */
+  /** The zones of {@code nodes}. Leaves out nodes that have none or are unreachable. */
   public CompletableFuture<SortedMap<NodeId, String>> zones(Collection<NodeId> nodes) {
     SortedMap<NodeId, String> zones = new ConcurrentSkipListMap<>();
     return FutureCombinators.each(

@@ -12,7 +12,7 @@ import java.util.OptionalLong;
 /** Asks for votes and gives them. What follows from it, to lead or to follow, is the core's. */
 public final class Election {
   /** The time that nodes with enough votes to lead a new group wait for the others. */
-  private static final int FOUNDING_HEARTBEATS = 4;
+  private static final int BOOTSTRAP_HEARTBEATS = 4;
 
   /** The number of elections that a node lets pass if it could not do a leader's work. */
   private static final int DECLINED_TURNS = 8;
@@ -217,7 +217,7 @@ public final class Election {
       enoughSinceNanos = OptionalLong.of(state.nowNanos);
     }
     return state.nowNanos - enoughSinceNanos.getAsLong()
-        >= FOUNDING_HEARTBEATS * state.options.heartbeatNanos();
+        >= BOOTSTRAP_HEARTBEATS * state.options.heartbeatNanos();
   }
 
   /**

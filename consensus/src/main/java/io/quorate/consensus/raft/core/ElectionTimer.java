@@ -71,9 +71,9 @@ public final class ElectionTimer {
   }
 
   /** The time since the last input was rest, and says nothing of this node or its leader. */
-  void awoke(boolean silent, long nowNanos) {
+  void awoke(boolean unreachable, long nowNanos) {
     lastInputNanos = nowNanos;
-    if (silent) {
+    if (unreachable) {
       restartSoon(nowNanos);
     } else {
       lastHeardNanos = nowNanos;

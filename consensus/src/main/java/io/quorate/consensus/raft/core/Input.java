@@ -39,9 +39,9 @@ public sealed interface Input {
   /**
    * A group that rests has to look after itself again.
    *
-   * @param silent whether a node that it relied on has fallen silent
+   * @param unreachable whether a node that it relied on has fallen unreachable
    */
-  record Wake(boolean silent, long nowNanos) implements Input {}
+  record Wake(boolean unreachable, long nowNanos) implements Input {}
 
   /** Commands for the log: all are accepted, or all are refused. */
   record Propose(List<Proposal> batch, long nowNanos) implements Input {}

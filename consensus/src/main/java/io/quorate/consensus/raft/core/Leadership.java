@@ -98,8 +98,8 @@ public final class Leadership {
 
   /** The answers of {@code node}, or the messages to it, wait behind a long message. */
   void delayed(NodeId node) {
-    long silentNanos = Math.min(awakeNanos(), -agreedAge(LogReplicator::contactAge));
-    if (state.log.isVoter(node) && silentNanos / Input.Delayed.MAX_TIMEOUTS < silenceNanos()) {
+    long unreachableNanos = Math.min(awakeNanos(), -agreedAge(LogReplicator::contactAge));
+    if (state.log.isVoter(node) && unreachableNanos / Input.Delayed.MAX_TIMEOUTS < silenceNanos()) {
       patientUntilNanos = state.nowNanos + CHECK_QUORUM_TIMEOUTS * silenceNanos();
     }
   }

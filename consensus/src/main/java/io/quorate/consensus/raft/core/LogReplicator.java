@@ -16,7 +16,7 @@ import java.util.function.ToIntFunction;
  * that a lost message leaves is detected by the next message, at the latest by the next heartbeat.
  */
 public final class LogReplicator {
-  private static final int CHUNK_PATIENCE_HEARTBEATS = 6;
+  private static final int CHUNK_TIMEOUT_HEARTBEATS = 6;
   private static final int OLD_CHUNK_REPEATS = 3;
   private static final int SPARING_TIMEOUTS = 10;
   static final long FOREVER = Long.MAX_VALUE;
@@ -87,7 +87,7 @@ public final class LogReplicator {
 
   /**
    * Returns whether all peers have the whole log and know that it is committed, except for voters
-   * that are silent.
+   * that are unreachable.
    *
    * @param round the first round that announced this commit index
    * @param awakeNanos the time that this leader has waited for answers to its heartbeats
@@ -98,7 +98,7 @@ public final class LogReplicator {
           peer.mode == Progress.Mode.REPLICATE
               && peer.matchIndex == state.log.lastIndex()
               && peer.ackedRound >= round
-              && !isSilent(peer);
+              && !isUnreachable(peer);
       if (!complete && !isAbsent(peer, awakeNanos)) {
         return false;
       }
@@ -116,7 +116,7 @@ public final class LogReplicator {
     return true;
   }
 
-  /** Makes the silent voters absent, and returns the other peers. */
+  /** Makes the unreachable voters absent, and returns the other peers. */
   List<Progress> restingPeers(long awakeNanos) {
     List<Progress> resting = new ArrayList<>();
     for (Progress peer : peers) {
@@ -132,11 +132,11 @@ public final class LogReplicator {
     // The return of a learner with an older release would not be noticed, since it does not
     // campaign.
     return state.log.isVoter(peer.peer)
-        && isSilent(peer)
+        && isUnreachable(peer)
         && (peer.absent || awakeNanos >= state.options.electionTimeoutNanos());
   }
 
-  private boolean isSilent(Progress peer) {
+  private boolean isUnreachable(Progress peer) {
     return contactAge(peer, state.nowNanos) > state.options.electionTimeoutNanos();
   }
 
@@ -175,8 +175,8 @@ public final class LogReplicator {
   long compactible(long index) {
     long spared = index;
     for (Progress peer : peers) {
-      long patience = SPARING_TIMEOUTS * state.options.electionTimeoutNanos();
-      if (peer.mode == Progress.Mode.SNAPSHOT && contactAge(peer, state.nowNanos) < patience) {
+      long timeout = SPARING_TIMEOUTS * state.options.electionTimeoutNanos();
+      if (peer.mode == Progress.Mode.SNAPSHOT && contactAge(peer, state.nowNanos) < timeout) {
         spared = Math.min(spared, peer.snapshot.index());
       }
     }
@@ -388,7 +388,7 @@ public final class LogReplicator {
   long neededIndex() {
     long needed = Long.MAX_VALUE;
     for (Progress peer : peers) {
-      if (peer.mode != Progress.Mode.SNAPSHOT && !isSilent(peer)) {
+      if (peer.mode != Progress.Mode.SNAPSHOT && !isUnreachable(peer)) {
         needed = Math.min(needed, peer.nextIndex);
       }
     }
@@ -435,8 +435,8 @@ public final class LogReplicator {
   }
 
   private void repeatChunk(Progress peer) {
-    long patience = CHUNK_PATIENCE_HEARTBEATS * state.options.heartbeatNanos();
-    if (state.nowNanos - peer.chunkSentNanos < patience) {
+    long timeout = CHUNK_TIMEOUT_HEARTBEATS * state.options.heartbeatNanos();
+    if (state.nowNanos - peer.chunkSentNanos < timeout) {
       return;
     }
     // The file of an older snapshot may be gone by now, but one lost chunk is no sign of that.

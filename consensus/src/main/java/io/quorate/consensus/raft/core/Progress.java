@@ -43,7 +43,7 @@ public final class Progress {
   boolean paced;
 
   boolean contacted;
-  /** True if the group rests, or rested last, without this voter, which has been silent since. */
+  /** True if the group rests, or rested last, without this voter, which has been unreachable since. */
   boolean absent;
   long lastContactNanos;
   long ackedRound;

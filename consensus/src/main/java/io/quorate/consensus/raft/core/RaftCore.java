@@ -325,7 +325,7 @@ public final class RaftCore {
    * refuse, or that are older than the rest.
    */
   private void wakeIfDisturbed(Input input) {
-    boolean silent = input instanceof Input.Wake wake && wake.silent();
+    boolean unreachable = input instanceof Input.Wake wake && wake.unreachable();
     boolean disturbs =
         !(input instanceof Input.Tick
             || input instanceof Input.Announce
@@ -337,15 +337,15 @@ public final class RaftCore {
     if (input instanceof Input.Receive i) {
       boolean asksForHelp = i.message() instanceof PreVote || i.message() instanceof Vote;
       // A leader that asks for votes leads no more.
-      silent = asksForHelp && i.from().id().equals(state.leader);
+      unreachable = asksForHelp && i.from().id().equals(state.leader);
       boolean late =
           i.message() instanceof AppendReply reply && reply.success()
               || i.message() instanceof Rest;
-      disturbs = !late && (!asksForHelp || silent || leadership != null && isMember(i.from().id()));
+      disturbs = !late && (!asksForHelp || unreachable || leadership != null && isMember(i.from().id()));
     }
     if (disturbs && !(input instanceof Input.Rest)) {
       resting = false;
-      timer.awoke(silent, state.nowNanos);
+      timer.awoke(unreachable, state.nowNanos);
       if (leadership != null) {
         leadership.awoke(input instanceof Input.Propose || input instanceof Input.Read);
       }

@@ -15,7 +15,7 @@ import java.util.TreeMap;
  */
 public final class ReadIndexClient {
   /** In election time-outs. */
-  private static final int MAX_PATIENCE = 8;
+  private static final int MAX_WAIT_TIMEOUTS = 8;
 
   /** In election time-outs. The core does not learn that a reader has stopped waiting. */
   private static final int MAX_AGE = 32;
@@ -33,13 +33,13 @@ public final class ReadIndexClient {
    * The time after which a request is sent again. It grows while no request is answered, since the
    * leader may just be far away.
    */
-  private long patienceNanos;
+  private long maxWaitNanos;
 
   /** {@code firstId} distinguishes these requests from those of an earlier run of this node. */
   ReadIndexClient(RaftCoreState state, long firstId) {
     this.state = state;
     this.firstId = firstId;
-    this.patienceNanos = state.options.electionTimeoutNanos();
+    this.maxWaitNanos = state.options.electionTimeoutNanos();
   }
 
   boolean isEmpty() {
@@ -60,7 +60,7 @@ public final class ReadIndexClient {
   void answered(ReadIndexReply reply) {
     Request asked = requests.remove(reply.id());
     if (asked != null) {
-      setPatience(2 * (state.nowNanos - asked.firstNanos));
+      setTimeout(2 * (state.nowNanos - asked.firstNanos));
       long id = reply.id() - firstId;
       state.out.add(reply.known() ? new ReadReady(id, reply.index()) : new ReadFailed(id));
     }
@@ -77,20 +77,20 @@ public final class ReadIndexClient {
       if (state.leader == null || state.nowNanos - request.firstNanos > maxAgeNanos) {
         state.out.add(new ReadFailed(next.getKey() - firstId));
         pending.remove();
-      } else if (state.nowNanos - request.lastNanos > patienceNanos) {
+      } else if (state.nowNanos - request.lastNanos > maxWaitNanos) {
         late = true;
         next.setValue(new Request(request.firstNanos, state.nowNanos));
         state.out.sendNow(state.leader, new ReadIndex(state.term, next.getKey()));
       }
     }
     if (late) {
-      setPatience(2 * patienceNanos);
+      setTimeout(2 * maxWaitNanos);
     }
   }
 
-  private void setPatience(long nanos) {
+  private void setTimeout(long nanos) {
     long timeoutNanos = state.options.electionTimeoutNanos();
-    patienceNanos = Math.max(timeoutNanos, Math.min(nanos, MAX_PATIENCE * timeoutNanos));
+    maxWaitNanos = Math.max(timeoutNanos, Math.min(nanos, MAX_WAIT_TIMEOUTS * timeoutNanos));
   }
 
   void failAll() {

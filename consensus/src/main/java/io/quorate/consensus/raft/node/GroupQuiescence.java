@@ -63,7 +63,7 @@ final class GroupQuiescence implements NodeHeartbeatMonitor.RestingGroup {
   }
 
   @Override
-  public void leaderSilent() {
+  public void leaderUnreachable() {
     if (state.isRunning()) {
       freshness.restEnds(state.core(), state.nowNanos());
     }

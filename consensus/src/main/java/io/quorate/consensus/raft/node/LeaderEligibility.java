@@ -28,7 +28,7 @@ final class LeaderEligibility {
   private final PendingAdminCalls calls;
 
   /** The time for one command after which this node hands over its leadership. */
-  private final long patienceNanos;
+  private final long timeoutNanos;
 
   /** The delay before the next node is asked. */
   private final long retryNanos;
@@ -48,7 +48,7 @@ final class LeaderEligibility {
     this.journal = state.journal();
     this.snapshots = snapshots;
     this.calls = calls;
-    this.patienceNanos = options.operationTimeout().toNanos();
+    this.timeoutNanos = options.operationTimeout().toNanos();
     this.retryNanos = 3 * options.electionTimeout().toNanos();
   }
 
@@ -99,7 +99,7 @@ final class LeaderEligibility {
     if (divergence.isPresent()) {
       return divergence.get();
     }
-    if (nowNanos - appliedSinceNanos > patienceNanos) {
+    if (nowNanos - appliedSinceNanos > timeoutNanos) {
       return "the state machine has been at work on index " + (now + 1) + " for too long";
     }
     return snapshots.sender().trouble();

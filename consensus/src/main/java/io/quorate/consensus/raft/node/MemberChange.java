@@ -32,7 +32,7 @@ final class MemberChange {
   /** Returns the wanted members, given the present ones. */
   private final UnaryOperator<Electorate> target;
 
-  private final Duration patience;
+  private final Duration timeout;
   private final long deadlineNanos;
   private final ReplyFuture<Void> reply;
 
@@ -45,13 +45,13 @@ final class MemberChange {
   MemberChange(
       RequestForwarder<?, ?> forwarder,
       UnaryOperator<Electorate> target,
-      Duration patience,
+      Duration timeout,
       ReplyFuture<Void> reply) {
     this.scope = forwarder.scope();
     this.forwarder = forwarder;
     this.target = target;
-    this.patience = patience;
-    this.deadlineNanos = scope.nowNanos() + patience.toNanos();
+    this.timeout = timeout;
+    this.deadlineNanos = scope.nowNanos() + timeout.toNanos();
     this.reply = reply;
   }
 
@@ -93,7 +93,7 @@ final class MemberChange {
     }
     SortedSet<NodeId> voters = now.members().voters();
     Electorate wanted = target.apply(now.members());
-    SortedSet<NodeId> silent = silent(now, wanted);
+    SortedSet<NodeId> unreachable = unreachable(now, wanted);
     SortedSet<NodeId> newcomers = new TreeSet<>(wanted.voters());
     newcomers.removeAll(voters);
     SortedSet<NodeId> learners = new TreeSet<>(now.members().learners());
@@ -109,12 +109,12 @@ final class MemberChange {
       later();
     } else if (wanted.voters().equals(voters) && wanted.learners().equals(learners)) {
       end(null);
-    } else if (!silent.isEmpty() && 2 * silent.size() >= wanted.voters().size()) {
+    } else if (!unreachable.isEmpty() && 2 * unreachable.size() >= wanted.voters().size()) {
       hindrance =
           "the voters "
               + wanted.voters()
               + " would have no majority while "
-              + silent
+              + unreachable
               + " do not answer or have not caught up; start or remove those nodes first";
       later();
     } else {
@@ -123,13 +123,13 @@ final class MemberChange {
   }
 
   /** The wanted voters that cannot vote now; empty if the leader's release does not report them. */
-  private static SortedSet<NodeId> silent(MemberView now, Electorate wanted) {
-    SortedSet<NodeId> silent = new TreeSet<>();
+  private static SortedSet<NodeId> unreachable(MemberView now, Electorate wanted) {
+    SortedSet<NodeId> unreachable = new TreeSet<>();
     if (!Collections.disjoint(now.ready(), now.members().voters())) {
-      silent.addAll(wanted.voters());
-      silent.removeAll(now.ready());
+      unreachable.addAll(wanted.voters());
+      unreachable.removeAll(now.ready());
     }
-    return silent;
+    return unreachable;
   }
 
   private void change(MemberView now, Electorate next) {
@@ -141,7 +141,7 @@ final class MemberChange {
       return;
     }
     if (scope.nowNanos() - deadlineNanos >= 0) {
-      String why = "members not changed within " + patience + ": " + hindrance;
+      String why = "members not changed within " + timeout + ": " + hindrance;
       end(begun ? new IndeterminateException(why) : new RefusedException(why));
       return;
     }

@@ -22,9 +22,9 @@ import java.util.function.Supplier;
  * needs no timers or messages of its own. Owned by the host's loop.
  *
  * <p>A resting follower monitors the node of its leader, and a resting leader monitors the nodes of
- * all resting members. When such a node is silent for an election time-out, or turns out to have
- * been restarted, the groups that monitor it wake up, and the rules of their cores apply as if the
- * silence had just begun.
+ * all resting members. When such a node is unreachable for an election time-out, or turns out to
+ * have been restarted, the groups that monitor it wake up, and the rules of their cores apply as if
+ * the silence had just begun.
  *
  * <p>If a group rests without a member, the leader's node keeps asking that member's node for a
  * heartbeat. The answer of a node that has returned wakes the group, so that the member catches up.
@@ -50,7 +50,7 @@ public final class NodeHeartbeatMonitor {
   /** A group that sends no messages of its own. */
   interface RestingGroup {
     /** Reports that a node that the group monitors has become unreachable, or was restarted. */
-    void leaderSilent();
+    void leaderUnreachable();
 
     /** The node of a missing member answers. */
     void endRest();
@@ -218,12 +218,12 @@ public final class NodeHeartbeatMonitor {
         // Messages that the peer sent during this node's pause may still be queued.
         peer.heardNanos = nowNanos;
       }
-      long silentNanos = nowNanos - peer.heardNanos;
+      long unreachableNanos = nowNanos - peer.heardNanos;
       boolean delayed =
-          silentNanos > slowLinks.silenceNanos()
-              && silentNanos / Input.Delayed.MAX_TIMEOUTS < timeoutNanos
+          unreachableNanos > slowLinks.silenceNanos()
+              && unreachableNanos / Input.Delayed.MAX_TIMEOUTS < timeoutNanos
               && slowLinks.delaysFrom(each.getKey());
-      if (silentNanos > timeoutNanos && !delayed) {
+      if (unreachableNanos > timeoutNanos && !delayed) {
         wake(peer);
       } else {
         needed = true;
@@ -241,7 +241,7 @@ public final class NodeHeartbeatMonitor {
   }
 
   private static void wake(Peer peer) {
-    List.copyOf(peer.resting).forEach(RestingGroup::leaderSilent);
+    List.copyOf(peer.resting).forEach(RestingGroup::leaderUnreachable);
   }
 
   private long now() {

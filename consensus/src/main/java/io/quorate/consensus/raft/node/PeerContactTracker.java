@@ -39,7 +39,7 @@ public final class PeerContactTracker {
   /**
    * Creates a tracker without any contacts.
    *
-   * @param silenceNanos the time without a message after which a node is reported as silent
+   * @param silenceNanos the time without a message after which a node is reported as unreachable
    */
   PeerContactTracker(NodeId self, String group, long silenceNanos) {
     this.self = self;
@@ -74,7 +74,7 @@ public final class PeerContactTracker {
     return contact != null && contact.nanos - nanos > 0;
   }
 
-  private boolean isSilent(NodeId node, long nowNanos) {
+  private boolean isUnreachable(NodeId node, long nowNanos) {
     Contact contact = find(node);
     return contact == null || nowNanos - contact.nanos > silenceNanos;
   }
@@ -115,30 +115,32 @@ public final class PeerContactTracker {
     if (isStranger(members)) {
       return self + " is not a member of group " + group + "; the members are " + members.members();
     }
-    SortedSet<NodeId> silent = new TreeSet<>(members.voters());
-    silent.remove(self);
-    silent.removeIf(node -> !isSilent(node, nowNanos));
+    SortedSet<NodeId> unresponsive = new TreeSet<>(members.voters());
+    unresponsive.remove(self);
+    unresponsive.removeIf(node -> !isUnreachable(node, nowNanos));
     Configuration known = members.configuration();
     Optional<List<NodeId>> withoutVote =
         withoutVote(known.births(), known.voters().size())
             .or(() -> withoutVote(known.outgoingBirths(), known.outgoing().size()));
-    if (silent.isEmpty() && withoutVote.isPresent()) {
+    if (unresponsive.isEmpty() && withoutVote.isPresent()) {
       return "no leader: "
           + withoutVote.get()
           + " have new directories, which have no vote; start them with their former directories"
           + " or, if those are lost, see RaftNode.unsafeForceMembers";
     }
-    if (silent.isEmpty()) {
+    if (unresponsive.isEmpty()) {
       return "no leader, though all members answer: an election is in progress, or the election"
           + " time-out is too short for the network, see RaftOptions.withElectionTimeout";
     }
-    SortedSet<NodeId> reached = new TreeSet<>(silent);
+    SortedSet<NodeId> reached = new TreeSet<>(unresponsive);
     reached.removeAll(unreachable);
-    silent.removeAll(reached);
+    unresponsive.removeAll(reached);
     return "no leader"
-        + (silent.isEmpty()
+        + (unresponsive.isEmpty()
             ? ""
-            : "; cannot reach " + silent + ": check that they are up and their addresses are set")
+            : "; cannot reach "
+                + unresponsive
+                + ": check that they are up and their addresses are set")
         + (reached.isEmpty()
             ? ""
             : "; no messages from "

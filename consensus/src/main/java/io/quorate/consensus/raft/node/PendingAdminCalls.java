@@ -21,11 +21,11 @@ public final class PendingAdminCalls {
   private static final long CHECK_NANOS = 5_000_000;
 
   /** The election time-outs for which a change waits for answers of the new voters. */
-  private static final int PATIENCE_TIMEOUTS = 2;
+  private static final int WAIT_TIMEOUTS = 2;
 
   private final GroupState<?, ?> state;
   private final PeerContactTracker contacts;
-  private final long patienceNanos;
+  private final long timeoutNanos;
 
   /** Null unless a change is in progress. */
   private Consumer<Optional<Refusal>> changing;
@@ -36,7 +36,7 @@ public final class PendingAdminCalls {
   PendingAdminCalls(GroupState<?, ?> state, PeerContactTracker contacts) {
     this.state = state;
     this.contacts = contacts;
-    this.patienceNanos = PATIENCE_TIMEOUTS * state.node().options().electionTimeout().toNanos();
+    this.timeoutNanos = WAIT_TIMEOUTS * state.node().options().electionTimeout().toNanos();
   }
 
   /** Changes the members; calls {@code ended} with the refusal, if there is one. */
@@ -61,7 +61,7 @@ public final class PendingAdminCalls {
     }
     if (!state.leads() || !lacksMajority(expectedIndex, target, sinceNanos)) {
       state.step(new Input.Change(expectedIndex, target, state.nowNanos()));
-    } else if (state.nowNanos() - sinceNanos >= patienceNanos) {
+    } else if (state.nowNanos() - sinceNanos >= timeoutNanos) {
       changeEnded(Optional.of(Refusal.NO_MAJORITY));
     } else {
       state.endRest();

@@ -46,8 +46,8 @@ import org.slf4j.LoggerFactory;
  * only itself: the log and the vote of its node still count.
  */
 public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Driver {
-  /** The entry in which the first leader records the directories of the founders. */
-  private static final long FOUNDING_INDEX = 2;
+  /** The entry in which the first leader records the directories of the initial members. */
+  private static final long BOOTSTRAP_INDEX = 2;
 
   /** The time in which further entries may take a new commit index to the followers. */
   private static final long ANNOUNCE_NANOS = 1_000_000;
@@ -263,8 +263,8 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
 
   /** Begins a {@link MemberChange}. */
   public void changeMembers(
-      UnaryOperator<Electorate> target, Duration patience, ReplyFuture<Void> reply) {
-    new MemberChange(forwarder, target, patience, reply).begin();
+      UnaryOperator<Electorate> target, Duration timeout, ReplyFuture<Void> reply) {
+    new MemberChange(forwarder, target, timeout, reply).begin();
   }
 
   @Override
@@ -563,7 +563,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
       chains.reset();
       sender.reserveConnections(core.log().configuration());
       logChange(
-          core.role() == Role.LEADER && e.index() > FOUNDING_INDEX,
+          core.role() == Role.LEADER && e.index() > BOOTSTRAP_INDEX,
           "raft members changed group={} index={} members={}",
           group.name(),
           e.index(),

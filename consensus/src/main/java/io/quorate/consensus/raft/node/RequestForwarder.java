@@ -58,7 +58,7 @@ final class RequestForwarder<C, R> {
       NodeId leader,
       List<Proposal> batch,
       List<? extends ProposalCallback<R>> completions,
-      Duration patience) {
+      Duration timeout) {
     if (leader.equals(state.self())) {
       proposals.propose(batch, completions);
       return;
@@ -67,7 +67,7 @@ final class RequestForwarder<C, R> {
     wire.int64(group.id());
     ForwardedBatchCodec.writeBatch(wire, batch);
     node.endpoint()
-        .request(leader, wire.toByteArray(), patience)
+        .request(leader, wire.toByteArray(), timeout)
         .whenComplete(
             (answer, error) -> {
               if (error != null) {

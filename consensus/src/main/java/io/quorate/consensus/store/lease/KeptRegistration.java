@@ -18,7 +18,7 @@ import java.util.function.Supplier;
  * value under the key, it waits until the key is free. State is owned by the scope.
  */
 public final class KeptRegistration implements Registration {
-  private static final Duration PATIENCE = Duration.ofMinutes(10);
+  private static final Duration TIMEOUT = Duration.ofMinutes(10);
   private static final long RETRY_NANOS = 500_000_000;
 
   private final Environment environment;
@@ -72,7 +72,7 @@ public final class KeptRegistration implements Registration {
           .whenComplete(
               (now, error) -> scope.execute(() -> written(Optional.ofNullable(now), error)));
     } else {
-      waiting = keepIfAbsent.apply(PATIENCE);
+      waiting = keepIfAbsent.apply(TIMEOUT);
       waiting.whenComplete((now, error) -> scope.execute(() -> written(now, error)));
     }
   }

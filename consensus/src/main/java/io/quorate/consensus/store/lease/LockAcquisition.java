@@ -73,7 +73,7 @@ public final class LockAcquisition<T extends Registration> implements StoreAcces
   /** The failure of the last attempt, or null. */
   private Throwable failure;
 
-  /** The checks that the store has answered since the end of the caller's patience. */
+  /** The checks that the store has answered since the end of the caller's timeout. */
   private int checks;
 
   private boolean ended;
@@ -89,12 +89,12 @@ public final class LockAcquisition<T extends Registration> implements StoreAcces
   /**
    * Creates a caller, which does not wait yet.
    *
-   * @param patience the time to wait for others; zero to try once
+   * @param timeout the time to wait for others; zero to try once
    */
   public LockAcquisition(
       StoreAccess access,
       TurnRequest turn,
-      Duration patience,
+      Duration timeout,
       Supplier<CompletableFuture<Attempt<T>>> attempt) {
     this.access = access;
     this.scope =
@@ -106,16 +106,16 @@ public final class LockAcquisition<T extends Registration> implements StoreAcces
     this.turn = turn;
     this.attempt = attempt;
     this.beganNanos = scope.nowNanos();
-    this.deadlineNanos = beganNanos + patience.toNanos();
+    this.deadlineNanos = beganNanos + timeout.toNanos();
     this.claim = new ResourceClaim<>(access.environment());
   }
 
-  /** Limits {@code patience} so that it can be counted; rejects negative values. */
-  public static Duration requirePatience(Duration patience) {
-    if (patience.isNegative()) {
-      throw new IllegalArgumentException("patience must not be negative, was " + patience);
+  /** Limits {@code timeout} so that it can be counted; rejects negative values. */
+  public static Duration requireTimeout(Duration timeout) {
+    if (timeout.isNegative()) {
+      throw new IllegalArgumentException("timeout must not be negative, was " + timeout);
     }
-    return DurationClamp.countable(patience);
+    return DurationClamp.countable(timeout);
   }
 
   public CompletableFuture<Optional<T>> begin() {

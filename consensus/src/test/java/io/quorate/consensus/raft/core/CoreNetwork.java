@@ -129,7 +129,7 @@ final class CoreNetwork {
       snapshot = null;
       wiped = true;
       if (weather.voters == 1) {
-        // A sole founder cannot tell this from its first start, so it must join without members.
+        // A sole initial member cannot tell this from its first start, so it must join without members.
         first = SnapshotMark.initial(Electorate.of(List.of()));
       }
       // A new directory does not look like a copy of the one before.

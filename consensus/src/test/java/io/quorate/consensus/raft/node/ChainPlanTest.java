@@ -19,7 +19,7 @@ class ChainPlanTest {
   /** A peer without a zone here runs an earlier release. */
   private final Map<NodeId, String> zones = new TreeMap<>();
 
-  private final Set<NodeId> silent = new TreeSet<>();
+  private final Set<NodeId> unreachable = new TreeSet<>();
   private final Set<NodeId> behind = new TreeSet<>();
   private Electorate members;
   private List<NodeId> peers;
@@ -34,17 +34,17 @@ class ChainPlanTest {
       start(15, 3 + 2 * random.nextInt(6));
       zones.replaceAll((peer, zone) -> "zone" + random.nextInt(2));
       zones.remove(peers.get(random.nextInt(peers.size())));
-      silent.clear();
-      silent.add(peers.get(random.nextInt(peers.size())));
+      unreachable.clear();
+      unreachable.add(peers.get(random.nextInt(peers.size())));
       run(10, ChainPlan.BUSY_BYTES);
 
       for (List<NodeId> chain : chains()) {
-        assertThat(chain).hasSizeBetween(2, ChainPlan.MAX_NODES).noneMatch(silent::contains);
+        assertThat(chain).hasSizeBetween(2, ChainPlan.MAX_NODES).noneMatch(unreachable::contains);
         assertThat(chain.stream().map(zones::get).distinct()).singleElement().isNotNull();
         if (chain.stream().skip(1).anyMatch(members::votes)) {
           checked++;
           assertThat(members.voters())
-              .filteredOn(voter -> !chain.contains(voter) && !silent.contains(voter))
+              .filteredOn(voter -> !chain.contains(voter) && !unreachable.contains(voter))
               .hasSizeGreaterThan(members.voters().size() / 2);
         }
       }
@@ -65,7 +65,7 @@ class ChainPlanTest {
 
   @Test
   void a_silent_or_slow_node_ends_its_chain_and_stays_out_for_a_while() {
-    for (Set<NodeId> trouble : List.of(silent, behind)) {
+    for (Set<NodeId> trouble : List.of(unreachable, behind)) {
       start(12, 5);
       run(10, ChainPlan.BUSY_BYTES);
       NodeId victim = chains().get(0).get(1);
@@ -92,7 +92,7 @@ class ChainPlanTest {
       nowNanos += TICK_NANOS;
       for (NodeId peer : peers) {
         plan.sent(peer, bytes, !behind.contains(peer));
-        if (!silent.contains(peer)) {
+        if (!unreachable.contains(peer)) {
           plan.answered(peer, nowNanos);
         }
       }

@@ -464,12 +464,12 @@ final class KafkaSubscription implements Subscription {
 
   /**
    * Any thread: ends the subscription for {@code reason}; deliveries in progress have {@code
-   * patience} to be settled.
+   * timeout} to be settled.
    */
-  void end(String reason, Duration patience) {
+  void end(String reason, Duration timeout) {
     synchronized (this) {
       if (end == null) {
-        endByNanos = nowNanos() + patience.toNanos();
+        endByNanos = nowNanos() + timeout.toNanos();
         end = reason;
       }
     }
@@ -501,8 +501,8 @@ final class KafkaSubscription implements Subscription {
   }
 
   @Override
-  public CompletableFuture<Void> drain(Duration patience) {
-    end("unsubscribed", patience);
+  public CompletableFuture<Void> drain(Duration timeout) {
+    end("unsubscribed", timeout);
     if (isCalledHere()) {
       return CompletableFuture.completedFuture(null);
     }

@@ -138,18 +138,18 @@ final class KafkaTopicCatalog implements AutoCloseable {
   }
 
   /**
-   * Returns whether {@code topic} may exist: false only if Kafka denies it within {@code patience}.
+   * Returns whether {@code topic} may exist: false only if Kafka denies it within {@code maxWait}.
    */
-  boolean mayExist(String topic, Duration patience) {
-    return mayExistInKafka(names.outside(topic), patience);
+  boolean mayExist(String topic, Duration maxWait) {
+    return mayExistInKafka(names.outside(topic), maxWait);
   }
 
-  private boolean mayExistInKafka(String name, Duration patience) {
+  private boolean mayExistInKafka(String name, Duration maxWait) {
     try {
       get(
           "no answer",
           clients.admin().describeTopics(List.of(name)).topicNameValues().get(name),
-          patience);
+          maxWait);
       return true;
     } catch (OperationException e) {
       return !(e.getCause() instanceof UnknownTopicOrPartitionException);

@@ -41,9 +41,9 @@ record ClusterProperties(
 
   /** Returns the options of a node whose address in {@code quorate.members} is {@code own}. */
   ClusterOptions options(Raft raft, SortedSet<NodeId> members, Optional<Address> own) {
-    Collection<NodeId> founders =
+    Collection<NodeId> firstMembers =
         initialMembers.isEmpty() ? members : initialMembers.stream().map(NodeId::of).toList();
-    ClusterOptions options = ClusterOptions.of(raft, founders).withStores(stores());
+    ClusterOptions options = ClusterOptions.of(raft, firstMembers).withStores(stores());
     if (own.isPresent()) {
       // The node listens already. This only tells its own address from those of its peers.
       options = options.withEnvironment(node -> node.withListen(own.get()));

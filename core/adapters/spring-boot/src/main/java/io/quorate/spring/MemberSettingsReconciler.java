@@ -29,14 +29,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Applies changes of {@code quorate.members} to the list of nodes. The cluster remembers the last
+ * Applies changes of {@code quorate.members} to the membership. The cluster remembers the last
  * settings of each node under {@code settings/NODE}, and only the difference from those settings is
  * applied. So a node that restarts with old settings undoes nothing. A new node adds itself, and
  * removes the nodes that it does not name if they stay unreachable for half a minute.
  */
 final class MemberSettingsReconciler implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(MemberSettingsReconciler.class);
-  private static final Duration PATIENCE = Duration.ofMinutes(10);
+  private static final Duration TIMEOUT = Duration.ofMinutes(10);
   private static final Duration PROBE = Duration.ofSeconds(5);
   private static final int PROBES = 6;
   private static final int FAILURES_BEFORE_WARNING = 15;
@@ -110,25 +110,25 @@ final class MemberSettingsReconciler implements AutoCloseable {
     return settings
         .put(self.value(), JOINING)
         .thenCompose(noted -> change(List.of(self), List.of()))
-        .thenCompose(added -> silentAmong(without(listed, members), PROBES))
-        .thenCompose(silent -> change(List.of(), silent));
+        .thenCompose(added -> unreachableAmong(without(listed, members), PROBES))
+        .thenCompose(unreachable -> change(List.of(), unreachable));
   }
 
   /** Those of {@code nodes} that answer none of the next {@code probes}. */
-  private CompletableFuture<List<NodeId>> silentAmong(List<NodeId> nodes, int probes) {
+  private CompletableFuture<List<NodeId>> unreachableAmong(List<NodeId> nodes, int probes) {
     if (nodes.isEmpty() || probes == 0) {
       return CompletableFuture.completedFuture(nodes);
     }
-    SortedSet<NodeId> silent = new ConcurrentSkipListSet<>(nodes);
+    SortedSet<NodeId> unreachable = new ConcurrentSkipListSet<>(nodes);
     return Admin.of(cluster.environment())
         .gather(PROBE)
         .thenAccept(
             all ->
                 StatusReportCodec.survey(all.toMap(), self.value()).nodes().stream()
                     .filter(node -> node.state() != NodeStatus.State.SILENT)
-                    .forEach(node -> silent.remove(NodeId.of(node.name()))))
+                    .forEach(node -> unreachable.remove(NodeId.of(node.name()))))
         .thenComposeAsync(
-            asked -> silentAmong(List.copyOf(silent), probes - 1),
+            asked -> unreachableAmong(List.copyOf(unreachable), probes - 1),
             CompletableFuture.delayedExecutor(PROBE.toSeconds(), TimeUnit.SECONDS, Runnable::run));
   }
 
@@ -150,11 +150,11 @@ final class MemberSettingsReconciler implements AutoCloseable {
               }
               CompletableFuture<Void> step;
               if (in.isEmpty()) {
-                step = list.remove(out.get(0), PATIENCE);
+                step = list.remove(out.get(0), TIMEOUT);
               } else if (out.isEmpty()) {
-                step = list.add(in.get(0), PATIENCE);
+                step = list.add(in.get(0), TIMEOUT);
               } else {
-                step = list.replace(out.get(0), in.get(0), PATIENCE);
+                step = list.replace(out.get(0), in.get(0), TIMEOUT);
               }
               return step.thenCompose(done -> change(joining, leaving));
             });

@@ -228,7 +228,7 @@ public class QuorateAutoConfiguration {
     return members.cluster().coordination();
   }
 
-  /** The list of nodes, for components of the application. It closes with its coordination. */
+  /** The membership, for components of the application. It closes with its coordination. */
   @Bean(destroyMethod = "")
   @Lazy
   @ConditionalOnMissingBean

@@ -232,12 +232,12 @@ class QuorateAutoConfigurationTest {
         .withUserConfiguration(Jobs.class)
         .run(
             context -> {
-              Duration patience = Duration.ofMinutes(1);
+              Duration timeout = Duration.ofMinutes(1);
               Coordination shared = context.getBean(Coordination.class);
 
-              assertThat(shared.lock("stock").acquire(patience).join()).isPresent();
-              assertThat(shared.semaphore("gpus", 2).acquire(2, patience).join()).isPresent();
-              assertThat(context.getBean(SharedLimit.class).acquire(1, patience).join()).isTrue();
+              assertThat(shared.lock("stock").acquire(timeout).join()).isPresent();
+              assertThat(shared.semaphore("gpus", 2).acquire(2, timeout).join()).isPresent();
+              assertThat(context.getBean(SharedLimit.class).acquire(1, timeout).join()).isTrue();
               assertThat(context.getBean(NodeList.class).current().join())
                   .containsExactly(NodeId.of("local"));
               assertThat(context.getBean(Boot3Health.class).node().details())
@@ -506,12 +506,12 @@ class QuorateAutoConfigurationTest {
 
   @Test
   void an_application_without_a_leader_refuses_traffic() throws IOException {
-    try (ServerSocket silent = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+    try (ServerSocket unreachable = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       application
           .withPropertyValues(
               "quorate.node=a",
               "quorate.members.a=127.0.0.1:0",
-              "quorate.members.b=127.0.0.1:" + silent.getLocalPort())
+              "quorate.members.b=127.0.0.1:" + unreachable.getLocalPort())
           .run(
               context -> {
                 prices(context);

@@ -8,7 +8,7 @@ import java.util.concurrent.Executor;
  */
 final class SimCallbackExecutor implements Executor {
   /** A callback that blocks for longer loses the thread to the next ones. */
-  private static final long PATIENCE_NANOS = 10_000_000;
+  private static final long TIMEOUT_NANOS = 10_000_000;
 
   private final SimEnvironment environment;
 
@@ -46,7 +46,7 @@ final class SimCallbackExecutor implements Executor {
     @Override
     void happen() {
       long busyNanos = environment.simulation().runBlocking(environment, task);
-      long freeNanos = environment.simulation().timeNanos() + Math.min(busyNanos, PATIENCE_NANOS);
+      long freeNanos = environment.simulation().timeNanos() + Math.min(busyNanos, TIMEOUT_NANOS);
       lastNanos = Math.max(lastNanos, freeNanos);
     }
   }

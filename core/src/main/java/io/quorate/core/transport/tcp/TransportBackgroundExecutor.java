@@ -15,7 +15,7 @@ import java.util.concurrent.TimeUnit;
  */
 public final class TransportBackgroundExecutor implements AutoCloseable {
   /** The time to wait for a name that was resolved before, until the former answer is used. */
-  private static final long PATIENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+  private static final long TIMEOUT_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
   private final ScheduledThreadPoolExecutor periodic;
   private final AsyncHostResolver hostResolver;
@@ -101,7 +101,7 @@ public final class TransportBackgroundExecutor implements AutoCloseable {
     }
 
     private void giveKnownLater() {
-      loop.schedule(PATIENCE_NANOS, () -> giveNow(hostResolver.known(host), ""));
+      loop.schedule(TIMEOUT_NANOS, () -> giveNow(hostResolver.known(host), ""));
     }
 
     private void giveNow(List<InetAddress> addresses, String problem) {

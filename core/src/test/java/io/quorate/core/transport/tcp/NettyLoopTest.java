@@ -18,7 +18,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 class NettyLoopTest {
-  private static final long PATIENCE_SECONDS = 30;
+  private static final long TIMEOUT_SECONDS = 30;
 
   /** Advances only when a test changes it. */
   private final AtomicLong nanos = new AtomicLong();
@@ -54,7 +54,7 @@ class NettyLoopTest {
           }
         };
     loop.execute(slice);
-    return done.get(PATIENCE_SECONDS, TimeUnit.SECONDS);
+    return done.get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
   }
 
   @Test
@@ -91,7 +91,7 @@ class NettyLoopTest {
           .start();
     }
 
-    assertThat(left.await(PATIENCE_SECONDS, TimeUnit.SECONDS)).isTrue();
+    assertThat(left.await(TIMEOUT_SECONDS, TimeUnit.SECONDS)).isTrue();
     List<Integer> inOrder = IntStream.range(0, each).boxed().toList();
     assertThat(seen).allSatisfy(mine -> assertThat(mine).isEqualTo(inOrder));
   }
@@ -106,7 +106,7 @@ class NettyLoopTest {
         });
     loop.execute(() -> next.complete("ran"));
 
-    assertThat(next.get(PATIENCE_SECONDS, TimeUnit.SECONDS)).isEqualTo("ran");
+    assertThat(next.get(TIMEOUT_SECONDS, TimeUnit.SECONDS)).isEqualTo("ran");
   }
 
   @Test
@@ -123,7 +123,7 @@ class NettyLoopTest {
 
     loops.close();
 
-    assertThat(loop.netty().terminationFuture().awaitUninterruptibly(PATIENCE_SECONDS * 1_000))
+    assertThat(loop.netty().terminationFuture().awaitUninterruptibly(TIMEOUT_SECONDS * 1_000))
         .isTrue();
     assertThatThrownBy(() -> loop.execute(() -> {})).isInstanceOf(RejectedExecutionException.class);
   }

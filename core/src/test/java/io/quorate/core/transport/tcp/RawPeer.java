@@ -16,7 +16,7 @@ import java.nio.ByteBuffer;
 
 /** One end of a connection that says whatever a test wants said. */
 final class RawPeer implements AutoCloseable {
-  private static final int PATIENCE_MILLIS = 20_000;
+  private static final int TIMEOUT_MILLIS = 20_000;
 
   private final Socket socket;
   private final DataInputStream in;
@@ -24,7 +24,7 @@ final class RawPeer implements AutoCloseable {
   RawPeer(Socket socket) throws IOException {
     this.socket = socket;
     socket.setTcpNoDelay(true);
-    socket.setSoTimeout(PATIENCE_MILLIS);
+    socket.setSoTimeout(TIMEOUT_MILLIS);
     this.in = new DataInputStream(socket.getInputStream());
   }
 
@@ -41,7 +41,7 @@ final class RawPeer implements AutoCloseable {
 
   static RawPeer connect(Address address) throws IOException {
     Socket socket = new Socket();
-    socket.connect(new InetSocketAddress(address.host(), address.port()), PATIENCE_MILLIS);
+    socket.connect(new InetSocketAddress(address.host(), address.port()), TIMEOUT_MILLIS);
     return new RawPeer(socket);
   }
 

@@ -33,7 +33,7 @@ import org.junit.jupiter.api.Timeout;
  */
 @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 public abstract class WireConformance {
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
   private static final int LARGE_BYTES = 4 << 20;
   private static final int MAX_BUFFERED_BYTES = 256 << 20;
 
@@ -67,7 +67,7 @@ public abstract class WireConformance {
     Future<byte[]> back = threads.submit(() -> read(ends.dialled, LARGE_BYTES));
     Future<?> sent = threads.submit(() -> write(ends.accepted, random(1, LARGE_BYTES)));
     write(ends.dialled, random(2, LARGE_BYTES));
-    assertThat(sent).succeedsWithin(PATIENCE);
+    assertThat(sent).succeedsWithin(TIMEOUT);
     assertThat(Arrays.mismatch(back.get(), random(1, LARGE_BYTES)))
         .as("first wrong byte")
         .isEqualTo(-1);
@@ -104,7 +104,7 @@ public abstract class WireConformance {
     assertThat(reading).isNotDone();
     ends.dialled.close();
     threads.shutdown();
-    assertThat(threads.awaitTermination(PATIENCE.toSeconds(), TimeUnit.SECONDS))
+    assertThat(threads.awaitTermination(TIMEOUT.toSeconds(), TimeUnit.SECONDS))
         .as("close ends the blocked read and write")
         .isTrue();
   }
@@ -139,7 +139,7 @@ public abstract class WireConformance {
     assertThat(a.transport().meet(b.transport().address()).join()).containsExactly(b.self());
     for (int bytes : new int[] {0, 1, 70_000, 1 << 20}) {
       byte[] payload = random(4, bytes);
-      assertThat(client.request(b.self(), payload, PATIENCE).join()).isEqualTo(payload);
+      assertThat(client.request(b.self(), payload, TIMEOUT).join()).isEqualTo(payload);
     }
   }
 
@@ -183,7 +183,7 @@ public abstract class WireConformance {
     servers.drainTo(first);
     first.get(first.size() - 1).close();
 
-    assertThat(servers.poll(PATIENCE.toSeconds(), TimeUnit.SECONDS))
+    assertThat(servers.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS))
         .as("a new server at the same address")
         .isNotNull();
     assertReaches(node(1), node);
@@ -192,7 +192,7 @@ public abstract class WireConformance {
   private static void assertReaches(Environment from, Environment to) {
     Endpoint client = from.transport().open("echo", from.eventLoop("echo"), Handler.NONE);
     assertThat(from.transport().meet(to.transport().address()).join()).containsExactly(to.self());
-    assertThat(client.request(to.self(), new byte[] {7}, PATIENCE).join()).containsExactly(7);
+    assertThat(client.request(to.self(), new byte[] {7}, TIMEOUT).join()).containsExactly(7);
   }
 
   private static Environment echoing(Environment node) {

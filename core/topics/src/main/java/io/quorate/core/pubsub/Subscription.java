@@ -24,10 +24,10 @@ public interface Subscription extends AutoCloseable {
   CompletableFuture<Void> unsubscribe();
 
   /**
-   * As {@link #unsubscribe}, but waits for up to {@code patience}. {@link Duration#ZERO} returns
-   * all unsettled messages at once.
+   * As {@link #unsubscribe}, but waits for up to {@code timeout}. {@link Duration#ZERO} returns all
+   * unsettled messages at once.
    */
-  default CompletableFuture<Void> drain(Duration patience) {
+  default CompletableFuture<Void> drain(Duration timeout) {
     return unsubscribe();
   }
 

@@ -261,8 +261,8 @@ class BusMutantTest {
         bug(
             "acknowledgements wait though the credits run out",
             "bus.Settler",
-            "queue.size() >= patience",
-            "patience == 0",
+            "queue.size() >= maxWaiting",
+            "maxWaiting == 0",
             "acknowledgements_do_not_wait_once_half_of_the_credits_are_gone"),
         bug(
             "an acknowledgement is said together with one that it does not follow",

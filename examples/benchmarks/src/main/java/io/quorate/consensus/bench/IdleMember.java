@@ -41,7 +41,7 @@ public final class IdleMember {
 
   private static final int MEMBERS = 3;
   private static final int KEY_BYTES = 16;
-  private static final long PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(1);
+  private static final long TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   private interface MapWriter {
     CompletableFuture<?> write() throws Exception;
@@ -105,7 +105,7 @@ public final class IdleMember {
         throw e;
       } catch (Exception e) {
         // The products have different exceptions for a cluster without a leader.
-        if (System.nanoTime() - begin > PATIENCE_NANOS) {
+        if (System.nanoTime() - begin > TIMEOUT_NANOS) {
           throw new IllegalStateException("no write has succeeded within a minute", e);
         }
         Thread.sleep(20);

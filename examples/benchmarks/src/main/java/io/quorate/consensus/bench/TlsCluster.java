@@ -40,11 +40,11 @@ public final class TlsCluster {
   }
 
   static ClusterOptions withoutTls(Path directory, List<Integer> ports, int number) {
-    String founders =
+    String initialMembers =
         IntStream.range(0, ports.size())
             .mapToObj(i -> name(i) + "=127.0.0.1:" + ports.get(i))
             .collect(Collectors.joining(","));
-    return ClusterOptions.of(name(number), founders)
+    return ClusterOptions.of(name(number), initialMembers)
         .withDirectory(directory.resolve(name(number)))
         .withEnvironment(its -> its.withLoops(Integer.getInteger("loops", its.loops())));
   }

@@ -36,7 +36,7 @@ public final class OverloadBenchmark {
   private static final double MEAN_ROWS = SIZES.stream().mapToInt(i -> i).average().orElseThrow();
   private static final List<Double> LOADS = List.of(0.5, 0.8, 1.2, 2.0, 5.0);
   private static final Duration TIMEOUT = Duration.ofSeconds(1);
-  private static final Duration PATIENCE = Duration.ofMinutes(2);
+  private static final Duration MAX_WAIT = Duration.ofMinutes(2);
   private static final int WARM_UP_CALLS = 200;
   private static final int SETTLING_SECONDS = 10;
   private static final int MEASURED_SECONDS = 20;
@@ -65,7 +65,7 @@ public final class OverloadBenchmark {
         ServerProcess server = start(kind, core, file)) {
       Client client = kind.equals("grpc") ? grpcClient(server) : httpClient(server);
       for (int i = 0; i < WARM_UP_CALLS; i++) {
-        client.call(SIZES.get(i % SIZES.size()), PATIENCE).join();
+        client.call(SIZES.get(i % SIZES.size()), MAX_WAIT).join();
       }
       List<String> results = new ArrayList<>();
       for (double load : LOADS) {

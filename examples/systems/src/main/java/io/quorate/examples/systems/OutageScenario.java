@@ -28,7 +28,7 @@ final class OutageScenario {
   /** The number of additional users from which each new model learns. */
   private static final int MORE_USERS = 300;
 
-  private static final long PATIENCE_SECONDS = 120;
+  private static final long TIMEOUT_SECONDS = 120;
 
   /** A user of whom all visits except the last one are known. */
   private record Visitor(int user, List<Integer> visited, int next) {}
@@ -198,8 +198,8 @@ final class OutageScenario {
   private static void await(String what, BooleanSupplier condition) throws InterruptedException {
     long beganNanos = System.nanoTime();
     while (!condition.getAsBoolean()) {
-      if (System.nanoTime() - beganNanos > TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS)) {
-        throw new IllegalStateException("not true after " + PATIENCE_SECONDS + " s: " + what);
+      if (System.nanoTime() - beganNanos > TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS)) {
+        throw new IllegalStateException("not true after " + TIMEOUT_SECONDS + " s: " + what);
       }
       TimeUnit.MILLISECONDS.sleep(100);
     }

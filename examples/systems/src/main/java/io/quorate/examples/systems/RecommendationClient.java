@@ -16,13 +16,13 @@ import java.util.List;
  * does not answer.
  */
 final class RecommendationClient {
-  private static final Duration PATIENCE = Duration.ofSeconds(15);
+  private static final Duration MAX_WAIT = Duration.ofSeconds(15);
   private static final Duration TIMEOUT = Duration.ofSeconds(4);
 
   private final HttpClient http = HttpClient.newBuilder().connectTimeout(TIMEOUT).build();
   private final Guard asking =
       Guard.named("client")
-          .deadline(PATIENCE)
+          .deadline(MAX_WAIT)
           .retry(
               Retry.idempotent(50)
                   .withBackoff(Backoff.fullJitter(Duration.ofMillis(200), Duration.ofSeconds(1))))

@@ -32,7 +32,7 @@ import java.util.concurrent.Executors;
 final class RegionService implements BackingSystems.Part, AutoCloseable {
   private static final int REPLICAS = 2;
   private static final int THREADS = 8;
-  private static final Duration PATIENCE = Duration.ofSeconds(2);
+  private static final Duration TIMEOUT = Duration.ofSeconds(2);
   private static final Duration LONGEST_WAIT = Duration.ofMillis(50);
   private static final StaleCache.Options KEPT =
       StaleCache.Options.of(Duration.ofMinutes(1), Duration.ofDays(1));
@@ -63,9 +63,9 @@ final class RegionService implements BackingSystems.Part, AutoCloseable {
     this.name = name;
     this.systems = systems;
     this.first = first;
-    this.profiles = Guard.named(name + "-profiles").deadline(PATIENCE).breaker().build();
+    this.profiles = Guard.named(name + "-profiles").deadline(TIMEOUT).breaker().build();
     this.scores =
-        Guard.named(name + "-models").deadline(PATIENCE).retry(Retry.idempotent(REPLICAS)).build();
+        Guard.named(name + "-models").deadline(TIMEOUT).retry(Retry.idempotent(REPLICAS)).build();
     for (int i = 1; i <= REPLICAS; i++) {
       replicas.add(new RegionModelReplica(name + "-model-" + i, systems));
     }

@@ -32,7 +32,7 @@ final class SessionRequestLimiter {
   private static final int DEFAULT_REQUESTS = 1_024;
 
   /** Time for which requests are retried on full connections, if the caller has set no time-out. */
-  private static final Duration PATIENCE = Duration.ofSeconds(10);
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   private static final Executor IN_A_MOMENT =
       CompletableFuture.delayedExecutor(5, TimeUnit.MILLISECONDS, Runnable::run);
@@ -84,7 +84,7 @@ final class SessionRequestLimiter {
     } catch (RefusedException e) {
       return CompletableFuture.failedFuture(e);
     }
-    long endNanos = System.nanoTime() + (timeout == null ? PATIENCE : timeout).toNanos();
+    long endNanos = System.nanoTime() + (timeout == null ? TIMEOUT : timeout).toNanos();
     CompletionStage<T> answer = begin(request, endNanos);
     return taken ? answer.whenComplete((value, failure) -> free.release()) : answer;
   }

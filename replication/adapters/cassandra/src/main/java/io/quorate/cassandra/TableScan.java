@@ -45,7 +45,7 @@ final class TableScan {
   private static final int MOST_CUTS = 6;
 
   /** Limit for the time without an answer, during which a server can restart. */
-  private static final long PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(2);
+  private static final long TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(2);
 
   private static final Executor IN_A_SECOND =
       CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS);
@@ -171,7 +171,7 @@ final class TableScan {
                 // These rows are larger than the previous ones.
                 rows = Math.max(1, rows / PIECES);
                 nextPage(part, state, result);
-              } else if (isPassing(cause) && System.nanoTime() - answeredNanos < PATIENCE_NANOS) {
+              } else if (isPassing(cause) && System.nanoTime() - answeredNanos < TIMEOUT_NANOS) {
                 if (!isWaiting) {
                   log.warn("scan of a table waits for the server", cause);
                 }

@@ -51,7 +51,7 @@ record CassandraServer(TestServer process, CqlSession session) implements AutoCl
   }
 
   private static CqlSession connect(int port, ProgrammaticDriverConfigLoaderBuilder settings) {
-    Duration patience = Duration.ofSeconds(20);
+    Duration timeout = Duration.ofSeconds(20);
     return CqlSession.builder()
         .addContactPoint(new InetSocketAddress(InetAddress.getLoopbackAddress(), port))
         .withConfigLoader(
@@ -60,9 +60,9 @@ record CassandraServer(TestServer process, CqlSession session) implements AutoCl
                 .withString(
                     DefaultDriverOption.LOAD_BALANCING_POLICY_CLASS,
                     "DcInferringLoadBalancingPolicy")
-                .withDuration(DefaultDriverOption.REQUEST_TIMEOUT, patience)
-                .withDuration(DefaultDriverOption.CONNECTION_INIT_QUERY_TIMEOUT, patience)
-                .withDuration(DefaultDriverOption.CONTROL_CONNECTION_TIMEOUT, patience)
+                .withDuration(DefaultDriverOption.REQUEST_TIMEOUT, timeout)
+                .withDuration(DefaultDriverOption.CONNECTION_INIT_QUERY_TIMEOUT, timeout)
+                .withDuration(DefaultDriverOption.CONTROL_CONNECTION_TIMEOUT, timeout)
                 .withDuration(DefaultDriverOption.RECONNECTION_BASE_DELAY, Duration.ofMillis(200))
                 .withDuration(DefaultDriverOption.RECONNECTION_MAX_DELAY, Duration.ofSeconds(1))
                 .build())

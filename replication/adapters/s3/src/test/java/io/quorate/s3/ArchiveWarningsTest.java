@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests the warnings of a store with an archive, on virtual time. */
 class ArchiveWarningsTest {
-  private static final Duration PATIENCE = Duration.ofHours(5);
+  private static final Duration TIMEOUT = Duration.ofHours(5);
 
   private final PrintStream original = System.err;
   private final ByteArrayOutputStream logged = new ByteArrayOutputStream();
@@ -109,7 +109,7 @@ class ArchiveWarningsTest {
 
   private void saveAndWait(CheckpointStore store, String job) {
     store.save(1, Map.of("job", job), Map.of("w", ShardSource.of(new byte[0])), SaveProgress.NONE);
-    simulation.await(store.whenArchived(), PATIENCE);
+    simulation.await(store.whenArchived(), TIMEOUT);
   }
 
   @Test
@@ -133,9 +133,9 @@ class ArchiveWarningsTest {
     assertThat(log()).contains("task=deletion");
 
     archive.durations.put("list", Duration.ofMinutes(61));
-    simulation.await(store.latest(), PATIENCE);
+    simulation.await(store.latest(), TIMEOUT);
     assertThat(log()).contains("task=download");
-    simulation.await(store.whenArchived(), PATIENCE);
+    simulation.await(store.whenArchived(), TIMEOUT);
     assertThat(log()).contains("task=comparison");
   }
 
@@ -149,7 +149,7 @@ class ArchiveWarningsTest {
     trainer.restart();
     archive.beforeRead =
         () -> trainer.environment().storage().delete("checkpoints/000000000001-trainer/manifest");
-    simulation.await(trainer.service().whenArchived(), PATIENCE);
+    simulation.await(trainer.service().whenArchived(), TIMEOUT);
 
     assertThat(log()).isEmpty();
   }
@@ -177,13 +177,13 @@ class ArchiveWarningsTest {
     CheckpointStore offline =
         CheckpointStore.open(trainer.environment(), CheckpointOptions.in("earlier"));
     Map<String, ShardSource> shards = Map.of("w", ShardSource.of(new byte[1]));
-    var unsent = simulation.await(offline.save(7, Map.of(), shards, SaveProgress.NONE), PATIENCE);
+    var unsent = simulation.await(offline.save(7, Map.of(), shards, SaveProgress.NONE), TIMEOUT);
     offline.close();
     CheckpointStore store =
         CheckpointStore.open(trainer.environment(), CheckpointOptions.in("earlier"), archive);
 
     for (int call = 0; call < 2; call++) {
-      assertThat(simulation.await(store.latest(), PATIENCE)).contains(unsent);
+      assertThat(simulation.await(store.latest(), TIMEOUT)).contains(unsent);
     }
     assertThat(log()).containsOnlyOnce("id=000000000001-trainer step=7 archivedStep=1");
   }
@@ -206,7 +206,7 @@ class ArchiveWarningsTest {
     archive.manifests.put(CheckpointId.parse("000000000001-former"), new byte[7]);
     CheckpointStore store = node("newcomer").service();
 
-    assertThatThrownBy(() -> simulation.await(store.latestOf("second"), PATIENCE))
+    assertThatThrownBy(() -> simulation.await(store.latestOf("second"), TIMEOUT))
         .hasMessageContaining("no intact checkpoint of this job")
         .hasMessageContaining("000000000001-former")
         .hasMessageNotContaining("all its checkpoints");

@@ -57,7 +57,7 @@ public final class CoordinatorCore {
     void isStale(NodeId replica, long newerEpoch);
 
     /** The replica lets an operation wait: to be found out why. */
-    default void isSilent(NodeId replica) {}
+    default void isUnreachable(NodeId replica) {}
 
     /** Returns whether {@code operation} would wait too long for the replica's link. */
     default boolean isOverloaded(NodeId replica, long operation) {
@@ -70,7 +70,7 @@ public final class CoordinatorCore {
     }
 
     /** Why the replica does not answer, as far as that is known. */
-    default String whySilent(NodeId replica) {
+    default String whyUnreachable(NodeId replica) {
       return "it has not answered";
     }
   }
@@ -306,7 +306,7 @@ public final class CoordinatorCore {
       // does.
       boolean none = !operation.replanned() && operation.refused == operation.plan.all();
       String reason =
-          "replicas refused: " + operation.problemsOf(operation.refused, effects::whySilent);
+          "replicas refused: " + operation.problemsOf(operation.refused, effects::whyUnreachable);
       end(operation, none ? new Outcome.Refused(reason) : new Outcome.Indeterminate(reason));
     }
   }
@@ -527,7 +527,7 @@ public final class CoordinatorCore {
       askAgain(operation, nowNanos, waitedNanos);
     } else if (operation.phase != Operation.Phase.ASK && mayResend(operation, waitedNanos)) {
       sendWrites(operation, nowNanos);
-      operation.plan.nodesOf(operation.plan.all() & ~operation.holders).forEach(effects::isSilent);
+      operation.plan.nodesOf(operation.plan.all() & ~operation.holders).forEach(effects::isUnreachable);
     }
   }
 
@@ -548,7 +548,7 @@ public final class CoordinatorCore {
 
   /** On a full link, all answers are late. Asking further replicas early would keep it full. */
   private boolean isOverdue(Operation operation, long waitedNanos) {
-    return waitedNanos > peers.patienceNanos()
+    return waitedNanos > peers.timeoutNanos()
         && (!effects.isLinkFull() || waitedNanos > operation.resendNanos(peers));
   }
 
@@ -562,9 +562,9 @@ public final class CoordinatorCore {
   }
 
   private void askAgain(Operation operation, long nowNanos, long waitedNanos) {
-    for (NodeId silent : operation.plan.nodesOf(operation.asked & ~operation.answered)) {
-      peers.wasSlow(silent, waitedNanos);
-      effects.isSilent(silent);
+    for (NodeId unreachable : operation.plan.nodesOf(operation.asked & ~operation.answered)) {
+      peers.wasSlow(unreachable, waitedNanos);
+      effects.isUnreachable(unreachable);
     }
     long before = operation.asked;
     askOneMore(operation, nowNanos);
@@ -588,7 +588,7 @@ public final class CoordinatorCore {
             + " of "
             + operation.plan.replicas().size()
             + (asks ? " replicas have answered, without " : " replicas hold the value, without ")
-            + operation.problemsOf(operation.plan.all() & ~those, effects::whySilent);
+            + operation.problemsOf(operation.plan.all() & ~those, effects::whyUnreachable);
     if (operation.phase == Operation.Phase.WRITE) {
       operations.remove(operation.id);
       effects.complete(operation.id, new Outcome.Indeterminate(reason));

@@ -38,8 +38,8 @@ public final class MoveCore {
   private final QuorumSizes sizes;
   private final long dropDelayNanos;
 
-  /** The time since which each silent node has not answered. */
-  private final Map<NodeId, Long> silentSinceNanos = new TreeMap<>();
+  /** The time since which each unreachable node has not answered. */
+  private final Map<NodeId, Long> unreachableSinceNanos = new TreeMap<>();
 
   private final SortedMap<NodeId, MoveMessage.Report> reports = new TreeMap<>();
 
@@ -66,7 +66,7 @@ public final class MoveCore {
   /** Discards all answers, since they refer to the previous state of this node. */
   public void stateChanged() {
     reports.clear();
-    silentSinceNanos.clear();
+    unreachableSinceNanos.clear();
     servingSinceNanos = Optional.empty();
   }
 
@@ -88,7 +88,7 @@ public final class MoveCore {
 
   /**
    * Returns the nodes whose progress matters: those that receive keys, and while some of these are
-   * silent, the other nodes that will hold the same keys.
+   * unreachable, the other nodes that will hold the same keys.
    *
    * @param owners the nodes that hold the keys that have moved away from this node
    */
@@ -100,7 +100,7 @@ public final class MoveCore {
     Set<NodeId> nodes = new TreeSet<>(receivers);
     for (List<NodeId> set : topology.moves().targets()) {
       if (set.stream()
-          .anyMatch(its -> silentSinceNanos.containsKey(its) && receivers.contains(its))) {
+          .anyMatch(its -> unreachableSinceNanos.containsKey(its) && receivers.contains(its))) {
         nodes.addAll(set);
       }
     }
@@ -110,7 +110,7 @@ public final class MoveCore {
   /** Records the progress of a node. */
   public void answered(NodeId node, MoveMessage.Report report) {
     reports.put(node, report);
-    silentSinceNanos.remove(node);
+    unreachableSinceNanos.remove(node);
     abandoned.remove(node);
   }
 
@@ -125,9 +125,9 @@ public final class MoveCore {
   }
 
   /** Records that a node is unreachable. */
-  public void silent(NodeId node, long nowNanos) {
+  public void unreachable(NodeId node, long nowNanos) {
     reports.remove(node);
-    silentSinceNanos.putIfAbsent(node, nowNanos);
+    unreachableSinceNanos.putIfAbsent(node, nowNanos);
   }
 
   /** The latest progress of the {@linkplain #nodesToAsk nodes that matter}. */
@@ -174,14 +174,14 @@ public final class MoveCore {
   }
 
   /**
-   * Returns whether all incomplete nodes are silent, and the others have every key that each quorum
-   * needs.
+   * Returns whether all incomplete nodes are unreachable, and the others have every key that each
+   * quorum needs.
    */
   private boolean canSettleWithout(
       PlacementTopology topology, MoveProgress progress, long nowNanos) {
     List<NodeId> missing = progress.waitingFor();
     for (NodeId node : missing) {
-      Long since = silentSinceNanos.get(node);
+      Long since = unreachableSinceNanos.get(node);
       if (since == null || nowNanos - since < SILENCE_NANOS) {
         return false;
       }

@@ -31,7 +31,7 @@ final class ClockComparison {
   private final LongSupplier operations;
 
   /** The replicas that have not answered in this round. */
-  private final Set<NodeId> silent = new TreeSet<>();
+  private final Set<NodeId> unreachable = new TreeSet<>();
 
   private List<NodeId> peers = List.of();
 
@@ -61,10 +61,10 @@ final class ClockComparison {
       return;
     }
     List<NodeId> next = following(topology.get().nodes(), clock.self());
-    peers.stream().filter(peer -> !next.contains(peer)).forEach(silent::add);
-    silent.forEach(clock::notHeard);
-    silent.clear();
-    silent.addAll(next);
+    peers.stream().filter(peer -> !next.contains(peer)).forEach(unreachable::add);
+    unreachable.forEach(clock::notHeard);
+    unreachable.clear();
+    unreachable.addAll(next);
     peers = next;
     operation = operations.getAsLong();
     askedNanos = clock.monotonicNanos();
@@ -88,7 +88,7 @@ final class ClockComparison {
   }
 
   void answered(NodeId from, QuorumMessage.Reply reply) {
-    if (reply instanceof QuorumMessage.Held held && silent.remove(from)) {
+    if (reply instanceof QuorumMessage.Held held && unreachable.remove(from)) {
       clock.heard(from, held.wallMillis(), clock.monotonicNanos() - askedNanos);
     }
   }

@@ -172,7 +172,7 @@ final class KeyMoveDriver implements AutoCloseable {
     } else if (result.mayBeSlow()) {
       core.slow(node);
     } else {
-      core.silent(node, scope.nowNanos());
+      core.unreachable(node, scope.nowNanos());
     }
   }
 

@@ -297,12 +297,12 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, StoreHost.No
   }
 
   @Override
-  public void isSilent(NodeId replica) {
+  public void isUnreachable(NodeId replica) {
     replicaProbe.ask(replica);
   }
 
   @Override
-  public String whySilent(NodeId replica) {
+  public String whyUnreachable(NodeId replica) {
     return replicaProbe.reasonOf(replica);
   }
 

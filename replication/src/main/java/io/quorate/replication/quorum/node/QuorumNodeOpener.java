@@ -34,7 +34,7 @@ final class QuorumNodeOpener {
   static final String NOT_FORMED =
       "no cluster has been formed: call PlacementRegister.form with the first placement, once";
 
-  private static final long PATIENCE_NANOS = 60_000_000_000L;
+  private static final long TIMEOUT_NANOS = 60_000_000_000L;
 
   private final Environment environment;
   private final QuorumOptions options;
@@ -202,7 +202,7 @@ final class QuorumNodeOpener {
   private CompletableFuture<PlacementState> agreed(PlacementRegister register) {
     return scope.repeat(
         () -> register.read().handle(QuorumNodeOpener::required),
-        StepRetryRule.pausing(RETRY_NANOS, RETRY_NANOS).within(PATIENCE_NANOS));
+        StepRetryRule.pausing(RETRY_NANOS, RETRY_NANOS).within(TIMEOUT_NANOS));
   }
 
   private static PlacementState required(Optional<PlacementState> state, Throwable failure) {

@@ -82,7 +82,7 @@ final class QuorumPageReader implements AutoCloseable {
       new Protocol<>(new WireFormat<>(Query::encode, Query::decode), WireFormat.BYTES, Query::kind);
 
   /** A page is refused once its requests have failed for so long, unless a node is only slow. */
-  private static final long PATIENCE_NANOS = 10_000_000_000L;
+  private static final long TIMEOUT_NANOS = 10_000_000_000L;
 
   private static final long RETRY_NANOS = 200_000_000;
 
@@ -286,7 +286,7 @@ final class QuorumPageReader implements AutoCloseable {
         return read(from);
       }
       CompletableFuture<KeyRangeAnswerSet> answered = new CompletableFuture<>();
-      ask(from, clock.monotonicNanos() + PATIENCE_NANOS, awaited, answered);
+      ask(from, clock.monotonicNanos() + TIMEOUT_NANOS, awaited, answered);
       return answered.thenCompose(
           answers -> {
             answers.unheard().forEach(unread);

@@ -20,7 +20,7 @@ final class QuorumReadinessMonitor {
   private static final long PROBE_NANOS = 1_000_000_000;
 
   /** The interval of log lines with the reason. */
-  private static final long PATIENCE_NANOS = 10_000_000_000L;
+  private static final long TIMEOUT_NANOS = 10_000_000_000L;
 
   private final QuorumNode node;
   private final Clock clock;
@@ -85,7 +85,7 @@ final class QuorumReadinessMonitor {
 
   private void retry(String problem, Runnable step) {
     long nowNanos = clock.monotonicNanos();
-    if (nowNanos - loggedNanos >= PATIENCE_NANOS) {
+    if (nowNanos - loggedNanos >= TIMEOUT_NANOS) {
       loggedNanos = nowNanos;
       log.warn("not ready yet problem={}", problem);
     }

@@ -551,13 +551,14 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   }
 
   /**
-   * As {@link #acceptLoss()}, and lets this and later moves go on without the {@code silent} nodes.
+   * As {@link #acceptLoss()}, and lets this and later moves go on without the {@code unreachable}
+   * nodes.
    */
-  CompletableFuture<Void> acceptLoss(List<NodeId> silent) {
+  CompletableFuture<Void> acceptLoss(List<NodeId> unreachable) {
     return onLoop(
         () -> {
-          node.placing().mover().abandon(silent);
-          if (silent.isEmpty() || node.repair().awaitsOwnKeys()) {
+          node.placing().mover().abandon(unreachable);
+          if (unreachable.isEmpty() || node.repair().awaitsOwnKeys()) {
             node.repair().acceptLoss();
           }
           return CompletableFuture.completedFuture(null);

@@ -54,7 +54,7 @@ class MoveCoreTest {
     core.answered(C, report(MOVING.epoch() - 1, true, true));
     assertThat(next(MOVING, 0, 0)).isEqualTo(MoveCore.Step.WAIT);
 
-    core.silent(C, 0);
+    core.unreachable(C, 0);
 
     MoveProgress progress = core.progress(new PlacementTopology(MOVING), OWNERS);
     assertThat(progress.nodes().get(C).problem()).isEqualTo("it does not answer");
@@ -69,11 +69,11 @@ class MoveCoreTest {
             .moveTo(Placement.everywhere(2, List.of(A, B, C)));
     core.answered(A, report(growing.epoch(), true, true));
     core.answered(B, report(growing.epoch(), true, true));
-    core.silent(C, 0);
+    core.unreachable(C, 0);
     assertThat(next(growing, 0, MoveCore.SILENCE_NANOS - 1)).isEqualTo(MoveCore.Step.WAIT);
     assertThat(next(growing, 0, MoveCore.SILENCE_NANOS)).isEqualTo(MoveCore.Step.SETTLE);
 
-    core.silent(B, 0);
+    core.unreachable(B, 0);
     assertThat(next(growing, 0, MoveCore.SILENCE_NANOS)).isEqualTo(MoveCore.Step.WAIT);
   }
 
@@ -81,9 +81,9 @@ class MoveCoreTest {
   void only_nodes_that_receive_keys_are_asked_unless_one_of_them_is_silent() {
     PlacementTopology topology = new PlacementTopology(MOVING);
     assertThat(core.nodesToAsk(topology, List.of())).containsExactly(C);
-    core.silent(B, 0);
+    core.unreachable(B, 0);
     assertThat(core.nodesToAsk(topology, List.of())).containsExactly(C);
-    core.silent(C, 0);
+    core.unreachable(C, 0);
     assertThat(core.nodesToAsk(topology, List.of())).containsExactly(B, C);
   }
 

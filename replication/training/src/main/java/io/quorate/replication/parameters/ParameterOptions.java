@@ -8,7 +8,7 @@ import java.util.List;
  * The tables of a job, and the resources that a node provides for them.
  *
  * @param tables the same on all nodes; at least one
- * @param directory for rows that do not fit into memory and for cuts, below the node's data
+ * @param directory for rows that do not fit into memory and for snapshots, below the node's data
  *     directory
  * @param memoryBytes heap for the rows of this node; 0 for a node without rows, else at least 1
  *     MiB. Further rows are on disk, and take 21 bytes of memory each

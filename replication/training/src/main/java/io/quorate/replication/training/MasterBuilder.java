@@ -150,9 +150,9 @@ public final class MasterBuilder {
   }
 
   /**
-   * The time for which the nodes of a {@link TrainingJob} wait for a silent master before they
-   * elect another; 10 seconds by default. A pause of the master's process that comes near this time
-   * costs the steps since the newest checkpoint.
+   * The time for which the nodes of a {@link TrainingJob} wait for an unreachable master before
+   * they elect another; 10 seconds by default. A pause of the master's process that comes near this
+   * time costs the steps since the newest checkpoint.
    *
    * @throws IllegalArgumentException if {@code lease} is less than 100 ms
    * @since 0.2.0

@@ -62,8 +62,9 @@ class ParameterMutantsTest {
         bug(
             "the checkpoint exists before its rows do",
             "node.JointCheckpointStore",
-            "    return leader\n        .cut(cut)\n",
-            "    leader.cut(cut);\n    return CompletableFuture.<Void>completedFuture(null)\n",
+            "    return leader\n        .snapshot(snapshot)\n",
+            "    leader.snapshot(snapshot);\n"
+                + "    return CompletableFuture.<Void>completedFuture(null)\n",
             "rows did not come in time"),
         bug(
             "the bound on staleness is not checked",

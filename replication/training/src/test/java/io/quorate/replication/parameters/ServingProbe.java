@@ -15,7 +15,7 @@ import java.util.random.RandomGenerator;
  */
 final class ServingProbe {
   private static final int KEYS = 30;
-  private static final Duration PATIENCE = Duration.ofSeconds(2);
+  private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
   private final SimulatedTables job;
   private final SimNode<ParameterReader> node;
@@ -47,7 +47,7 @@ final class ServingProbe {
     long[] keys = SimulatedTables.keys(random, KEYS);
     long atLeast = newest;
     node.service()
-        .lookup(SimulatedTables.COUNTS, keys, PATIENCE)
+        .lookup(SimulatedTables.COUNTS, keys, TIMEOUT)
         .thenAccept(found -> check(keys, found, atLeast));
   }
 

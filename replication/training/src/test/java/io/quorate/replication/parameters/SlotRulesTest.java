@@ -4,13 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.storage.Storage;
-import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.ParameterRequest;
 import io.quorate.replication.parameters.core.ParameterResponse;
 import io.quorate.replication.parameters.core.RowServerStatus;
 import io.quorate.replication.parameters.core.SlotAssignmentPlan;
 import io.quorate.replication.parameters.core.SlotLeaderCore;
+import io.quorate.replication.parameters.core.SnapshotId;
 import io.quorate.replication.parameters.rows.RowServer;
 import io.quorate.replication.training.Speculation;
 import io.quorate.replication.training.SyncPolicy;
@@ -41,7 +41,7 @@ class SlotRulesTest {
 
   @BeforeEach
   void start() {
-    leader.begin(CutId.BEGIN, List.of(), 0);
+    leader.begin(SnapshotId.BEGIN, List.of(), 0);
     for (int round = 0; round < 3; round++) {
       server.adopt(leader.hello(FIRST, server.status(), NOW_NANOS), FIRST);
     }

@@ -213,7 +213,7 @@ class TableRunsTest {
       for (int i = 1; i <= 8; i++) {
         runs.train(20 * i);
       }
-      // The nodes delete old cuts just after the master's report.
+      // The nodes delete old snapshots just after the master's report.
       runs.sim.run(Duration.ofSeconds(5));
 
       assertThat(runs.nodes.get(0).disk().paths())

@@ -19,7 +19,7 @@ import java.util.function.Function;
  */
 final class Fleet implements AutoCloseable, TrainingListener {
   static final NodeId MASTER = NodeId.of("master");
-  static final Duration PATIENCE = Duration.ofHours(2);
+  static final Duration TIMEOUT = Duration.ofHours(2);
   static final BatchSource<Integer> SHARDS =
       new BatchSource<>() {
         @Override
@@ -121,7 +121,7 @@ final class Fleet implements AutoCloseable, TrainingListener {
   }
 
   <T> T await(CompletableFuture<T> future) {
-    return sim.await(future, PATIENCE);
+    return sim.await(future, TIMEOUT);
   }
 
   String digest(MasterBuilder builder) {
@@ -130,7 +130,7 @@ final class Fleet implements AutoCloseable, TrainingListener {
 
   void runSteps(int count) {
     int target = steps.size() + count;
-    sim.runUntil(() -> steps.size() >= target, PATIENCE);
+    sim.runUntil(() -> steps.size() >= target, TIMEOUT);
   }
 
   @Override

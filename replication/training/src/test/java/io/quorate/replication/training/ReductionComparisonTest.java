@@ -119,7 +119,7 @@ class ReductionComparisonTest {
         job.faults.stream()
             .filter(fault -> fault.step == done)
             .forEach(fault -> fleet.sim.at(fault.delay, () -> strike(fleet, job, fault)));
-        fleet.sim.runUntil(() -> fleet.steps.size() > done || report.isDone(), Fleet.PATIENCE);
+        fleet.sim.runUntil(() -> fleet.steps.size() > done || report.isDone(), Fleet.TIMEOUT);
       }
       double seconds = fleet.sim.nowNanos() / 1e9;
       Optional<String> digest =

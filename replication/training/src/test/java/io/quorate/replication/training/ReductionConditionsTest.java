@@ -71,7 +71,7 @@ class ReductionConditionsTest {
       for (int step = 0; fleet.steps.size() < STEPS; step++) {
         int done = fleet.steps.size();
         condition.action.accept(fleet, step);
-        fleet.sim.runUntil(() -> fleet.steps.size() > done, Fleet.PATIENCE);
+        fleet.sim.runUntil(() -> fleet.steps.size() > done, Fleet.TIMEOUT);
       }
       return new Outcome(
           fleet.steps.stream().skip(STEPS - 5).mapToLong(StepStats::durationNanos).sum() / 1e9,

@@ -139,7 +139,7 @@ class ReductionTest {
   private static void runUntilAllAreBegun(Fleet fleet) {
     assertThat(fleet.steps.get(1).bytesUp()).as("the sum alone").isEqualTo(MODEL_BYTES);
     fleet.computations = 0;
-    fleet.sim.runUntil(() -> fleet.computations == 9, Fleet.PATIENCE);
+    fleet.sim.runUntil(() -> fleet.computations == 9, Fleet.TIMEOUT);
   }
 
   @Test

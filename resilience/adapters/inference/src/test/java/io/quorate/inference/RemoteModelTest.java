@@ -65,9 +65,9 @@ class RemoteModelTest {
           () -> model.infer(input, Deadline.none()).handle((answer, failure) -> failure).join();
 
       // On a busy machine, a question for the readiness can time out.
-      Deadline patience = Deadline.after(MINUTE);
+      Deadline timeout = Deadline.after(MINUTE);
       Throwable failure = call.get();
-      while (isRefusal && !(failure instanceof RejectedException) && !patience.isPassed()) {
+      while (isRefusal && !(failure instanceof RejectedException) && !timeout.isPassed()) {
         failure = call.get();
       }
       assertThat(failure)

@@ -16,11 +16,11 @@ class RedisFaultTest {
   private final AtomicInteger loads = new AtomicInteger();
 
   /** A cache as another process would have it: its own memory, and the shared second level. */
-  private StaleCache<String, String> cache(RedisServer server, Duration patience) {
+  private StaleCache<String, String> cache(RedisServer server, Duration timeout) {
     return StaleCache.<String, String>with(
             StaleCache.Options.of(Duration.ofHours(1), Duration.ofHours(2)),
             key -> CompletableFuture.completedFuture(key + " loaded " + loads.incrementAndGet()))
-        .secondLevel(RedisLevel.ofText(server.connect(), "test:"), patience)
+        .secondLevel(RedisLevel.ofText(server.connect(), "test:"), timeout)
         .build();
   }
 

@@ -17,14 +17,14 @@ final class NodeArguments {
   @Option(
       names = "--node",
       paramLabel = "NAME",
-      description = "The name of a founder, or NAME=HOST:PORT for a further node.")
+      description = "The name of an initial member, or NAME=HOST:PORT for a further node.")
   private Optional<String> node = Optional.empty();
 
   @Option(
       names = "--founders",
       paramLabel = "LIST",
       description = "NAME=HOST:PORT of each first node, with commas; the same on all nodes.")
-  private Optional<String> founders = Optional.empty();
+  private Optional<String> initialMembers = Optional.empty();
 
   @Option(names = "--no-models", description = "As a member, store and release but load no model.")
   boolean servesNothing;
@@ -106,10 +106,10 @@ final class NodeArguments {
   /** Refuses a mixture of a member's and a replica's options. */
   void check() {
     if (isReplica()) {
-      if (node.isPresent() || founders.isPresent() || servesNothing) {
+      if (node.isPresent() || initialMembers.isPresent() || servesNothing) {
         throw new IllegalArgumentException("--join excludes --node, --founders and --no-models");
       }
-    } else if (node.isEmpty() || founders.isEmpty()) {
+    } else if (node.isEmpty() || initialMembers.isEmpty()) {
       throw new IllegalArgumentException("give either --join, or --node and --founders");
     } else if (name.isPresent() || listen.isPresent() || peers.isPresent()) {
       throw new IllegalArgumentException("--name, --listen and --peers need --join");
@@ -141,7 +141,7 @@ final class NodeArguments {
   }
 
   ClusterOptions member() {
-    ClusterOptions options = ClusterOptions.of(node.orElseThrow(), founders.orElseThrow());
+    ClusterOptions options = ClusterOptions.of(node.orElseThrow(), initialMembers.orElseThrow());
     options = cluster.map(options::withName).orElse(options);
     options = data.map(options::withDirectory).orElse(options);
     return options.withEnvironment(this::environment);

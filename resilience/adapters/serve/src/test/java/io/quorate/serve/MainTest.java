@@ -130,7 +130,7 @@ class MainTest {
     return new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
   }
 
-  private static String oneFounder() throws IOException {
+  private static String oneInitialMember() throws IOException {
     try (ServerSocket free = anyPort()) {
       return "a=127.0.0.1:" + free.getLocalPort();
     }
@@ -199,7 +199,7 @@ class MainTest {
       String[] parts = each.split("\\|");
       assertThat(refusal(parts[0])).as(each).startsWith("2 error: ").contains(parts[1]);
     }
-    assertThat(refusal("--node a --founders " + oneFounder() + " --port 0 --data ~/model.pt"))
+    assertThat(refusal("--node a --founders " + oneInitialMember() + " --port 0 --data ~/model.pt"))
         .contains("error: ", "model.pt");
     try (ServerSocket taken = anyPort()) {
       assertThat(refusal("~/good.onnx --port " + taken.getLocalPort()))
@@ -239,7 +239,7 @@ class MainTest {
   @Test
   @Tag("slow")
   void a_node_shows_the_metrics_of_its_cluster() throws Exception {
-    URI server = start("--node a --founders " + oneFounder() + " --data ~/a");
+    URI server = start("--node a --founders " + oneInitialMember() + " --data ~/a");
 
     assertThat(get(server, "/metrics")).contains("raft_", "resilience_serving_models");
   }
@@ -248,7 +248,8 @@ class MainTest {
   @Tag("slow")
   void each_user_of_a_registry_gets_their_version_over_http() throws Exception {
     try (Cluster cluster =
-        Cluster.open(ClusterOptions.of("a", oneFounder()).withDirectory(folder.resolve("a")))) {
+        Cluster.open(
+            ClusterOptions.of("a", oneInitialMember()).withDirectory(folder.resolve("a")))) {
       ModelRegistry<Tensors, Tensors> models =
           ModelRegistry.open(cluster, files -> OnnxModel.open(files.path()));
       int port = 0;
@@ -320,7 +321,8 @@ class MainTest {
     Path file = folder.resolve("scale.onnx");
     Files.write(file, OnnxExport.dense(new float[] {1e30f, 0}, List.of(identity)));
     try (Cluster cluster =
-        Cluster.open(ClusterOptions.of("a", oneFounder()).withDirectory(folder.resolve("a")))) {
+        Cluster.open(
+            ClusterOptions.of("a", oneInitialMember()).withDirectory(folder.resolve("a")))) {
       ModelRegistry<Tensors, Tensors> models =
           ModelRegistry.open(
               cluster,

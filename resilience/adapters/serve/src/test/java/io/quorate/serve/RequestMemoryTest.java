@@ -78,8 +78,8 @@ class RequestMemoryTest {
         call(model, (int) Math.pow(MAX_ROWS, random.nextDouble()), random);
       }
 
-      Deadline patience = Deadline.after(Duration.ofMinutes(1));
-      while (mebibytes(server, "VmRSS") > idle + LIMIT_MIB && !patience.isPassed()) {
+      Deadline timeout = Deadline.after(Duration.ofMinutes(1));
+      while (mebibytes(server, "VmRSS") > idle + LIMIT_MIB && !timeout.isPassed()) {
         call(model, 1, random);
       }
       long resident = mebibytes(server, "VmRSS");

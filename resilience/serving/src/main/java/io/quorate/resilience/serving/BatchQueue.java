@@ -35,10 +35,10 @@ final class BatchQueue<R extends BatchQueue.Item> {
     }
   }
 
-  /** Up to this share of the callers' patience, the oldest request is not at risk. */
+  /** Up to this share of the callers' timeout, the oldest request is not at risk. */
   private static final double SAFE_WAIT = 0.25;
 
-  /** From this multiple of the callers' patience on, a request has outlasted the lost ones. */
+  /** From this multiple of the callers' timeout on, a request has outlasted the lost ones. */
   private static final double PATIENT_WAIT = 1.1;
 
   private final int capacity;
@@ -55,7 +55,7 @@ final class BatchQueue<R extends BatchQueue.Item> {
   /** The size of {@link #requests}, for readers without the lock. */
   private volatile int size;
 
-  /** The callers' patience as of the last batch, if the queue was overloaded then; else 0. */
+  /** The callers' timeout as of the last batch, if the queue was overloaded then; else 0. */
   private volatile long overloadTimeoutNanos;
 
   BatchQueue(int capacity, LongSupplier clock) {
@@ -155,7 +155,7 @@ final class BatchQueue<R extends BatchQueue.Item> {
       if (overload.beginBatch(clock.getAsLong())) {
         deferredBelow = nextSequence;
       }
-      overloadTimeoutNanos = overload.isOverloaded() ? overload.patienceNanos() : 0;
+      overloadTimeoutNanos = overload.isOverloaded() ? overload.timeoutNanos() : 0;
     } finally {
       lock.unlock();
     }
@@ -183,8 +183,8 @@ final class BatchQueue<R extends BatchQueue.Item> {
       return oldest;
     }
     long waitedNanos = clock.getAsLong() - oldest.arrivedNanos;
-    if (waitedNanos <= SAFE_WAIT * overload.patienceNanos()
-        || waitedNanos >= PATIENT_WAIT * overload.patienceNanos()) {
+    if (waitedNanos <= SAFE_WAIT * overload.timeoutNanos()
+        || waitedNanos >= PATIENT_WAIT * overload.timeoutNanos()) {
       return oldest;
     }
     Map.Entry<Long, R> inOrder =
@@ -207,7 +207,7 @@ final class BatchQueue<R extends BatchQueue.Item> {
       boolean wasNext =
           request.sequence >= deferredBelow
               ? older == null || older < deferredBelow
-              : older == null && waitedNanos >= PATIENT_WAIT * overload.patienceNanos();
+              : older == null && waitedNanos >= PATIENT_WAIT * overload.timeoutNanos();
       if (wasNext) {
         overload.lost(waitedNanos, nowNanos);
         if (overload.isOverloaded()) {

@@ -28,7 +28,7 @@ final class QueueOverloadDetector {
 
   private boolean isOverloaded;
   private boolean isRelapse;
-  private long patienceNanos;
+  private long timeoutNanos;
   private long batches;
 
   /** Batches with a loss since the last overload or calm. */
@@ -39,7 +39,7 @@ final class QueueOverloadDetector {
   private long longerWaitBatch;
 
   /**
-   * Consecutive batches, up to {@link #longerWaitBatch}, with a loss after more than the patience.
+   * Consecutive batches, up to {@link #longerWaitBatch}, with a loss after more than the timeout.
    */
   private int longerWaits;
 
@@ -63,8 +63,8 @@ final class QueueOverloadDetector {
   }
 
   /** The time after which callers have left in the present or last overload. */
-  long patienceNanos() {
-    return patienceNanos;
+  long timeoutNanos() {
+    return timeoutNanos;
   }
 
   void arrived(int queueLength, long nowNanos) {
@@ -72,20 +72,20 @@ final class QueueOverloadDetector {
       arrivals.arrived(nowNanos);
     } else if (queueLength > longestQueue && nowNanos - relapseUntilNanos < 0) {
       longestQueue = queueLength;
-      relapseUntilNanos = nowNanos + RELAPSE_PERIODS * periodNanos(patienceNanos);
+      relapseUntilNanos = nowNanos + RELAPSE_PERIODS * periodNanos(timeoutNanos);
     }
   }
 
   /** Records the loss of a request that no older one was waiting ahead of. */
   void lost(long waitedNanos, long nowNanos) {
     if (isOverloaded) {
-      raisePatience(waitedNanos);
+      raiseTimeout(waitedNanos);
     } else if (lastLossBatch != batches) {
       lossyBatches = isIsolated(waitedNanos, nowNanos) ? 1 : lossyBatches + 1;
       isRelapse = nowNanos - relapseUntilNanos < 0;
       if (lossyBatches >= (isRelapse ? LOSSY_BATCHES_IN_RELAPSE : LOSSY_BATCHES)) {
         isOverloaded = true;
-        patienceNanos = waitedNanos;
+        timeoutNanos = waitedNanos;
         beganBatch = batches;
         beganNanos = nowNanos;
         arrivals = new ArrivalRateMonitor(nowNanos);
@@ -105,12 +105,12 @@ final class QueueOverloadDetector {
   }
 
   /** Ignores single callers that leave late: each rise delays all patient callers further. */
-  private void raisePatience(long waitedNanos) {
-    if (waitedNanos > patienceNanos && longerWaitBatch != batches) {
+  private void raiseTimeout(long waitedNanos) {
+    if (waitedNanos > timeoutNanos && longerWaitBatch != batches) {
       longerWaits = longerWaitBatch == batches - 1 ? longerWaits + 1 : 1;
       longerWaitBatch = batches;
       if (longerWaits >= LOSSY_BATCHES_TO_RAISE) {
-        patienceNanos = waitedNanos;
+        timeoutNanos = waitedNanos;
       }
     }
   }
@@ -121,19 +121,19 @@ final class QueueOverloadDetector {
     if (!isOverloaded) {
       return false;
     }
-    boolean isCalm = isCalm(patienceNanos, nowNanos);
+    boolean isCalm = isCalm(timeoutNanos, nowNanos);
     if (!isCalm && !arrivals.hasFallen() && !hasLastedLongEnough(nowNanos - beganNanos)) {
       return false;
     }
     isOverloaded = false;
     lossyBatches = 0;
     longestQueue = 0;
-    relapseUntilNanos = lastLossNanos + RELAPSE_PERIODS * periodNanos(patienceNanos);
+    relapseUntilNanos = lastLossNanos + RELAPSE_PERIODS * periodNanos(timeoutNanos);
     return !isCalm;
   }
 
   private boolean hasLastedLongEnough(long nanos) {
-    return nanos >= periodNanos(patienceNanos)
+    return nanos >= periodNanos(timeoutNanos)
         && (!isRelapse
             || (nanos >= MIN_RELAPSE_NANOS && batches - beganBatch >= MIN_RELAPSE_BATCHES));
   }

@@ -30,7 +30,7 @@ final class SerialStepRunner {
   }
 
   /** The time after which another thread helps to complete the futures of a step. */
-  private static final long PATIENCE_NANOS = 5_000_000;
+  private static final long TIMEOUT_NANOS = 5_000_000;
 
   private final Task task;
   private final Timer timer;
@@ -88,7 +88,7 @@ final class SerialStepRunner {
 
   private Runnable planHelp(Queue<Runnable> completions) {
     try {
-      return timer.schedule(PATIENCE_NANOS, () -> executor.execute(() -> complete(completions)));
+      return timer.schedule(TIMEOUT_NANOS, () -> executor.execute(() -> complete(completions)));
     } catch (RuntimeException e) {
       return () -> {}; // A timer that has been shut down: this thread completes all futures.
     }

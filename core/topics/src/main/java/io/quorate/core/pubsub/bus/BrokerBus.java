@@ -129,28 +129,28 @@ public final class BrokerBus implements MessageBus {
     if (!OwnedComponents.haveStages(environment)) {
       return CompletableFuture.allOf();
     }
-    long patienceNanos = patienceAtEnvironmentEnd();
+    long timeoutNanos = timeoutAtEnvironmentEnd();
     CompletableFuture<Void> ended = closing.over.copy();
     onLoop(
         () -> {
           if (!begunToClose) {
-            subscriptions.leaveAll("bus was closed", patienceNanos, () -> ended.complete(null));
+            subscriptions.leaveAll("bus was closed", timeoutNanos, () -> ended.complete(null));
           }
         });
     return ended;
   }
 
   private CompletableFuture<Void> endWithEnvironment() {
-    long patienceNanos = patienceAtEnvironmentEnd();
+    long timeoutNanos = timeoutAtEnvironmentEnd();
     onLoop(
         () -> {
           lastWordsNanos = HASTY_WORDS_NANOS;
-          beginToClose(patienceNanos);
+          beginToClose(timeoutNanos);
         });
     return closing.over;
   }
 
-  private long patienceAtEnvironmentEnd() {
+  private long timeoutAtEnvironmentEnd() {
     boolean patient = OwnedComponents.haveStages(environment) && !isCalledBySubscriber();
     return patient ? timeoutNanos() : Math.min(timeoutNanos(), HASTE_NANOS);
   }
@@ -225,12 +225,12 @@ public final class BrokerBus implements MessageBus {
     return submit(command, options.timeout());
   }
 
-  /** As above, for a caller that waits for up to {@code patience}. */
-  CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration patience) {
+  /** As above, for a caller that waits for up to {@code timeout}. */
+  CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration timeout) {
     CompletableFuture<List<Outcome>> future = new CompletableFuture<>();
     CompletableFuture<List<Outcome>> submitted;
     try {
-      submitted = broker.submit(command, patience);
+      submitted = broker.submit(command, timeout);
     } catch (RuntimeException e) {
       // Only this command fails: the commands behind it wait for its end.
       submitted =
@@ -396,9 +396,9 @@ public final class BrokerBus implements MessageBus {
   }
 
   /** Any thread. Waits for the subscriber to finish its deliveries, up to the given time. */
-  CompletableFuture<Void> unsubscribe(BusSubscription subscription, long patienceNanos) {
+  CompletableFuture<Void> unsubscribe(BusSubscription subscription, long timeoutNanos) {
     ReplyFuture<Void> future = newReply();
-    onLoop(() -> subscriptions.end(subscription, patienceNanos, future));
+    onLoop(() -> subscriptions.end(subscription, timeoutNanos, future));
     // A subscriber that unsubscribes in its own call cannot wait for the end of that call.
     return subscription.isCalledHere() ? CompletableFuture.completedFuture(null) : future;
   }
@@ -453,19 +453,19 @@ public final class BrokerBus implements MessageBus {
     return closing.over.copy();
   }
 
-  /** Finishes the deliveries, then the accepted publishes, for up to {@code patienceNanos}. */
-  private void beginToClose(long patienceNanos) {
+  /** Finishes the deliveries, then the accepted publishes, for up to {@code timeoutNanos}. */
+  private void beginToClose(long timeoutNanos) {
     if (closed) {
       closing.overAfter(lastWordsNanos);
       return;
     }
     if (!begunToClose) {
       begunToClose = true;
-      subscriptions.endAll("bus was closed", patienceNanos, () -> publisher.drain(this::closeNow));
+      subscriptions.endAll("bus was closed", timeoutNanos, () -> publisher.drain(this::closeNow));
     }
     if (!closed) {
       // At once if the environment is closed: no subscriber can finish any more.
-      scope.finishAfter(patienceNanos, this::closeNow);
+      scope.finishAfter(timeoutNanos, this::closeNow);
     }
   }
 

@@ -504,16 +504,16 @@ final class BusSubscription implements Subscription {
   }
 
   @Override
-  public CompletableFuture<Void> drain(Duration patience) {
-    if (patience.isNegative() || patience.compareTo(Duration.ofDays(365)) > 0) {
-      throw new IllegalArgumentException("patience must be 0 to 365 days, was " + patience);
+  public CompletableFuture<Void> drain(Duration timeout) {
+    if (timeout.isNegative() || timeout.compareTo(Duration.ofDays(365)) > 0) {
+      throw new IllegalArgumentException("timeout must be 0 to 365 days, was " + timeout);
     }
-    return leave(patience.toNanos());
+    return leave(timeout.toNanos());
   }
 
-  private CompletableFuture<Void> leave(long patienceNanos) {
+  private CompletableFuture<Void> leave(long timeoutNanos) {
     leaving = true;
-    return bus.unsubscribe(this, patienceNanos);
+    return bus.unsubscribe(this, timeoutNanos);
   }
 
   @Override

@@ -278,14 +278,14 @@ final class BusSubscriptionRegistry {
         && refused.refusal().code() == Refusal.Code.NO_TOPIC;
   }
 
-  /** Lets the subscriber finish its deliveries, for up to {@code patienceNanos}, and leaves. */
-  void end(BusSubscription subscription, long patienceNanos, ReplyFuture<Void> future) {
+  /** Lets the subscriber finish its deliveries, for up to {@code timeoutNanos}, and leaves. */
+  void end(BusSubscription subscription, long timeoutNanos, ReplyFuture<Void> future) {
     if (!has(subscription)) {
       subscription.end("unsubscribed");
       future.settle(null, null);
       return;
     }
-    drainer.begin(subscription, "unsubscribed", patienceNanos, () -> leave(subscription, future));
+    drainer.begin(subscription, "unsubscribed", timeoutNanos, () -> leave(subscription, future));
   }
 
   private void leave(BusSubscription subscription, ReplyFuture<Void> future) {
@@ -310,18 +310,18 @@ final class BusSubscriptionRegistry {
   }
 
   /** Ends all subscriptions; runs {@code then} when each subscriber has finished its deliveries. */
-  void endAll(String reason, long patienceNanos, Runnable then) {
+  void endAll(String reason, long timeoutNanos, Runnable then) {
     closing = true;
-    List.copyOf(all.values()).forEach(each -> drainer.begin(each, reason, patienceNanos, () -> {}));
+    List.copyOf(all.values()).forEach(each -> drainer.begin(each, reason, timeoutNanos, () -> {}));
     drainer.whenEmpty(then);
   }
 
   /** As {@link #endAll}, in a session that stays open for subscriptions without a group. */
-  void leaveAll(String reason, long patienceNanos, Runnable then) {
+  void leaveAll(String reason, long timeoutNanos, Runnable then) {
     hasLeftGroups = true;
     closing = true;
     for (BusSubscription each : List.copyOf(all.values())) {
-      drainer.begin(each, reason, patienceNanos, () -> leave(each, bus.newReply()));
+      drainer.begin(each, reason, timeoutNanos, () -> leave(each, bus.newReply()));
     }
     drainer.whenEmpty(
         () -> {

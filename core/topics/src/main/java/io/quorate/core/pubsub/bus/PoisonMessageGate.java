@@ -52,11 +52,11 @@ final class PoisonMessageGate {
               Waiting next = new Waiting(delivery, delivery.attempt() >= most - 1, begin);
               waiting.add(next);
               admitNext();
-              scheduleEndOfPatience(next);
+              scheduleEndOfTimeout(next);
             });
   }
 
-  private void scheduleEndOfPatience(Waiting next) {
+  private void scheduleEndOfTimeout(Waiting next) {
     if (!waiting.contains(next)) {
       return;
     }
@@ -70,7 +70,7 @@ final class PoisonMessageGate {
               // The bus has returned the delivery meanwhile: the ones behind it need not wait.
               next.begin().run();
             }
-            scheduleEndOfPatience(next);
+            scheduleEndOfTimeout(next);
           });
     } catch (RejectedExecutionException e) {
       // The environment is closed, and the subscriber's thread will start no more deliveries.

@@ -45,7 +45,7 @@ final class Settler {
    * @param future null if nobody cares
    * @param answered is told the tag from which deliveries count again, 0 if the broker has not said
    *     so, and -1 if it will not
-   * @param patience how many that are as patient may wait before they are said
+   * @param maxWaiting the number of settlements that may wait before they are sent
    */
   private record Item(
       String session,
@@ -53,7 +53,7 @@ final class Settler {
       Settlement settlement,
       ReplyFuture<Void> future,
       LongConsumer answered,
-      int patience) {
+      int maxWaiting) {
     void fail(OperationException cause) {
       answered.accept(-1);
       if (future != null) {
@@ -126,7 +126,7 @@ final class Settler {
 
   /**
    * The number of settlements that wait for {@link #patient}, or at least {@link #NO_TIMER}. Until
-   * their patience is reached, further ones need not wake the loop.
+   * their limit is reached, further ones need not wake the loop.
    */
   private final AtomicInteger gathered = new AtomicInteger(NO_TIMER);
 
@@ -134,7 +134,7 @@ final class Settler {
   private final Deque<Item> queue = new ArrayDeque<>();
 
   /** The number of items of {@link #queue} that may wait; the least patient item decides. */
-  private int patience = Integer.MAX_VALUE;
+  private int maxWaiting = Integer.MAX_VALUE;
 
   /** Until when they may; null if nothing waits. */
   private EventLoop.Timer patient;
@@ -161,12 +161,12 @@ final class Settler {
   }
 
   /**
-   * Any thread. Says {@code settlement} soon, when {@code patience} of them wait or some time has
+   * Any thread. Says {@code settlement} soon, when {@code maxWaiting} of them wait or some time has
    * passed.
    */
-  void settleSoon(String session, Settlement settlement, int patience) {
-    inbox.add(new Item(session, settlement.subscription(), settlement, null, tag -> {}, patience));
-    if (gathered.incrementAndGet() >= patience) {
+  void settleSoon(String session, Settlement settlement, int maxWaiting) {
+    inbox.add(new Item(session, settlement.subscription(), settlement, null, tag -> {}, maxWaiting));
+    if (gathered.incrementAndGet() >= maxWaiting) {
       wake();
     }
   }
@@ -199,7 +199,7 @@ final class Settler {
     for (Item next = inbox.poll(); next != null; next = inbox.poll()) {
       if (bus.isSession(next.session())) {
         queue.add(next);
-        patience = Math.min(patience, next.patience());
+        maxWaiting = Math.min(maxWaiting, next.maxWaiting());
       } else if (next.settlement() == null) {
         next.complete(Outcome.DONE, false);
       } else {
@@ -213,7 +213,7 @@ final class Settler {
     if (!inFlight.isEmpty() || queue.isEmpty()) {
       return;
     }
-    if (queue.size() >= patience || delayNanos == 0) {
+    if (queue.size() >= maxWaiting || delayNanos == 0) {
       stopWaiting();
       say();
       return;
@@ -226,7 +226,7 @@ final class Settler {
 
   private void waitedLongEnough() {
     patient = null;
-    patience = 0;
+    maxWaiting = 0;
     drain();
   }
 
@@ -246,7 +246,7 @@ final class Settler {
             ? new BrokerCommand.Unsubscribe(first.session(), first.subscription())
             : command(first.session(), inFlight);
     if (queue.isEmpty()) {
-      patience = Integer.MAX_VALUE;
+      maxWaiting = Integer.MAX_VALUE;
     }
     send(command, first.session(), false);
   }
@@ -360,7 +360,7 @@ final class Settler {
   /** On the loop: the session is over, and with it all that was to be said. */
   void fail(String reason) {
     stopWaiting();
-    patience = Integer.MAX_VALUE;
+    maxWaiting = Integer.MAX_VALUE;
     List<Run> sent = inFlight;
     inFlight = List.of();
     sent.forEach(run -> fail(run.items, new IndeterminateException(reason)));

@@ -27,7 +27,7 @@ final class SubscriptionDrainer {
   }
 
   /** Ends {@code subscription} for {@code reason}, and runs {@code then} once it can leave. */
-  void begin(BusSubscription subscription, String reason, long patienceNanos, Runnable then) {
+  void begin(BusSubscription subscription, String reason, long timeoutNanos, Runnable then) {
     boolean known = all.containsKey(subscription.number);
     all.computeIfAbsent(subscription.number, number -> new Leaving()).then.add(then);
     if (known) {
@@ -39,7 +39,7 @@ final class SubscriptionDrainer {
     }
     if (all.containsKey(subscription.number)) {
       // At once if the environment is closed: no subscriber can finish any more.
-      scope.finishAfter(patienceNanos, () -> leave(subscription));
+      scope.finishAfter(timeoutNanos, () -> leave(subscription));
     }
   }
 

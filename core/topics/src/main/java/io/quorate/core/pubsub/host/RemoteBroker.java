@@ -51,7 +51,7 @@ public final class RemoteBroker implements BrokerConnection {
   private static final int MAX_WAITING = 65_536;
 
   /** The least time that a host has for an answer before it loses its place to another host. */
-  private static final long MIN_PATIENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(800);
+  private static final long MIN_TIMEOUT_NANOS = TimeUnit.MILLISECONDS.toNanos(800);
 
   /** A command on its way. */
   private final class Pending extends InFlightTable.Operation {
@@ -86,7 +86,7 @@ public final class RemoteBroker implements BrokerConnection {
   private final Environment environment;
   private final Scope scope;
   private final String name;
-  private final RoundTripEstimator roundTrip = new RoundTripEstimator(MIN_PATIENCE_NANOS);
+  private final RoundTripEstimator roundTrip = new RoundTripEstimator(MIN_TIMEOUT_NANOS);
   private final Supplier<List<NodeId>> hosts;
   private final Duration timeout;
   private final String client;
@@ -188,15 +188,15 @@ public final class RemoteBroker implements BrokerConnection {
       return send(host, bytes, within, held);
     }
     long sentNanos = nowNanos();
-    long patienceNanos = Math.min(within.toNanos(), roundTrip.timeoutNanos());
-    CompletableFuture<byte[]> answer = send(asked, bytes, Duration.ofNanos(patienceNanos), held);
+    long timeoutNanos = Math.min(within.toNanos(), roundTrip.timeoutNanos());
+    CompletableFuture<byte[]> answer = send(asked, bytes, Duration.ofNanos(timeoutNanos), held);
     return answer.whenComplete(
         (payload, failure) -> {
           long tookNanos = nowNanos() - sentNanos;
           if (failure == null && !held) {
             roundTrip.answered(tookNanos);
           } else if (failure != null && asked.equals(host)) {
-            if (tookNanos >= patienceNanos) {
+            if (tookNanos >= timeoutNanos) {
               roundTrip.timedOut();
             }
             host = present.get((present.indexOf(asked) + 1) % present.size());
@@ -220,8 +220,8 @@ public final class RemoteBroker implements BrokerConnection {
   }
 
   @Override
-  public CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration patience) {
-    Pending made = new Pending(command, patience.compareTo(timeout) < 0 ? patience : timeout);
+  public CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration maxWait) {
+    Pending made = new Pending(command, maxWait.compareTo(timeout) < 0 ? maxWait : timeout);
     if (commands.admit(made, 1, MAX_WAITING)) {
       commands.submit(made);
     } else {

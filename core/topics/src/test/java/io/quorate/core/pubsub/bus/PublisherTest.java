@@ -64,14 +64,14 @@ class PublisherTest {
     }
 
     @Override
-    public CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration patience) {
+    public CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration timeout) {
       if (!(command instanceof BrokerCommand.Publish)) {
         return submit(command);
       }
       CompletableFuture<List<Outcome>> answer = new CompletableFuture<>();
       if (isFull) {
         loop.schedule(
-            patience.toNanos() - 1,
+            timeout.toNanos() - 1,
             () -> answer.completeExceptionally(new RefusedException("no memory")));
       } else {
         isFull = true;

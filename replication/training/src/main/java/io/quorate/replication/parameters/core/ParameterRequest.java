@@ -37,22 +37,23 @@ public sealed interface ParameterRequest {
   record Copy(long term, long epoch, int slot, int from) implements ParameterRequest {}
 
   /**
-   * Asks to make the cut durable; valid only for nodes that follow the placement with this ticket
-   * and epoch.
+   * Asks to make the snapshot durable; valid only for nodes that follow the placement with this
+   * ticket and epoch.
    */
-  record Cut(CutId cut, long ticket, long epoch) implements ParameterRequest {}
+  record Snapshot(SnapshotId snapshot, long ticket, long epoch) implements ParameterRequest {}
 
-  /** Asks for the rows of these keys as of a cut. */
-  record Look(CutId cut, int table, long[] keys) implements ParameterRequest {}
+  /** Asks for the rows of these keys as of a snapshot. */
+  record Look(SnapshotId snapshot, int table, long[] keys) implements ParameterRequest {}
 
-  /** Asks which rows of these keys differ between the cuts {@code from} and {@code to}. */
-  record Renew(CutId from, CutId to, int table, long[] keys) implements ParameterRequest {}
+  /** Asks which rows of these keys differ between the snapshots {@code from} and {@code to}. */
+  record Renew(SnapshotId from, SnapshotId to, int table, long[] keys)
+      implements ParameterRequest {}
 
   /** Checks that a node is alive. Answered at once, however busy the rows are. */
   record Ping() implements ParameterRequest {}
 
-  /** Asks how a cut is stored. Release 0.1 refuses the question. */
-  record Describe(CutId cut) implements ParameterRequest {}
+  /** Asks how a snapshot is stored. Release 0.1 refuses the question. */
+  record Describe(SnapshotId snapshot) implements ParameterRequest {}
 
   /** To the leader: this node has lost its rows, with the reason. Release 0.1 refuses it. */
   record GaveUp(String reason) implements ParameterRequest {}
@@ -61,8 +62,10 @@ public sealed interface ParameterRequest {
   record Put(long term, long step, int table, long[] keys, float[] values)
       implements ParameterRequest {}
 
-  /** Asks for the rows of a slot as of a cut, in the order of their keys, starting at a key. */
-  record Scan(CutId cut, int table, int slot, long from) implements ParameterRequest {}
+  /**
+   * Asks for the rows of a slot as of a snapshot, in the order of their keys, starting at a key.
+   */
+  record Scan(SnapshotId snapshot, int table, int slot, long from) implements ParameterRequest {}
 
   default byte[] encode() {
     if (this instanceof Add add) {
@@ -77,11 +80,11 @@ public sealed interface ParameterRequest {
       writeKeys(out, fetch.keys());
     } else if (this instanceof Copy copy) {
       out.int8(3).int64(copy.term()).varint(copy.epoch()).varint(copy.slot()).varint(copy.from());
-    } else if (this instanceof Cut cut) {
-      cut.cut().write(out.int8(4));
-      out.int64(cut.ticket()).varint(cut.epoch());
+    } else if (this instanceof Snapshot snapshot) {
+      snapshot.snapshot().write(out.int8(4));
+      out.int64(snapshot.ticket()).varint(snapshot.epoch());
     } else if (this instanceof Look look) {
-      look.cut().write(out.int8(5));
+      look.snapshot().write(out.int8(5));
       writeKeys(out.varint(look.table()), look.keys());
     } else if (this instanceof Renew renew) {
       renew.from().write(out.int8(6));
@@ -90,7 +93,7 @@ public sealed interface ParameterRequest {
     } else if (this instanceof Ping) {
       out.int8(7);
     } else if (this instanceof Describe describe) {
-      describe.cut().write(out.int8(8));
+      describe.snapshot().write(out.int8(8));
     } else if (this instanceof GaveUp gaveUp) {
       out.int8(9).text(gaveUp.reason());
     } else if (this instanceof Put put) {
@@ -98,7 +101,7 @@ public sealed interface ParameterRequest {
       writeKeys(out, put.keys());
       RowFloatCodec.write(put.values(), out);
     } else if (this instanceof Scan scan) {
-      scan.cut().write(out.int8(11));
+      scan.snapshot().write(out.int8(11));
       out.varint(scan.table()).varint(scan.slot()).int64(scan.from());
     } else {
       throw new AssertionError("unhandled question " + this);
@@ -172,12 +175,13 @@ public sealed interface ParameterRequest {
                   in.varint(),
                   in.varint(job.slots - 1, "slot"),
                   in.varint(Integer.MAX_VALUE, "from"));
-          case 4 -> new Cut(CutId.read(in), in.int64(), in.varint());
-          case 5 -> new Look(CutId.read(in), in.varint(last, "table"), readKeys(in));
+          case 4 -> new Snapshot(SnapshotId.read(in), in.int64(), in.varint());
+          case 5 -> new Look(SnapshotId.read(in), in.varint(last, "table"), readKeys(in));
           case 6 ->
-              new Renew(CutId.read(in), CutId.read(in), in.varint(last, "table"), readKeys(in));
+              new Renew(
+                  SnapshotId.read(in), SnapshotId.read(in), in.varint(last, "table"), readKeys(in));
           case 7 -> new Ping();
-          case 8 -> new Describe(CutId.read(in));
+          case 8 -> new Describe(SnapshotId.read(in));
           case 9 -> new GaveUp(in.text());
           case 10 ->
               new Put(
@@ -188,7 +192,7 @@ public sealed interface ParameterRequest {
                   RowFloatCodec.read(in));
           case 11 ->
               new Scan(
-                  CutId.read(in),
+                  SnapshotId.read(in),
                   in.varint(last, "table"),
                   in.varint(job.slots - 1, "slot"),
                   in.int64());

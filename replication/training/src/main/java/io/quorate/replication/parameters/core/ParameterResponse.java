@@ -40,17 +40,18 @@ public sealed interface ParameterResponse {
   /** A part of a copy with {@code total} bytes. */
   record Part(int total, byte[] bytes) implements ParameterResponse {}
 
-  /** The cut is durable and contains these slots. */
+  /** The snapshot is durable and contains these slots. */
   record Written(BitSet slots) implements ParameterResponse {}
 
   /** The rows that have changed, with a bit for each key of the question. */
   record Renewed(BitSet changed, float[] floats) implements ParameterResponse {}
 
   /**
-   * The format in which a node has stored a cut.
+   * The format in which a node has stored a snapshot.
    *
-   * @param layout its {@link RowLayout}; empty if the node has no such cut or cannot read it
-   * @param problem the reason why the node cannot use the cut; empty if it can, or has no such cut
+   * @param layout its {@link RowLayout}; empty if the node has no such snapshot or cannot read it
+   * @param problem the reason why the node cannot use the snapshot; empty if it can, or has no such
+   *     snapshot
    */
   record Described(String layout, String problem) implements ParameterResponse {}
 

@@ -15,7 +15,7 @@ import java.util.TreeMap;
  * @param ticket its ticket in that plan
  * @param epoch the epoch of the placement that it follows
  * @param complete the slots that it has
- * @param cuts the cuts on its disk, with their slots
+ * @param snapshots the snapshots on its disk, with their slots
  * @param placement the newest placement that it knows, encoded; empty if none
  */
 public record RowServerStatus(
@@ -25,7 +25,7 @@ public record RowServerStatus(
     long ticket,
     long epoch,
     BitSet complete,
-    Map<CutId, BitSet> cuts,
+    Map<SnapshotId, BitSet> snapshots,
     byte[] placement) {
   public static final RowServerStatus ASKING =
       new RowServerStatus(false, false, -1, 0, 0, new BitSet(), new TreeMap<>(), new byte[0]);
@@ -33,10 +33,10 @@ public record RowServerStatus(
   void write(ByteWriter out) {
     out.bool(serves).bool(leaving).int64(term).int64(ticket).varint(epoch);
     out.block(complete.toByteArray());
-    out.varint(cuts.size());
-    cuts.forEach(
-        (cut, slots) -> {
-          cut.write(out);
+    out.varint(snapshots.size());
+    snapshots.forEach(
+        (snapshot, slots) -> {
+          snapshot.write(out);
           out.block(slots.toByteArray());
         });
     out.block(placement);
@@ -49,10 +49,11 @@ public record RowServerStatus(
     final long ticket = in.int64();
     final long epoch = in.varint();
     final BitSet complete = BitSet.valueOf(in.block());
-    Map<CutId, BitSet> cuts = new TreeMap<>();
+    Map<SnapshotId, BitSet> snapshots = new TreeMap<>();
     for (int left = in.count(2 * Long.BYTES + Integer.BYTES, "cuts"); left > 0; left--) {
-      cuts.put(CutId.read(in), BitSet.valueOf(in.block()));
+      snapshots.put(SnapshotId.read(in), BitSet.valueOf(in.block()));
     }
-    return new RowServerStatus(serves, leaving, term, ticket, epoch, complete, cuts, in.block());
+    return new RowServerStatus(
+        serves, leaving, term, ticket, epoch, complete, snapshots, in.block());
   }
 }

@@ -18,11 +18,12 @@ import java.util.TreeMap;
  * @param ticket identifies a server until it is removed; 0 for nodes that hold no rows
  * @param running whether steps are taken; before that, servers restore the initial rows
  * @param settled whether all owners have all their slots, so that other nodes may drop them
- * @param base the cut from which the job started in this term
- * @param published the newest cut in a checkpoint
- * @param previous the cut before that, which readers may still use
- * @param kept the cuts in checkpoints; includes {@link CutId#BEGIN} if no cut may be deleted
- * @param cutEvery in lock step, the number of steps between cuts
+ * @param base the snapshot from which the job started in this term
+ * @param published the newest snapshot in a checkpoint
+ * @param previous the snapshot before that, which readers may still use
+ * @param kept the snapshots in checkpoints; includes {@link SnapshotId#BEGIN} if no snapshot may be
+ *     deleted
+ * @param snapshotEvery in lock step, the number of steps between snapshots
  * @param problem the reason why the job cannot continue in this term; empty if it can
  * @param placement the encoded placement of the slots; its epoch identifies it within the term
  * @param since the epoch of the placement that the node followed when it asked
@@ -35,11 +36,11 @@ public record SlotAssignmentPlan(
     long ticket,
     boolean running,
     boolean settled,
-    CutId base,
-    CutId published,
-    CutId previous,
-    List<CutId> kept,
-    int cutEvery,
+    SnapshotId base,
+    SnapshotId published,
+    SnapshotId previous,
+    List<SnapshotId> kept,
+    int snapshotEvery,
     String problem,
     byte[] placement,
     long since,
@@ -52,9 +53,9 @@ public record SlotAssignmentPlan(
           0,
           false,
           false,
-          CutId.BEGIN,
-          CutId.BEGIN,
-          CutId.BEGIN,
+          SnapshotId.BEGIN,
+          SnapshotId.BEGIN,
+          SnapshotId.BEGIN,
           List.of(),
           1,
           "",
@@ -70,9 +71,9 @@ public record SlotAssignmentPlan(
         : Optional.of(Partitioner.decode(placement, NodeId::of));
   }
 
-  /** Returns whether rows can be read as of {@code cut}. */
-  public boolean isServed(CutId cut) {
-    return cut.equals(published) || cut.equals(previous);
+  /** Returns whether rows can be read as of {@code snapshot}. */
+  public boolean isServed(SnapshotId snapshot) {
+    return snapshot.equals(published) || snapshot.equals(previous);
   }
 
   void write(ByteWriter out) {
@@ -81,8 +82,8 @@ public record SlotAssignmentPlan(
     published.write(out);
     previous.write(out);
     out.varint(kept.size());
-    kept.forEach(cut -> cut.write(out));
-    out.varint(cutEvery).text(problem).block(placement);
+    kept.forEach(snapshot -> snapshot.write(out));
+    out.varint(snapshotEvery).text(problem).block(placement);
     out.varint(since).block(gained.toByteArray());
     TreeMap<NodeId, Integer> numbers = new TreeMap<>();
     sources.forEach(source -> source.ifPresent(node -> numbers.put(node, 0)));
@@ -101,14 +102,14 @@ public record SlotAssignmentPlan(
     final long ticket = in.int64();
     final boolean running = in.bool();
     final boolean settled = in.bool();
-    final CutId base = CutId.read(in);
-    final CutId published = CutId.read(in);
-    final CutId previous = CutId.read(in);
-    List<CutId> kept = new ArrayList<>();
+    final SnapshotId base = SnapshotId.read(in);
+    final SnapshotId published = SnapshotId.read(in);
+    final SnapshotId previous = SnapshotId.read(in);
+    List<SnapshotId> kept = new ArrayList<>();
     for (int left = in.count(2 * Long.BYTES + Integer.BYTES, "cuts"); left > 0; left--) {
-      kept.add(CutId.read(in));
+      kept.add(SnapshotId.read(in));
     }
-    final int cutEvery = in.varint(Integer.MAX_VALUE, "cutEvery");
+    final int snapshotEvery = in.varint(Integer.MAX_VALUE, "cutEvery");
     final String problem = in.text();
     final byte[] placement = in.block();
     final long since = in.varint();
@@ -122,7 +123,19 @@ public record SlotAssignmentPlan(
       sources.add(nodes.get(in.varint(nodes.size() - 1, "node")));
     }
     return new SlotAssignmentPlan(
-        term, ticket, running, settled, base, published, previous, kept, cutEvery, problem,
-        placement, since, gained, sources);
+        term,
+        ticket,
+        running,
+        settled,
+        base,
+        published,
+        previous,
+        kept,
+        snapshotEvery,
+        problem,
+        placement,
+        since,
+        gained,
+        sources);
   }
 }

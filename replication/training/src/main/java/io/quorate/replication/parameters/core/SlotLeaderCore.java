@@ -20,11 +20,12 @@ import java.util.stream.Stream;
  * Assigns slots to nodes in one term, as a pure state machine. Servers repeatedly report the slots
  * that they have, and receive the plan in reply, so lost messages do not matter.
  *
- * <p>A term begins with the rows of a cut. Steps can be taken once the available servers have all
- * slots of the cut on their disks, and each slot is at its owner. From then on, a silent server
- * loses its slots to others, and returns as a new server. New owners copy a slot only from an owner
- * with complete data, never from one that may have missed a contribution. If no complete copy is
- * left, the job cannot continue in this term, and the rows are reset to the newest checkpoint.
+ * <p>A term begins with the rows of a snapshot. Steps can be taken once the available servers have
+ * all slots of the snapshot on their disks, and each slot is at its owner. From then on, an
+ * unreachable server loses its slots to others, and returns as a new server. New owners copy a slot
+ * only from an owner with complete data, never from one that may have missed a contribution. If no
+ * complete copy is left, the job cannot continue in this term, and the rows are reset to the newest
+ * checkpoint.
  */
 public final class SlotLeaderCore {
   private static final class Server {
@@ -68,14 +69,14 @@ public final class SlotLeaderCore {
   private final int slots;
   private final int copies;
   private final int servers;
-  private final int cutEvery;
+  private final int snapshotEvery;
   private final long silenceNanos;
   private final TreeMap<NodeId, Server> known = new TreeMap<>();
-  private Optional<CutId> base = Optional.empty();
+  private Optional<SnapshotId> base = Optional.empty();
   private long beganNanos;
   private long lastTicket;
 
-  /** The highest term that servers followed or have cuts of; used until {@link #hasTerm}. */
+  /** The highest term that servers followed or have snapshots of; used until {@link #hasTerm}. */
   private long highestTerm = -1;
 
   private boolean hasTerm;
@@ -94,12 +95,12 @@ public final class SlotLeaderCore {
   private byte[] encoded = {};
   private boolean running;
   private String problem = "";
-  private CutId published = CutId.BEGIN;
-  private CutId previous = CutId.BEGIN;
-  private List<CutId> kept = List.of();
+  private SnapshotId published = SnapshotId.BEGIN;
+  private SnapshotId previous = SnapshotId.BEGIN;
+  private List<SnapshotId> kept = List.of();
 
   /** Versions that are being exported, with one entry for each export. */
-  private final List<CutId> held = new ArrayList<>();
+  private final List<SnapshotId> held = new ArrayList<>();
 
   /**
    * Creates the leader of {@code term}.
@@ -114,7 +115,7 @@ public final class SlotLeaderCore {
       ParameterJobSettings job,
       int copies,
       int servers,
-      int cutEvery,
+      int snapshotEvery,
       long silenceNanos) {
     this.term = term;
     this.lastTicket = firstTicket;
@@ -122,16 +123,16 @@ public final class SlotLeaderCore {
     this.slots = job.slots;
     this.copies = copies;
     this.servers = servers;
-    this.cutEvery = cutEvery;
+    this.snapshotEvery = snapshotEvery;
     this.silenceNanos = silenceNanos;
   }
 
   /**
    * Starts from {@code base}.
    *
-   * @param kept the cuts of all checkpoints
+   * @param kept the snapshots of all checkpoints
    */
-  public void begin(CutId base, List<CutId> kept, long nowNanos) {
+  public void begin(SnapshotId base, List<SnapshotId> kept, long nowNanos) {
     this.base = Optional.of(base);
     this.published = base;
     this.previous = base;
@@ -139,34 +140,34 @@ public final class SlotLeaderCore {
     this.beganNanos = nowNanos;
   }
 
-  /** Records that a checkpoint contains {@code cut}. */
-  public void published(CutId cut) {
+  /** Records that a checkpoint contains {@code snapshot}. */
+  public void published(SnapshotId snapshot) {
     previous = published;
-    published = cut;
+    published = snapshot;
   }
 
-  /** The newest cut in a checkpoint. */
-  public CutId published() {
+  /** The newest snapshot in a checkpoint. */
+  public SnapshotId published() {
     return published;
   }
 
   /** Makes servers keep this version until it is {@linkplain #release released}. */
-  public void hold(CutId cut) {
-    held.add(cut);
+  public void hold(SnapshotId snapshot) {
+    held.add(snapshot);
   }
 
-  public void release(CutId cut) {
-    held.remove(cut);
+  public void release(SnapshotId snapshot) {
+    held.remove(snapshot);
   }
 
-  public void kept(List<CutId> cuts) {
-    kept = List.copyOf(cuts);
+  public void kept(List<SnapshotId> snapshots) {
+    kept = List.copyOf(snapshots);
   }
 
   /**
-   * The term of this leader's cuts. This is the requested term, unless servers have cuts of that
-   * term or a later one. A second run, or a master restarted with its former term, must not mistake
-   * those cuts for its own.
+   * The term of this leader's snapshots. This is the requested term, unless servers have snapshots
+   * of that term or a later one. A second run, or a master restarted with its former term, must not
+   * mistake those snapshots for its own.
    */
   public long term() {
     return term;
@@ -192,11 +193,11 @@ public final class SlotLeaderCore {
     return members;
   }
 
-  /** The request to a member for its part of a cut. */
-  public ParameterRequest.Cut question(CutId cut, NodeId member) {
+  /** The request to a member for its part of a snapshot. */
+  public ParameterRequest.Snapshot question(SnapshotId snapshot, NodeId member) {
     Server server = known.get(member);
-    return new ParameterRequest.Cut(
-        cut, server == null ? 0 : server.ticket, placement.map(Partitioner::epoch).orElse(0L));
+    return new ParameterRequest.Snapshot(
+        snapshot, server == null ? 0 : server.ticket, placement.map(Partitioner::epoch).orElse(0L));
   }
 
   /** The reason why the job cannot take its first step yet, for messages. */
@@ -231,7 +232,10 @@ public final class SlotLeaderCore {
         hasTerm && server != null && status.term() == term && status.ticket() == server.ticket;
     if (!hasTerm) {
       highestTerm = Math.max(highestTerm, status.term());
-      status.cuts().keySet().forEach(cut -> highestTerm = Math.max(highestTerm, cut.term()));
+      status
+          .snapshots()
+          .keySet()
+          .forEach(snapshot -> highestTerm = Math.max(highestTerm, snapshot.term()));
     }
     if (server != null && server.follows && !follows) {
       // The node has restarted and lost its slots.
@@ -249,7 +253,7 @@ public final class SlotLeaderCore {
       reasons.remove(from);
     }
     server.heardNanos = nowNanos;
-    // The slots from before its removal are obsolete; its cuts are still valid.
+    // The slots from before its removal are obsolete; its snapshots are still valid.
     server.status =
         follows
             ? status
@@ -260,7 +264,7 @@ public final class SlotLeaderCore {
                 server.ticket,
                 0,
                 new BitSet(),
-                status.cuts(),
+                status.snapshots(),
                 status.placement());
     tick(nowNanos);
     return plan(Optional.of(server));
@@ -271,7 +275,7 @@ public final class SlotLeaderCore {
     zones.putAll(stated);
   }
 
-  /** Servers that have been silent for a while, and are not removed yet. */
+  /** Servers that have been unreachable for a while, and are not removed yet. */
   public List<NodeId> quiet(long nowNanos) {
     return known.entrySet().stream()
         .filter(entry -> nowNanos - entry.getValue().heardNanos > QUIET_NANOS)
@@ -434,14 +438,14 @@ public final class SlotLeaderCore {
     return SlotPlacement.of(withZones(present), slots, copies, former);
   }
 
-  private boolean isCovered(CutId cut) {
-    if (cut.equals(CutId.BEGIN)) {
+  private boolean isCovered(SnapshotId snapshot) {
+    if (snapshot.equals(SnapshotId.BEGIN)) {
       return true;
     }
     BitSet all = new BitSet();
     for (Server server : known.values()) {
       all.or(server.status.complete());
-      all.or(server.status.cuts().getOrDefault(cut, new BitSet()));
+      all.or(server.status.snapshots().getOrDefault(snapshot, new BitSet()));
     }
     return all.cardinality() == slots;
   }
@@ -498,10 +502,10 @@ public final class SlotLeaderCore {
   }
 
   private boolean onDisk(Server server, int slot) {
-    return server.status.cuts().getOrDefault(base.get(), new BitSet()).get(slot);
+    return server.status.snapshots().getOrDefault(base.get(), new BitSet()).get(slot);
   }
 
-  private CutId oldestServed() {
+  private SnapshotId oldestServed() {
     return Stream.concat(held.stream(), Stream.of(previous))
         .min(Comparator.naturalOrder())
         .orElseThrow();
@@ -523,11 +527,11 @@ public final class SlotLeaderCore {
         asker.map(server -> server.ticket).orElse(0L),
         running,
         placement.isPresent() && isSettled(),
-        base.orElse(CutId.BEGIN),
+        base.orElse(SnapshotId.BEGIN),
         published,
         oldestServed(),
         kept,
-        cutEvery,
+        snapshotEvery,
         problem,
         encoded,
         asker.map(server -> server.status.epoch()).orElse(0L),

@@ -1,12 +1,12 @@
 package io.quorate.replication.parameters.node;
 
 import io.quorate.core.NodeId;
-import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.ParameterRequest;
 import io.quorate.replication.parameters.core.ParameterResponse;
 import io.quorate.replication.parameters.core.RowLayout;
 import io.quorate.replication.parameters.core.SlotLeaderCore;
+import io.quorate.replication.parameters.core.SnapshotId;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -28,10 +28,10 @@ final class InitialRowsCheck {
   private final ParameterMessenger messenger;
   private final SlotLeaderCore core;
   private final boolean trains;
-  private final long patienceNanos;
+  private final long timeoutNanos;
   private final Map<NodeId, String> refused = new TreeMap<>();
   private final Map<NodeId, ParameterResponse.Described> described = new TreeMap<>();
-  private CutId base = CutId.BEGIN;
+  private SnapshotId base = SnapshotId.BEGIN;
 
   /**
    * Start of the current wait. Valid once {@code waits} is set, since clocks begin at any value.
@@ -53,10 +53,10 @@ final class InitialRowsCheck {
     this.messenger = messenger;
     this.core = core;
     this.trains = trains;
-    this.patienceNanos = stepTimeout.toNanos();
+    this.timeoutNanos = stepTimeout.toNanos();
   }
 
-  void begin(CutId newest, long nowNanos) {
+  void begin(SnapshotId newest, long nowNanos) {
     base = newest;
     changedNanos = nowNanos;
     waits = true;
@@ -89,7 +89,7 @@ final class InitialRowsCheck {
       judgeTables(nodes);
     } else if (core.lacksRows()) {
       judgeRows(nodes, waitedNanos);
-    } else if (waitedNanos / (refused.isEmpty() ? TIMEOUTS_FOR_NODES : 1) > patienceNanos) {
+    } else if (waitedNanos / (refused.isEmpty() ? TIMEOUTS_FOR_NODES : 1) > timeoutNanos) {
       outcome =
           Optional.of("no step can be taken: the job waited for " + core.waitingFor() + why());
     }
@@ -97,7 +97,7 @@ final class InitialRowsCheck {
 
   /** Rows of tables that the options no longer contain would be lost with the next checkpoints. */
   private void judgeTables(List<NodeId> nodes) {
-    if (base.equals(CutId.BEGIN) || !trains) {
+    if (base.equals(SnapshotId.BEGIN) || !trains) {
       outcome = Optional.of("");
     } else if (described.keySet().containsAll(nodes)) {
       outcome =
@@ -126,7 +126,7 @@ final class InitialRowsCheck {
     }
     // All nodes have the same options, so no other node could read such rows.
     boolean differs = described.values().stream().anyMatch(this::differs);
-    if (waitedNanos > (differs ? GATHERING_NANOS : patienceNanos)) {
+    if (waitedNanos > (differs ? GATHERING_NANOS : timeoutNanos)) {
       outcome =
           Optional.of(
               "the rows of the newest checkpoint, "
@@ -149,7 +149,7 @@ final class InitialRowsCheck {
             .filter(one -> !one.layout().isEmpty())
             .map(one -> RowLayout.parse(one.layout()))
             .toList();
-    return !base.equals(CutId.BEGIN)
+    return !base.equals(SnapshotId.BEGIN)
         && (layouts.isEmpty() || layouts.stream().anyMatch(one -> one.table(table).isPresent()));
   }
 

@@ -6,7 +6,7 @@ import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.checkpoint.SaveProgress;
 import io.quorate.replication.checkpoint.ShardSource;
-import io.quorate.replication.parameters.core.CutId;
+import io.quorate.replication.parameters.core.SnapshotId;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.node.ScheduledCheckpointStore;
 import io.quorate.replication.training.node.StateShardCodec;
@@ -20,8 +20,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.LongFunction;
 
 /**
- * The checkpoints of a job with tables. Each names the corresponding cut of the rows. The rows are
- * made durable before the checkpoint is created, so every checkpoint is complete.
+ * The checkpoints of a job with tables. Each names the corresponding snapshot of the rows. The rows
+ * are made durable before the checkpoint is created, so every checkpoint is complete.
  */
 final class JointCheckpointStore implements ScheduledCheckpointStore {
   /** The key in the metadata, hidden from the job. */
@@ -69,15 +69,15 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
 
   private CompletableFuture<Optional<CheckpointInfo>> begin(
       Optional<CheckpointInfo> newest, List<CheckpointInfo> all) {
-    CutId base = newest.map(info -> cutOf(info, job)).orElse(CutId.BEGIN);
+    SnapshotId base = newest.map(info -> snapshotOf(info, job)).orElse(SnapshotId.BEGIN);
     start.takeOver.run();
     return leader
-        .begin(base, cutsOf(all, job))
+        .begin(base, snapshotsOf(all, job))
         .thenCompose(running -> start.imports.apply(base.step()))
         .thenApply(running -> newest.map(JointCheckpointStore::plain));
   }
 
-  static CutId cutOf(CheckpointInfo checkpoint, String job) {
+  static SnapshotId snapshotOf(CheckpointInfo checkpoint, String job) {
     String rows = checkpoint.metadata().get(ROWS);
     if (rows == null) {
       throw new TrainingException(
@@ -97,16 +97,16 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
               + job
               + " here; the rows of that job are kept");
     }
-    return CutId.parse(rows);
+    return SnapshotId.parse(rows);
   }
 
-  /** The cuts of the checkpoints that belong to this job. */
-  static List<CutId> cutsOf(List<CheckpointInfo> checkpoints, String job) {
+  /** The snapshots of the checkpoints that belong to this job. */
+  static List<SnapshotId> snapshotsOf(List<CheckpointInfo> checkpoints, String job) {
     return checkpoints.stream()
         .filter(info -> StateShardCodec.jobOf(info).filter(name -> !name.equals(job)).isEmpty())
         .map(info -> info.metadata().get(ROWS))
         .filter(Objects::nonNull)
-        .map(CutId::parse)
+        .map(SnapshotId::parse)
         .toList();
   }
 
@@ -125,15 +125,15 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
       SaveProgress progress) {
     again = step == lastStep ? again + 1 : 0;
     lastStep = step;
-    CutId cut = new CutId(leader.term(), step, again);
+    SnapshotId snapshot = new SnapshotId(leader.term(), step, again);
     Map<String, String> all = new TreeMap<>(metadata);
-    all.put(ROWS, cut.toString());
+    all.put(ROWS, snapshot.toString());
     return leader
-        .cut(cut)
+        .snapshot(snapshot)
         .thenCompose(done -> store.save(step, all, shards, progress))
         .thenApply(
             info -> {
-              leader.published(cut);
+              leader.published(snapshot);
               return plain(info);
             });
   }
@@ -210,7 +210,7 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
                     .list()
                     .thenApply(
                         left -> {
-                          leader.kept(cutsOf(left, job));
+                          leader.kept(snapshotsOf(left, job));
                           return deleted;
                         }));
   }

@@ -34,15 +34,16 @@ final class ParameterMessenger implements AutoCloseable {
   /** Short enough to find the new owner of a slot soon after a node has hung. */
   private static final Duration MAX_TIMEOUT = Duration.ofSeconds(16);
 
-  /** A node answers only after it has written its part of the cut. */
-  private static final Duration MIN_CUT_TIMEOUT = Duration.ofSeconds(10);
+  /** A node answers only after it has written its part of the snapshot. */
+  private static final Duration MIN_SNAPSHOT_TIMEOUT = Duration.ofSeconds(10);
 
   /** One kind for each type of question, since their costs differ. */
   private static final ClassValue<RequestKind> KINDS =
       new ClassValue<>() {
         @Override
         protected RequestKind computeValue(Class<?> type) {
-          Duration min = type == ParameterRequest.Cut.class ? MIN_CUT_TIMEOUT : MIN_TIMEOUT;
+          Duration min =
+              type == ParameterRequest.Snapshot.class ? MIN_SNAPSHOT_TIMEOUT : MIN_TIMEOUT;
           return new RequestKind(type.getSimpleName(), trafficOf(type), min)
               .withMaxTimeout(MAX_TIMEOUT);
         }

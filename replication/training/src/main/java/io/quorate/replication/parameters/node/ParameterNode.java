@@ -30,10 +30,10 @@ import io.quorate.replication.parameters.ParameterStore;
 import io.quorate.replication.parameters.ParameterTable;
 import io.quorate.replication.parameters.ReaderOptions;
 import io.quorate.replication.parameters.RowUsage;
-import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.SlotLeaderCore;
 import io.quorate.replication.parameters.core.SlotRoutingTable;
+import io.quorate.replication.parameters.core.SnapshotId;
 import io.quorate.replication.parameters.rows.RowServer;
 import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.TrainingOptions;
@@ -64,7 +64,7 @@ import org.slf4j.LoggerFactory;
 public final class ParameterNode {
   private static final Logger log = LoggerFactory.getLogger(ParameterNode.class);
 
-  /** The file names of cuts have room for 18 digits. */
+  /** The file names of snapshots have room for 18 digits. */
   private static final long MAX_TERM = 999_999_999_999_999_999L;
 
   private static final long PLAN_NANOS = 100_000_000;
@@ -171,7 +171,7 @@ public final class ParameterNode {
     loop.execute(own::begin);
   }
 
-  private CompletableFuture<CutId> reloaded(long step) {
+  private CompletableFuture<SnapshotId> reloaded(long step) {
     return loop.repeat(
         () -> plans.served(step),
         StepRetryRule.pausing(PLAN_NANOS, PLAN_NANOS).within(RELOAD_NANOS));
@@ -348,7 +348,8 @@ public final class ParameterNode {
             .within(training.limits().stepTimeout().toNanos());
     return loop.repeat(() -> plans.served(ended.get().step()), waiting)
         .thenComposeAsync(
-            cut -> new RowExport(job, table, cut, loop, messenger, plans, files(), out).begin(),
+            snapshot ->
+                new RowExport(job, table, snapshot, loop, messenger, plans, files(), out).begin(),
             loop::finish);
   }
 
@@ -359,14 +360,14 @@ public final class ParameterNode {
           new RefusedException(
               "only the leader of the tables can export rows: call lead or serve first"));
     }
-    CutId cut = leader.get().newest();
-    if (cut.equals(CutId.BEGIN)) {
+    SnapshotId snapshot = leader.get().newest();
+    if (snapshot.equals(SnapshotId.BEGIN)) {
       return CompletableFuture.failedFuture(new RefusedException("there is no checkpoint yet"));
     }
-    leader.get().hold(cut);
-    return new RowExport(job, table, cut, loop, messenger, plans, files(), out)
+    leader.get().hold(snapshot);
+    return new RowExport(job, table, snapshot, loop, messenger, plans, files(), out)
         .begin()
-        .whenComplete((rows, failure) -> loop.execute(() -> leader.get().release(cut)));
+        .whenComplete((rows, failure) -> loop.execute(() -> leader.get().release(snapshot)));
   }
 
   /** Restores the rows of the newest checkpoint on the nodes. */
@@ -391,16 +392,16 @@ public final class ParameterNode {
         .thenRun(() -> announcements.add(bus));
   }
 
-  private void announce(CutId cut) {
+  private void announce(SnapshotId snapshot) {
     for (MessageBus bus : announcements) {
       bus.publish(
               ParameterStore.topic(job.name),
-              Message.of(Long.toString(cut.step())).withKey("version"))
+              Message.of(Long.toString(snapshot.step())).withKey("version"))
           .whenComplete(
               (receipt, failure) -> {
                 if (failure != null) {
                   // Readers also poll from time to time.
-                  log.debug("version not announced job={} version={}", job.name, cut, failure);
+                  log.debug("version not announced job={} version={}", job.name, snapshot, failure);
                 }
               });
     }
@@ -440,13 +441,14 @@ public final class ParameterNode {
 
   private void look(int table, long[] keys, long deadlineNanos, CompletableFuture<Lookup> result) {
     SlotRoutingTable routes = plans.routes();
-    CutId cut = newest();
+    SnapshotId snapshot = newest();
     boolean late = environment.clock().monotonicNanos() - deadlineNanos >= 0;
     if (late) {
-      result.completeExceptionally(new RefusedException(plans.problem(cut.equals(CutId.BEGIN))));
+      result.completeExceptionally(
+          new RefusedException(plans.problem(snapshot.equals(SnapshotId.BEGIN))));
       return;
     }
-    if (!routes.isOpen() || cut.equals(CutId.BEGIN)) {
+    if (!routes.isOpen() || snapshot.equals(SnapshotId.BEGIN)) {
       plans.refresh().thenRun(() -> look(table, keys, deadlineNanos, result));
       return;
     }
@@ -456,14 +458,15 @@ public final class ParameterNode {
             table,
             keys,
             values,
-            cut,
+            snapshot,
             // Another version may have replaced this one; then all rows are requested again.
             () ->
-                !newest().equals(cut) || environment.clock().monotonicNanos() - deadlineNanos >= 0)
+                !newest().equals(snapshot)
+                    || environment.clock().monotonicNanos() - deadlineNanos >= 0)
         .whenComplete(
             (done, failure) -> {
               if (failure == null) {
-                result.complete(new Lookup(cut.step(), values));
+                result.complete(new Lookup(snapshot.step(), values));
               } else {
                 look(table, keys, deadlineNanos, result);
               }
@@ -471,7 +474,7 @@ public final class ParameterNode {
   }
 
   /** The newest version; the leading node knows it first. */
-  private CutId newest() {
+  private SnapshotId newest() {
     return leadership
         .current()
         .map(SlotLeaderDriver::newest)

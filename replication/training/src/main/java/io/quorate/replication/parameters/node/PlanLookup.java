@@ -3,13 +3,13 @@ package io.quorate.replication.parameters.node;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.ParameterRequest;
 import io.quorate.replication.parameters.core.ParameterResponse;
 import io.quorate.replication.parameters.core.RowServerStatus;
 import io.quorate.replication.parameters.core.SlotAssignmentPlan;
 import io.quorate.replication.parameters.core.SlotRoutingTable;
+import io.quorate.replication.parameters.core.SnapshotId;
 import io.quorate.replication.training.node.LeaderLookup;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -99,7 +99,7 @@ final class PlanLookup {
   }
 
   /** Requests the newest version; is refused unless it is served, and has at least {@code step}. */
-  CompletableFuture<CutId> served(long step) {
+  CompletableFuture<SnapshotId> served(long step) {
     return refresh()
         .thenApply(
             now -> {

@@ -2,12 +2,12 @@ package io.quorate.replication.parameters.node;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.ParameterRequest;
 import io.quorate.replication.parameters.core.ParameterResponse;
 import io.quorate.replication.parameters.core.SlotAssignmentPlan;
 import io.quorate.replication.parameters.core.SlotRoutingTable;
+import io.quorate.replication.parameters.core.SnapshotId;
 import io.quorate.replication.training.TrainingException;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -164,14 +164,14 @@ public final class RowClient {
     return CompletableFuture.allOf(all);
   }
 
-  /** Fills in the values as of {@code cut}; fails once {@code given} returns true. */
+  /** Fills in the values as of {@code snapshot}; fails once {@code given} returns true. */
   CompletableFuture<Void> look(
-      int table, long[] keys, float[] values, CutId cut, BooleanSupplier given) {
+      int table, long[] keys, float[] values, SnapshotId snapshot, BooleanSupplier given) {
     Read read =
         new Read(table, keys, values, given) {
           @Override
           ParameterRequest question(long[] some) {
-            return new ParameterRequest.Look(cut, table, some);
+            return new ParameterRequest.Look(snapshot, table, some);
           }
         };
     loop.execute(() -> read.begin(IntStream.range(0, keys.length).toArray()));
@@ -185,8 +185,8 @@ public final class RowClient {
   CompletableFuture<Void> renew(
       int table,
       long[] keys,
-      CutId from,
-      CutId to,
+      SnapshotId from,
+      SnapshotId to,
       Map<Long, float[]> changed,
       BooleanSupplier given) {
     int width = job.table(table).width;

@@ -4,10 +4,10 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.future.FailureInspector;
-import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.ParameterRequest;
 import io.quorate.replication.parameters.core.ParameterResponse;
+import io.quorate.replication.parameters.core.SnapshotId;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.Optional;
@@ -15,8 +15,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 
 /**
- * Writes all rows of a table as of a cut, page by page. Owned by its event loop; the user's stream
- * is written on another thread.
+ * Writes all rows of a table as of a snapshot, page by page. Owned by its event loop; the user's
+ * stream is written on another thread.
  */
 final class RowExport {
   /** Attempts for one page, each after a new plan, since its rows may be moving. */
@@ -24,7 +24,7 @@ final class RowExport {
 
   private final ParameterJobSettings job;
   private final int table;
-  private final CutId cut;
+  private final SnapshotId snapshot;
   private final EventLoop loop;
   private final ParameterMessenger messenger;
   private final PlanLookup plans;
@@ -40,7 +40,7 @@ final class RowExport {
   RowExport(
       ParameterJobSettings job,
       int table,
-      CutId cut,
+      SnapshotId snapshot,
       EventLoop loop,
       ParameterMessenger messenger,
       PlanLookup plans,
@@ -48,7 +48,7 @@ final class RowExport {
       OutputStream out) {
     this.job = job;
     this.table = table;
-    this.cut = cut;
+    this.snapshot = snapshot;
     this.loop = loop;
     this.messenger = messenger;
     this.plans = plans;
@@ -82,7 +82,7 @@ final class RowExport {
       return;
     }
     messenger
-        .ask(source.get(), new ParameterRequest.Scan(cut, table, slot, from))
+        .ask(source.get(), new ParameterRequest.Scan(snapshot, table, slot, from))
         .whenComplete(
             (answer, failure) -> {
               if (answer instanceof ParameterResponse.Scanned page) {
@@ -102,7 +102,7 @@ final class RowExport {
 
   private void again(String reason) {
     if (++failures == ATTEMPTS) {
-      fail(new RefusedException("rows of version " + cut + " cannot be read: " + reason));
+      fail(new RefusedException("rows of version " + snapshot + " cannot be read: " + reason));
     } else {
       plans.refresh().thenRun(this::next);
     }

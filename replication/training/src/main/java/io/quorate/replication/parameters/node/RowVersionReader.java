@@ -15,8 +15,8 @@ import io.quorate.replication.parameters.Lookup;
 import io.quorate.replication.parameters.ParameterStore;
 import io.quorate.replication.parameters.ParameterTable;
 import io.quorate.replication.parameters.ReaderOptions;
-import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
+import io.quorate.replication.parameters.core.SnapshotId;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -45,13 +45,13 @@ public final class RowVersionReader {
   private final ListenerRegistry<Long> listeners;
 
   /** The version that is served. */
-  private CutId cut = CutId.BEGIN;
+  private SnapshotId snapshot = SnapshotId.BEGIN;
 
   private boolean renewing;
 
   /**
-   * Rows of {@link #cut} that arrived while the next version was being fetched: their values there
-   * are unknown.
+   * Rows of {@link #snapshot} that arrived while the next version was being fetched: their values
+   * there are unknown.
    */
   private final List<long[]> late = new ArrayList<>();
 
@@ -106,9 +106,9 @@ public final class RowVersionReader {
     scope.execute(
         () ->
             added.complete(
-                cut.equals(CutId.BEGIN)
+                snapshot.equals(SnapshotId.BEGIN)
                     ? listeners.add(listener)
-                    : listeners.add(listener, cut.step())));
+                    : listeners.add(listener, snapshot.step())));
     return () -> added.thenAccept(Registration::close);
   }
 
@@ -129,10 +129,12 @@ public final class RowVersionReader {
     if (closed || environment.clock().monotonicNanos() - deadlineNanos >= 0) {
       result.completeExceptionally(
           new RefusedException(
-              closed ? "parameter reader was closed" : plans.problem(cut.equals(CutId.BEGIN))));
+              closed
+                  ? "parameter reader was closed"
+                  : plans.problem(snapshot.equals(SnapshotId.BEGIN))));
       return;
     }
-    if (cut.equals(CutId.BEGIN)) {
+    if (snapshot.equals(SnapshotId.BEGIN)) {
       refresh().whenComplete((done, failure) -> look(table, keys, deadlineNanos, result));
       return;
     }
@@ -149,7 +151,7 @@ public final class RowVersionReader {
                   return row == null;
                 })
             .toArray();
-    CutId now = cut;
+    SnapshotId now = snapshot;
     if (missing.length == 0) {
       result.complete(new Lookup(now.step(), values));
       return;
@@ -180,8 +182,8 @@ public final class RowVersionReader {
             });
   }
 
-  private void keep(int table, long[] keys, float[] values, CutId version) {
-    if (!version.equals(cut)) {
+  private void keep(int table, long[] keys, float[] values, SnapshotId version) {
+    if (!version.equals(snapshot)) {
       return;
     }
     int width = job.table(table).width;
@@ -201,12 +203,12 @@ public final class RowVersionReader {
   }
 
   private void renew() {
-    CutId next = plans.routes().plan.published();
-    if (closed || renewing || next.compareTo(cut) <= 0) {
+    SnapshotId next = plans.routes().plan.published();
+    if (closed || renewing || next.compareTo(snapshot) <= 0) {
       return;
     }
     renewing = true;
-    CutId before = cut;
+    SnapshotId before = snapshot;
     List<Map<Long, float[]>> changes = new ArrayList<>();
     List<CompletableFuture<Void>> all = new ArrayList<>();
     for (int t = 0; t < job.tables(); t++) {
@@ -232,7 +234,7 @@ public final class RowVersionReader {
             });
   }
 
-  private void goOver(CutId next, List<Map<Long, float[]>> changes) {
+  private void goOver(SnapshotId next, List<Map<Long, float[]>> changes) {
     late.forEach(row -> cache.remove((int) row[0], row[1]));
     for (int t = 0; t < changes.size(); t++) {
       int table = t;
@@ -245,7 +247,7 @@ public final class RowVersionReader {
                 }
               });
     }
-    cut = next;
+    snapshot = next;
     listeners.tell(next.step());
   }
 

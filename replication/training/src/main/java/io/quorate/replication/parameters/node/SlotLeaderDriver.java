@@ -8,12 +8,12 @@ import io.quorate.core.future.FailureInspector;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.transport.failure.NoServiceException;
 import io.quorate.core.transport.failure.NotListeningException;
-import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.ParameterRequest;
 import io.quorate.replication.parameters.core.ParameterResponse;
 import io.quorate.replication.parameters.core.SlotAssignmentPlan;
 import io.quorate.replication.parameters.core.SlotLeaderCore;
+import io.quorate.replication.parameters.core.SnapshotId;
 import io.quorate.replication.training.TrainingException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -35,10 +35,10 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
   private static final long TICK_NANOS = 50_000_000;
   private static final long SAY_NANOS = 5_000_000_000L;
   private static final long ZONE_NANOS = 5_000_000_000L;
-  private static final int CUT_ATTEMPTS = 100;
+  private static final int SNAPSHOT_ATTEMPTS = 100;
 
-  /** Time limit for a cut; a slower disk is unusable for checkpoints. */
-  private static final long CUT_NANOS = 300_000_000_000L;
+  /** Time limit for a snapshot; a slower disk is unusable for checkpoints. */
+  private static final long SNAPSHOT_NANOS = 300_000_000_000L;
 
   /**
    * Refused connections after which a process counts as ended; a single one may have other reasons.
@@ -50,7 +50,7 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
   private final EventLoop loop;
   private final ParameterMessenger messenger;
   private final SlotLeaderCore core;
-  private final Consumer<CutId> announcement;
+  private final Consumer<SnapshotId> announcement;
   private final InitialRowsCheck initialRowsCheck;
   private final CompletableFuture<Void> running = new CompletableFuture<>();
   private final Set<NodeId> pinged = new TreeSet<>();
@@ -63,7 +63,7 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
   private String said = "";
   private long saidNanos;
 
-  /** The term of the cuts; known once the rows are restored. */
+  /** The term of the snapshots; known once the rows are restored. */
   private volatile long term;
 
   private boolean closed;
@@ -73,7 +73,7 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
    *
    * @param trains whether steps are taken, or rows only served
    * @param stepTimeout limit for the wait for rows
-   * @param announcement receives each cut that a checkpoint contains
+   * @param announcement receives each snapshot that a checkpoint contains
    */
   SlotLeaderDriver(
       Environment environment,
@@ -83,7 +83,7 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
       SlotLeaderCore core,
       boolean trains,
       Duration stepTimeout,
-      Consumer<CutId> announcement) {
+      Consumer<SnapshotId> announcement) {
     this.announcement = announcement;
     this.environment = environment;
     this.job = job;
@@ -97,9 +97,9 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
    * Starts from {@code base}. Completes once all rows are at their owners, and fails with the
    * reason if rows are not available. Call this on the loop.
    *
-   * @param kept the cuts of all checkpoints
+   * @param kept the snapshots of all checkpoints
    */
-  CompletableFuture<Void> begin(CutId base, List<CutId> kept) {
+  CompletableFuture<Void> begin(SnapshotId base, List<SnapshotId> kept) {
     saidNanos = nowNanos();
     zonesAskedNanos = saidNanos;
     core.begin(base, kept, nowNanos());
@@ -132,9 +132,9 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
   }
 
   /**
-   * Checks whether a silent server is alive. A server whose process has ended refuses connections,
-   * and is removed at once. A server that is paused, disconnected or busy has the time set in the
-   * options.
+   * Checks whether an unreachable server is alive. A server whose process has ended refuses
+   * connections, and is removed at once. A server that is paused, disconnected or busy has the time
+   * set in the options.
    */
   private void ping(NodeId node) {
     if (!pinged.add(node)) {
@@ -221,14 +221,15 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
     look();
   }
 
-  /** Makes the rows as of {@code cut} durable; afterwards at least one node has each slot. */
-  CompletableFuture<Void> cut(CutId cut) {
+  /** Makes the rows as of {@code snapshot} durable; afterwards at least one node has each slot. */
+  CompletableFuture<Void> snapshot(SnapshotId snapshot) {
     CompletableFuture<Void> done = new CompletableFuture<>();
-    loop.execute(() -> cut(cut, nowNanos(), CUT_ATTEMPTS, done));
+    loop.execute(() -> snapshot(snapshot, nowNanos(), SNAPSHOT_ATTEMPTS, done));
     return done;
   }
 
-  private void cut(CutId cut, long beganNanos, int attempts, CompletableFuture<Void> done) {
+  private void snapshot(
+      SnapshotId snapshot, long beganNanos, int attempts, CompletableFuture<Void> done) {
     Set<NodeId> members = core.members();
     List<CompletableFuture<Optional<BitSet>>> all = new ArrayList<>();
     List<String> problems = new ArrayList<>();
@@ -236,7 +237,7 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
     for (NodeId member : members) {
       all.add(
           messenger
-              .ask(member, core.question(cut, member))
+              .ask(member, core.question(snapshot, member))
               .handle(
                   (answer, failure) -> {
                     if (answer instanceof ParameterResponse.Written written) {
@@ -261,11 +262,11 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
               boolean heard = problems.isEmpty() || !core.members().equals(members);
               if (heard && slots.cardinality() == job.slots) {
                 done.complete(null);
-              } else if (attempts == 1 || closed || nowNanos() - beganNanos > CUT_NANOS) {
+              } else if (attempts == 1 || closed || nowNanos() - beganNanos > SNAPSHOT_NANOS) {
                 done.completeExceptionally(
                     new RefusedException(
-                        "rows of cut "
-                            + cut
+                        "rows of snapshot "
+                            + snapshot
                             + " are not saved, "
                             + slots.cardinality()
                             + " of "
@@ -274,7 +275,7 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
                             + problems));
               } else {
                 int left = busy[0] ? attempts : attempts - 1;
-                loop.schedule(TICK_NANOS, () -> cut(cut, beganNanos, left, done));
+                loop.schedule(TICK_NANOS, () -> snapshot(snapshot, beganNanos, left, done));
               }
             });
   }
@@ -288,26 +289,26 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
         : "" + FailureInspector.cause(failure);
   }
 
-  void published(CutId cut) {
+  void published(SnapshotId snapshot) {
     loop.execute(
         () -> {
-          core.published(cut);
-          announcement.accept(cut);
+          core.published(snapshot);
+          announcement.accept(snapshot);
         });
   }
 
   /** The newest version. */
-  CutId newest() {
+  SnapshotId newest() {
     return core.published();
   }
 
   /** Makes servers keep this version until it is released. */
-  void hold(CutId cut) {
-    core.hold(cut);
+  void hold(SnapshotId snapshot) {
+    core.hold(snapshot);
   }
 
-  void release(CutId cut) {
-    core.release(cut);
+  void release(SnapshotId snapshot) {
+    core.release(snapshot);
   }
 
   boolean isClosed() {
@@ -319,8 +320,8 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
     return initialRowsCheck.hasStored(table);
   }
 
-  void kept(List<CutId> cuts) {
-    loop.execute(() -> core.kept(cuts));
+  void kept(List<SnapshotId> snapshots) {
+    loop.execute(() -> core.kept(snapshots));
   }
 
   void close(String reason) {

@@ -14,8 +14,8 @@ import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
 import io.quorate.replication.cluster.JobStoreRegistry;
-import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.SlotRoutingTable;
+import io.quorate.replication.parameters.core.SnapshotId;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.core.JobState;
 import io.quorate.replication.training.core.JobStateCodec;
@@ -63,7 +63,7 @@ final class TableLeaderStandby {
       TableLeadership leadership,
       LongFunction<SlotLeaderDriver> servingLeader) {}
 
-  private record Cuts(CutId newest, List<CutId> kept) {}
+  private record Snapshots(SnapshotId newest, List<SnapshotId> kept) {}
 
   private final ClusterNode cluster;
   private final NodeId self;
@@ -76,7 +76,7 @@ final class TableLeaderStandby {
   private long servedNanos;
   private long tookOverNanos;
 
-  /** The version of the announcement whose leader is silent; -1 while a leader answers. */
+  /** The version of the announcement whose leader is unreachable; -1 while a leader answers. */
   private long missedVersion = -1;
 
   /** The last call of {@code serve}, until this node enters the election for it. */
@@ -147,7 +147,7 @@ final class TableLeaderStandby {
       ledNanos = scope.nowNanos();
       missedVersion = -1;
       obstacle = "";
-      hasCheckpoint = !plans.routes().plan.published().equals(CutId.BEGIN);
+      hasCheckpoint = !plans.routes().plan.published().equals(SnapshotId.BEGIN);
       servedNanos = plans.routes().isOpen() ? scope.nowNanos() : servedNanos;
     }
     // A node without rows gets plans only on request.
@@ -235,7 +235,8 @@ final class TableLeaderStandby {
             token ->
                 token.isEmpty() || missedVersion < 0
                     ? CompletableFuture.allOf()
-                    : cutsIn(store).thenCompose(cuts -> takeOver(missed, token.getAsLong(), cuts)),
+                    : snapshotsIn(store)
+                        .thenCompose(snapshots -> takeOver(missed, token.getAsLong(), snapshots)),
             scope::finish)
         .whenComplete(
             (done, failure) -> {
@@ -244,17 +245,17 @@ final class TableLeaderStandby {
             });
   }
 
-  private CompletableFuture<Cuts> cutsIn(CheckpointStore store) {
+  private CompletableFuture<Snapshots> snapshotsIn(CheckpointStore store) {
     return job()
         .thenCompose(job -> newestIn(store, job.flatMap(JobState::checkpoint)))
         .thenCombine(
             store.list(),
             (newest, local) -> {
-              // This node may lack some checkpoints, so it lets no node delete a cut.
-              CutId cut = JointCheckpointStore.cutOf(newest, tables.job);
-              List<CutId> kept = new ArrayList<>(List.of(CutId.BEGIN, cut));
-              kept.addAll(JointCheckpointStore.cutsOf(local, tables.job));
-              return new Cuts(cut, kept);
+              // This node may lack some checkpoints, so it lets no node delete a snapshot.
+              SnapshotId snapshot = JointCheckpointStore.snapshotOf(newest, tables.job);
+              List<SnapshotId> kept = new ArrayList<>(List.of(SnapshotId.BEGIN, snapshot));
+              kept.addAll(JointCheckpointStore.snapshotsOf(local, tables.job));
+              return new Snapshots(snapshot, kept);
             });
   }
 
@@ -274,19 +275,20 @@ final class TableLeaderStandby {
   }
 
   private CompletableFuture<Void> takeOver(
-      Optional<AgreedValue.Version<byte[]>> missed, long token, Cuts cuts) {
+      Optional<AgreedValue.Version<byte[]>> missed, long token, Snapshots snapshots) {
     return scope
         .call(() -> tables.agreed.succeed(missed, self))
         .thenRunAsync(
             () -> {
               if (tables.leadership.current().isEmpty()) {
-                log.info("node serves the tables job={} step={}", tables.job, cuts.newest.step());
+                log.info(
+                    "node serves the tables job={} step={}", tables.job, snapshots.newest.step());
                 tookOverNanos = scope.nowNanos();
                 obstacle = "";
                 SlotLeaderDriver leader = tables.servingLeader.apply(token);
                 tables.leadership.install(leader);
                 scope.then(
-                    leader.begin(cuts.newest, cuts.kept),
+                    leader.begin(snapshots.newest, snapshots.kept),
                     (served, failure) ->
                         obstacle =
                             failure instanceof TrainingException ? failure.getMessage() : "");

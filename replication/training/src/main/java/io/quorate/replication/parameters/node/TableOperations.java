@@ -33,13 +33,13 @@ import java.util.function.Supplier;
  */
 final class TableOperations implements Operable {
   private static final StepRetryRule POLLING = StepRetryRule.pausing(100_000_000L, 100_000_000L);
-  private static final long PATIENCE_NANOS = 600_000_000_000L;
+  private static final long TIMEOUT_NANOS = 600_000_000_000L;
 
   private final NodeId self;
   private final Scope scope;
   private final PlanLookup plans;
   private final Optional<RowServerDriver> host;
-  private final Optional<CutHandoff> cuts;
+  private final Optional<SnapshotHandoff> snapshots;
   private final Optional<TableRecovery> recovery;
   private final DecommissionProtocol decommission;
 
@@ -63,7 +63,7 @@ final class TableOperations implements Operable {
     this.plans = plans;
     this.host = host;
     this.recovery = host.map(rows -> new TableRecovery(environment, job, scope, rows));
-    this.cuts = host.map(rows -> new CutHandoff(environment, job, loop, scope, rows));
+    this.snapshots = host.map(rows -> new SnapshotHandoff(environment, job, loop, scope, rows));
     this.decommission =
         new DecommissionProtocol(environment, "tables-handover." + job, loop, this::finish);
   }
@@ -149,7 +149,7 @@ final class TableOperations implements Operable {
         });
   }
 
-  /** The rows of a running job move first, so that no later cut has rows on this node. */
+  /** The rows of a running job move first, so that no later snapshot has rows on this node. */
   private CompletableFuture<?> finish(List<NodeId> nodes) {
     if (nodes.contains(self) || host.isEmpty()) {
       return hasData();
@@ -158,13 +158,13 @@ final class TableOperations implements Operable {
     return await(
             () -> left.isDone() || !host.get().isLed(),
             "no other node has taken the rows",
-            POLLING.within(PATIENCE_NANOS))
-        .thenCompose(moved -> cuts.orElseThrow().give(nodes));
+            POLLING.within(TIMEOUT_NANOS))
+        .thenCompose(moved -> snapshots.orElseThrow().give(nodes));
   }
 
   void close() {
     decommission.close();
-    cuts.ifPresent(CutHandoff::close);
+    snapshots.ifPresent(SnapshotHandoff::close);
   }
 
   @Override

@@ -12,7 +12,7 @@ import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.storage.StorageFile;
 import io.quorate.core.storage.io.StorageInput;
-import io.quorate.replication.parameters.core.CutId;
+import io.quorate.replication.parameters.core.SnapshotId;
 import io.quorate.replication.parameters.rows.RowServer;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
@@ -34,8 +34,9 @@ import java.util.zip.CRC32C;
 import java.util.zip.CheckedInputStream;
 
 /**
- * Saves and restores the cuts on this node. A backup has the cuts of all nodes, and any node can
- * restore those of another. Checkpoints decide which cut counts, so cuts are never compared.
+ * Saves and restores the snapshots on this node. A backup has the snapshots of all nodes, and any
+ * node can restore those of another. Checkpoints decide which snapshot counts, so snapshots are
+ * never compared.
  *
  * <pre>
  * int8 version 1 | int32 files | (int64 length | the file, with its own checksum)*
@@ -55,8 +56,8 @@ final class TableRecovery implements Recoverable {
   /** Tells apart the temporary files of restores. */
   private final AtomicLong restores = new AtomicLong();
 
-  /** A cut with its files, the oldest first. */
-  private record Cut(CutId id, BitSet slots, List<String> paths) {}
+  /** A snapshot with its files, the oldest first. */
+  private record TableSnapshot(SnapshotId id, BitSet slots, List<String> paths) {}
 
   TableRecovery(Environment environment, String job, Scope scope, RowServerDriver driver) {
     this.environment = environment;
@@ -81,20 +82,22 @@ final class TableRecovery implements Recoverable {
   }
 
   private Snapshot open(RowServer rows) {
-    List<Cut> cuts = new ArrayList<>();
-    rows.filesOfCuts().forEach((id, paths) -> cuts.add(new Cut(id, rows.slotsOf(id), paths)));
+    List<TableSnapshot> snapshots = new ArrayList<>();
+    rows.filesOfSnapshots()
+        .forEach((id, paths) -> snapshots.add(new TableSnapshot(id, rows.slotsOf(id), paths)));
     SortedMap<String, StorageFile> files = new TreeMap<>();
     Runnable close = () -> files.values().forEach(StorageFile::close);
     try {
-      cuts.forEach(
-          cut -> cut.paths.forEach(path -> files.computeIfAbsent(path, storage::openToRead)));
+      snapshots.forEach(
+          snapshot ->
+              snapshot.paths.forEach(path -> files.computeIfAbsent(path, storage::openToRead)));
     } catch (StorageException e) {
       close.run();
       throw e;
     }
     Report slots = Report.EMPTY;
-    for (Cut cut : cuts) {
-      slots = slots.with(cut.id.toString(), cut.slots.toByteArray());
+    for (TableSnapshot snapshot : snapshots) {
+      slots = slots.with(snapshot.id.toString(), snapshot.slots.toByteArray());
     }
     return Snapshot.of(
         Report.of("slots", rows.slotCount()).with("cuts", slots),
@@ -102,12 +105,12 @@ final class TableRecovery implements Recoverable {
         out ->
             scope.blocking(
                 environment.callbackExecutor(),
-                () -> write(cuts, files, new DataOutputStream(out))),
+                () -> write(snapshots, files, new DataOutputStream(out))),
         close);
   }
 
   private static long write(
-      List<Cut> cuts, SortedMap<String, StorageFile> files, DataOutputStream out)
+      List<TableSnapshot> snapshots, SortedMap<String, StorageFile> files, DataOutputStream out)
       throws IOException {
     out.writeByte(VERSION);
     out.writeInt(files.size());
@@ -115,18 +118,18 @@ final class TableRecovery implements Recoverable {
       out.writeLong(file.size());
       copyChecked(file, out);
     }
-    out.writeInt(cuts.size());
-    for (Cut cut : cuts) {
-      byte[] slots = cut.slots.toByteArray();
-      out.writeUTF(cut.id.toString());
+    out.writeInt(snapshots.size());
+    for (TableSnapshot snapshot : snapshots) {
+      byte[] slots = snapshot.slots.toByteArray();
+      out.writeUTF(snapshot.id.toString());
       out.writeInt(slots.length);
       out.write(slots);
-      out.writeInt(cut.paths.size());
-      for (String path : cut.paths) {
+      out.writeInt(snapshot.paths.size());
+      for (String path : snapshot.paths) {
         out.writeInt(files.headMap(path).size());
       }
     }
-    return cuts.size();
+    return snapshots.size();
   }
 
   /** Damage must fail the backup, and not only the restore. */
@@ -150,7 +153,7 @@ final class TableRecovery implements Recoverable {
           if (arguments.flag("idle")) {
             requireIdle();
           }
-          return driver.with(rows -> (long) rows.filesOfCuts().size());
+          return driver.with(rows -> (long) rows.filesOfSnapshots().size());
         });
   }
 
@@ -174,7 +177,7 @@ final class TableRecovery implements Recoverable {
     return scope.call(
         () -> {
           requireIdle();
-          return driver.with(RowServer::deleteCuts);
+          return driver.with(RowServer::deleteSnapshots);
         });
   }
 
@@ -183,7 +186,9 @@ final class TableRecovery implements Recoverable {
     return clear(arguments).thenCompose(empty -> restore(in));
   }
 
-  /** Adds the slots that this node lacks to its cuts; completes with the number of cuts. */
+  /**
+   * Adds the slots that this node lacks to its snapshots; completes with the number of snapshots.
+   */
   CompletableFuture<Long> restore(InputStream in) {
     String name = "restore-" + restores.incrementAndGet() + "-";
     List<String> paths = new CopyOnWriteArrayList<>();
@@ -198,14 +203,15 @@ final class TableRecovery implements Recoverable {
     CompletableFuture<Long> merged =
         blocking(() -> read(new DataInputStream(in), name, paths))
             .thenCompose(
-                cuts ->
-                    AsyncStepLoops.each(scope, cuts, cut -> merge(cut, name))
-                        .thenApply(done -> (long) cuts.size()));
+                snapshots ->
+                    AsyncStepLoops.each(scope, snapshots, snapshot -> merge(snapshot, name))
+                        .thenApply(done -> (long) snapshots.size()));
     return FutureCombinators.endingOnFailure(merged, tidy)
         .thenCompose(count -> tidy.get().thenApply(done -> count));
   }
 
-  private List<Cut> read(DataInputStream in, String name, List<String> paths) throws IOException {
+  private List<TableSnapshot> read(DataInputStream in, String name, List<String> paths)
+      throws IOException {
     int version = in.readUnsignedByte();
     if (version != VERSION) {
       throw new IOException("a backup of tables of version " + version + ", not " + VERSION);
@@ -214,19 +220,19 @@ final class TableRecovery implements Recoverable {
       paths.add(driver.temporary(name + paths.size()));
       store(in, paths.get(paths.size() - 1));
     }
-    List<Cut> cuts = new ArrayList<>();
+    List<TableSnapshot> snapshots = new ArrayList<>();
     for (int left = in.readInt(); left > 0; left--) {
-      Cut cut =
-          new Cut(
-              CutId.parse(in.readUTF()),
+      TableSnapshot snapshot =
+          new TableSnapshot(
+              SnapshotId.parse(in.readUTF()),
               BitSet.valueOf(in.readNBytes(in.readInt())),
               new ArrayList<>());
       for (int files = in.readInt(); files > 0; files--) {
-        cut.paths.add(paths.get(in.readInt()));
+        snapshot.paths.add(paths.get(in.readInt()));
       }
-      cuts.add(cut);
+      snapshots.add(snapshot);
     }
-    return cuts;
+    return snapshots;
   }
 
   private void store(DataInputStream in, String path) throws IOException {
@@ -242,13 +248,13 @@ final class TableRecovery implements Recoverable {
     }
   }
 
-  private CompletableFuture<Void> merge(Cut cut, String name) {
-    return with(rows -> rows.merge(cut.id, name))
+  private CompletableFuture<Void> merge(TableSnapshot snapshot, String name) {
+    return with(rows -> rows.merge(snapshot.id, name))
         .thenCompose(
             merge ->
                 blocking(
                     () -> {
-                      merge.write(cut.paths, cut.slots);
+                      merge.write(snapshot.paths, snapshot.slots);
                       return merge;
                     }))
         .thenCompose(

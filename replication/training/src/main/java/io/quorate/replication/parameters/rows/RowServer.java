@@ -5,12 +5,12 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.storage.Storage;
 import io.quorate.partitioning.Partitioner;
 import io.quorate.replication.parameters.RowUsage;
-import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.ParameterRequest;
 import io.quorate.replication.parameters.core.ParameterResponse;
 import io.quorate.replication.parameters.core.RowServerStatus;
 import io.quorate.replication.parameters.core.SlotAssignmentPlan;
+import io.quorate.replication.parameters.core.SnapshotId;
 import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -37,8 +37,8 @@ public final class RowServer {
   private final Runnable between;
   private final SlotFormat format;
   private final SlotCopySource copies;
-  private final CutFileStore files;
-  private final CutSaver saver;
+  private final SnapshotFileStore files;
+  private final SnapshotSaver saver;
   private final GradientSum sum = new GradientSum();
   private final RowSlot[] slots;
   private final SlotRowReader reads;
@@ -72,7 +72,7 @@ public final class RowServer {
       Runnable between) {
     this.job = job;
     this.storage = storage;
-    this.directory = CutFileStore.directoryOf(directory, job);
+    this.directory = SnapshotFileStore.directoryOf(directory, job);
     this.memoryBytes = memoryBytes;
     this.between = between;
     this.format = new SlotFormat(job);
@@ -82,8 +82,8 @@ public final class RowServer {
     this.scans = new SlotRowScanner(job, slots);
     this.early = new long[job.slots];
     this.records = new RowRecordPool[job.tables()];
-    this.files = new CutFileStore(storage, directory, job);
-    this.saver = new CutSaver(job, files, rows, disk);
+    this.files = new SnapshotFileStore(storage, directory, job);
+    this.saver = new SnapshotSaver(job, files, rows, disk);
     deleteRoom(directory);
     deleteRoom(this.directory);
     begin();
@@ -111,15 +111,17 @@ public final class RowServer {
       return fetch(fetch);
     } else if (question instanceof ParameterRequest.Add add) {
       return add(add);
-    } else if (question instanceof ParameterRequest.Cut cut) {
-      boolean follows = cut.ticket() == plan.ticket() && cut.epoch() == epoch;
-      return follows ? cut(cut.cut()) : new ParameterResponse.Later("the plan has changed");
+    } else if (question instanceof ParameterRequest.Snapshot snapshot) {
+      boolean follows = snapshot.ticket() == plan.ticket() && snapshot.epoch() == epoch;
+      return follows
+          ? snapshot(snapshot.snapshot())
+          : new ParameterResponse.Later("the plan has changed");
     } else if (question instanceof ParameterRequest.Look look) {
       return reads.look(look);
     } else if (question instanceof ParameterRequest.Renew renew) {
       return reads.renew(renew);
     } else if (question instanceof ParameterRequest.Describe describe) {
-      return files.describe(describe.cut());
+      return files.describe(describe.snapshot());
     } else if (question instanceof ParameterRequest.Scan scan) {
       return scans.answer(scan);
     } else if (question instanceof ParameterRequest.Put put) {
@@ -173,7 +175,7 @@ public final class RowServer {
   }
 
   private boolean advance(RowSlot slot, long step) {
-    boolean there = slot.advanceTo(step, this::cutIfDue);
+    boolean there = slot.advanceTo(step, this::snapshotIfDue);
     between.run();
     return there;
   }
@@ -309,7 +311,7 @@ public final class RowServer {
       wanted.set(s, owner || next.sources().get(s).equals(Optional.of(self)));
     }
     if (!next.running()) {
-      restore(next.base(), next.base().equals(CutId.BEGIN) ? owned : wanted);
+      restore(next.base(), next.base().equals(SnapshotId.BEGIN) ? owned : wanted);
     }
     for (int s = 0; s < slots.length; s++) {
       boolean old = slots[s] != null && (slots[s].isRetired() || gained.get(s));
@@ -331,7 +333,7 @@ public final class RowServer {
         slot.tables[t].forgetBefore(next.previous());
       }
     }
-    if (!next.kept().contains(CutId.BEGIN)) {
+    if (!next.kept().contains(SnapshotId.BEGIN)) {
       files.keep(next.base(), next.kept(), next.published(), next.term());
     }
   }
@@ -356,10 +358,10 @@ public final class RowServer {
     begin();
   }
 
-  private void restore(CutId base, BitSet wanted) {
+  private void restore(SnapshotId base, BitSet wanted) {
     BitSet missing = (BitSet) wanted.clone();
     missing.andNot(complete());
-    if (base.equals(CutId.BEGIN)) {
+    if (base.equals(SnapshotId.BEGIN)) {
       missing.stream()
           .forEach(
               s -> {
@@ -374,19 +376,19 @@ public final class RowServer {
     }
     missing.stream().forEach(s -> slots[s] = newSlot(s));
     files.restore(base, s -> missing.get(s) ? slots[s] : null);
-    missing.stream().forEach(s -> slots[s].cut(base));
+    missing.stream().forEach(s -> slots[s].snapshot(base));
     saver.restored(base);
   }
 
-  /** In lock step, before a step: saves the rows if a cut is due. */
-  private void cutIfDue(RowSlot slot) {
+  /** In lock step, before a step: saves the rows if a snapshot is due. */
+  private void snapshotIfDue(RowSlot slot) {
     long step = slot.step();
-    if (step % plan.cutEvery() == 0 && step != plan.base().step()) {
-      saver.add(slot, new CutId(plan.term(), step, 0), plan.placement());
+    if (step % plan.snapshotEvery() == 0 && step != plan.base().step()) {
+      saver.add(slot, new SnapshotId(plan.term(), step, 0), plan.placement());
     }
   }
 
-  private ParameterResponse cut(CutId id) {
+  private ParameterResponse snapshot(SnapshotId id) {
     Optional<ParameterResponse> finished = saver.finished(id);
     if (finished.isPresent()) {
       return finished.get();
@@ -415,12 +417,14 @@ public final class RowServer {
     leaving = true;
   }
 
-  /** The files of each cut that a checkpoint may name, the oldest file first. */
-  public SortedMap<CutId, List<String>> filesOfCuts() {
-    SortedMap<CutId, List<String>> paths = new TreeMap<>();
-    for (CutFileStore.Cut cut : files.all()) {
-      if (plan.kept().contains(cut.id()) || cut.id().compareTo(plan.published()) >= 0) {
-        paths.put(cut.id(), files.chain(cut.id()).stream().map(CutFileStore.Cut::path).toList());
+  /** The files of each snapshot that a checkpoint may name, the oldest file first. */
+  public SortedMap<SnapshotId, List<String>> filesOfSnapshots() {
+    SortedMap<SnapshotId, List<String>> paths = new TreeMap<>();
+    for (SnapshotFileStore.Snapshot snapshot : files.all()) {
+      if (plan.kept().contains(snapshot.id()) || snapshot.id().compareTo(plan.published()) >= 0) {
+        paths.put(
+            snapshot.id(),
+            files.chain(snapshot.id()).stream().map(SnapshotFileStore.Snapshot::path).toList());
       }
     }
     return paths;
@@ -431,15 +435,18 @@ public final class RowServer {
     return job.slots;
   }
 
-  /** Drops all rows and deletes all usable cuts, for a restore. Returns the number of cuts. */
-  public int deleteCuts() {
+  /**
+   * Drops all rows and deletes all usable snapshots, for a restore. Returns the number of
+   * snapshots.
+   */
+  public int deleteSnapshots() {
     giveUp();
     return files.deleteAll();
   }
 
-  /** The slots of {@code cut} on this node's disk. */
-  public BitSet slotsOf(CutId cut) {
-    return (BitSet) files.slots(cut).clone();
+  /** The slots of {@code snapshot} on this node's disk. */
+  public BitSet slotsOf(SnapshotId snapshot) {
+    return (BitSet) files.slots(snapshot).clone();
   }
 
   /** The path of a temporary file, which the next start deletes. Thread-safe. */
@@ -447,9 +454,9 @@ public final class RowServer {
     return directory + "/" + ROOM + name;
   }
 
-  /** Begins to add slots to {@code cut}, in the temporary file {@code name}. */
-  public CutMerge merge(CutId cut, String name) {
-    return new CutMerge(storage, files, format, cut, temporary(name));
+  /** Begins to add slots to {@code snapshot}, in the temporary file {@code name}. */
+  public SnapshotMerge merge(SnapshotId snapshot, String name) {
+    return new SnapshotMerge(storage, files, format, snapshot, temporary(name));
   }
 
   BitSet complete() {
@@ -463,14 +470,17 @@ public final class RowServer {
   }
 
   public RowServerStatus status() {
-    Map<CutId, BitSet> cuts = new TreeMap<>();
-    files.all().forEach(cut -> cuts.put(cut.id(), cut.slots()));
+    Map<SnapshotId, BitSet> snapshots = new TreeMap<>();
+    files.all().forEach(snapshot -> snapshots.put(snapshot.id(), snapshot.slots()));
     byte[] placement =
         plan.placement().length > 0
             ? plan.placement()
-            : files.newest().map(CutFileStore.Cut::placement).orElseGet(() -> new byte[0]);
+            : files
+                .newest()
+                .map(SnapshotFileStore.Snapshot::placement)
+                .orElseGet(() -> new byte[0]);
     return new RowServerStatus(
-        true, leaving, plan.term(), plan.ticket(), epoch, complete(), cuts, placement);
+        true, leaving, plan.term(), plan.ticket(), epoch, complete(), snapshots, placement);
   }
 
   public RowUsage usage() {
@@ -505,6 +515,6 @@ public final class RowServer {
 
   /** The directory below {@code shared} that holds all files of {@code job}. */
   public static String directoryOf(String shared, ParameterJobSettings job) {
-    return CutFileStore.directoryOf(shared, job);
+    return SnapshotFileStore.directoryOf(shared, job);
   }
 }

@@ -1,7 +1,7 @@
 package io.quorate.replication.parameters.rows;
 
-import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
+import io.quorate.replication.parameters.core.SnapshotId;
 import java.util.Arrays;
 import java.util.TreeMap;
 import java.util.function.Consumer;
@@ -83,10 +83,10 @@ final class RowSlot {
     return all != null && all[shard] != null;
   }
 
-  /** Marks the present rows as those of a cut, so that they can be read later. */
-  void cut(CutId id) {
+  /** Marks the present rows as those of a snapshot, so that they can be read later. */
+  void snapshot(SnapshotId id) {
     for (VersionedSlotTable rows : tables) {
-      rows.cut(id);
+      rows.snapshot(id);
     }
   }
 

@@ -1,9 +1,9 @@
 package io.quorate.replication.parameters.rows;
 
 import io.quorate.core.codec.MalformedException;
-import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.RowLayout;
+import io.quorate.replication.parameters.core.SnapshotId;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -14,7 +14,7 @@ import java.util.OptionalInt;
 import java.util.TreeMap;
 
 /**
- * The encoding of a slot, for cuts on disk and copies for other nodes.
+ * The encoding of a slot, for snapshots on disk and copies for other nodes.
  *
  * <pre>
  *  int32     slot
@@ -40,7 +40,7 @@ final class SlotFormat {
   }
 
   /**
-   * Writes {@code slot} for a cut.
+   * Writes {@code slot} for a snapshot.
    *
    * @param whole whether to write all rows
    */
@@ -51,7 +51,7 @@ final class SlotFormat {
   /** Writes {@code slot} for another node, including earlier versions and pending contributions. */
   void writeCopy(DataOutputStream out, RowSlot slot) throws IOException {
     write(out, slot, true, true);
-    writeCuts(out, slot);
+    writeSnapshots(out, slot);
     writeWaiting(out, slot);
   }
 
@@ -72,20 +72,20 @@ final class SlotFormat {
     }
   }
 
-  private static void writeCuts(DataOutputStream out, RowSlot slot) throws IOException {
-    List<CutId> cuts = slot.tables[0].cuts();
-    out.writeInt(cuts.size());
-    for (CutId cut : cuts) {
-      out.writeLong(cut.term());
-      out.writeLong(cut.step());
-      out.writeInt(cut.again());
+  private static void writeSnapshots(DataOutputStream out, RowSlot slot) throws IOException {
+    List<SnapshotId> snapshots = slot.tables[0].snapshots();
+    out.writeInt(snapshots.size());
+    for (SnapshotId snapshot : snapshots) {
+      out.writeLong(snapshot.term());
+      out.writeLong(snapshot.step());
+      out.writeInt(snapshot.again());
       for (VersionedSlotTable rows : slot.tables) {
         float[] record = new float[rows.format.floats];
         ByteBuffer bytes = ByteBuffer.allocate(Float.BYTES * record.length);
-        long[] keys = rows.changedAfter(cut);
+        long[] keys = rows.changedAfter(snapshot);
         out.writeInt(keys.length);
         for (long key : keys) {
-          boolean row = rows.copy(key, cut, record);
+          boolean row = rows.copy(key, snapshot, record);
           out.writeLong(key);
           out.writeByte(row ? 1 : 0);
           if (row) {
@@ -154,18 +154,19 @@ final class SlotFormat {
    * Tables that the job does not have are skipped; missing ones begin empty.
    *
    * @param layout the layout of the file
-   * @param cutStep the number of completed steps, from which shards continue if their number has
-   *     changed
+   * @param snapshotStep the number of completed steps, from which shards continue if their number
+   *     has changed
    */
-  void read(DataInputStream in, RowSlot slot, RowLayout layout, long cutStep) throws IOException {
+  void read(DataInputStream in, RowSlot slot, RowLayout layout, long snapshotStep)
+      throws IOException {
     long[] saved = new long[layout.shards()];
     long step = readState(in, slot, layout, saved);
     long[] clocks = new long[job.shards];
     boolean same = layout.shards() == job.shards && !job.lockStep;
     for (int i = 0; i < clocks.length; i++) {
-      clocks[i] = same ? saved[i] : cutStep;
+      clocks[i] = same ? saved[i] : snapshotStep;
     }
-    slot.complete(job.lockStep ? cutStep : step, clocks, new TreeMap<>());
+    slot.complete(job.lockStep ? snapshotStep : step, clocks, new TreeMap<>());
   }
 
   /**
@@ -176,11 +177,11 @@ final class SlotFormat {
   boolean readCopy(DataInputStream in, RowSlot slot) throws IOException {
     long[] clocks = new long[job.shards];
     final long step = readState(in, slot, job.layout(), clocks);
-    int cuts = in.readInt();
-    for (int i = 0; i < cuts; i++) {
-      CutId cut = new CutId(in.readLong(), in.readLong(), in.readInt());
+    int snapshots = in.readInt();
+    for (int i = 0; i < snapshots; i++) {
+      SnapshotId snapshot = new SnapshotId(in.readLong(), in.readLong(), in.readInt());
       for (VersionedSlotTable rows : slot.tables) {
-        rows.cut(cut);
+        rows.snapshot(snapshot);
         int count = in.readInt();
         for (int k = 0; k < count; k++) {
           long key = in.readLong();

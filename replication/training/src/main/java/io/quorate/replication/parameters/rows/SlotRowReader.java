@@ -1,15 +1,15 @@
 package io.quorate.replication.parameters.rows;
 
-import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.ParameterRequest;
 import io.quorate.replication.parameters.core.ParameterResponse;
+import io.quorate.replication.parameters.core.SnapshotId;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Optional;
 import java.util.function.Function;
 
-/** Reads rows of all slots: the current ones, or those of a cut. For use by one thread. */
+/** Reads rows of all slots: the current ones, or those of a snapshot. For use by one thread. */
 final class SlotRowReader {
   /** Finds the record of a key. */
   private interface Finder {
@@ -51,15 +51,18 @@ final class SlotRowReader {
         between);
   }
 
-  /** Reads the rows as of a cut. */
+  /** Reads the rows as of a snapshot. */
   ParameterResponse look(ParameterRequest.Look look) {
-    CutId cut = look.cut();
+    SnapshotId snapshot = look.snapshot();
     return read(
         look.table(),
         look.keys(),
-        cut.step(),
-        slot -> hasCut(slot, look.table(), cut) ? Optional.empty() : Optional.of(notHere(cut)),
-        (rows, key) -> rows.find(key, cut),
+        snapshot.step(),
+        slot ->
+            hasSnapshot(slot, look.table(), snapshot)
+                ? Optional.empty()
+                : Optional.of(notHere(snapshot)),
+        (rows, key) -> rows.find(key, snapshot),
         () -> {});
   }
 
@@ -99,15 +102,15 @@ final class SlotRowReader {
     return values;
   }
 
-  private static boolean hasCut(RowSlot slot, int table, CutId cut) {
-    return slot != null && slot.isComplete() && slot.tables[table].has(cut);
+  private static boolean hasSnapshot(RowSlot slot, int table, SnapshotId snapshot) {
+    return slot != null && slot.isComplete() && slot.tables[table].has(snapshot);
   }
 
-  private static ParameterResponse notHere(CutId cut) {
-    return new ParameterResponse.Later("cut " + cut + " of a slot is not here");
+  private static ParameterResponse notHere(SnapshotId snapshot) {
+    return new ParameterResponse.Later("snapshot " + snapshot + " of a slot is not here");
   }
 
-  /** Reads the rows that differ between two cuts. */
+  /** Reads the rows that differ between two snapshots. */
   ParameterResponse renew(ParameterRequest.Renew renew) {
     int width = job.table(renew.table()).width;
     long[] keys = renew.keys();
@@ -117,7 +120,7 @@ final class SlotRowReader {
     int end = 0;
     for (int i = 0; i < keys.length; i++) {
       RowSlot slot = slots[job.slotOf(keys[i])];
-      if (!hasCut(slot, renew.table(), renew.to())) {
+      if (!hasSnapshot(slot, renew.table(), renew.to())) {
         return notHere(renew.to());
       }
       VersionedSlotTable rows = slot.tables[renew.table()];
@@ -139,7 +142,8 @@ final class SlotRowReader {
     return new ParameterResponse.Renewed(changed, Arrays.copyOf(floats, end));
   }
 
-  private static void read(VersionedSlotTable rows, long key, float[] out, int at, CutId cut) {
-    rows.read(key, rows.find(key, cut), out, at, cut.step());
+  private static void read(
+      VersionedSlotTable rows, long key, float[] out, int at, SnapshotId snapshot) {
+    rows.read(key, rows.find(key, snapshot), out, at, snapshot.step());
   }
 }

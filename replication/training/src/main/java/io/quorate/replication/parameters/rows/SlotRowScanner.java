@@ -5,7 +5,7 @@ import io.quorate.replication.parameters.core.ParameterRequest;
 import io.quorate.replication.parameters.core.ParameterResponse;
 import java.util.Arrays;
 
-/** Reads all rows of slots as of a cut, page by page. For use by one thread. */
+/** Reads all rows of slots as of a snapshot, page by page. For use by one thread. */
 final class SlotRowScanner {
   private static final int PAGE_BYTES = 256 << 10;
 
@@ -24,12 +24,12 @@ final class SlotRowScanner {
 
   ParameterResponse answer(ParameterRequest.Scan scan) {
     RowSlot slot = slots[scan.slot()];
-    if (slot == null || !slot.isComplete() || !slot.tables[scan.table()].has(scan.cut())) {
-      return new ParameterResponse.Later("rows of " + scan.cut() + " are not here");
+    if (slot == null || !slot.isComplete() || !slot.tables[scan.table()].has(scan.snapshot())) {
+      return new ParameterResponse.Later("rows of " + scan.snapshot() + " are not here");
     }
     VersionedSlotTable rows = slot.tables[scan.table()];
     if (!isOfLast(scan)) {
-      keys = rows.keysAt(scan.cut());
+      keys = rows.keysAt(scan.snapshot());
     }
     last = scan;
     int found = Arrays.binarySearch(keys, scan.from());
@@ -40,9 +40,9 @@ final class SlotRowScanner {
     float[] values = new float[page.length * width];
     int count = 0;
     for (int i = from; i < end; i++) {
-      int record = rows.find(keys[i], scan.cut());
-      if (record >= 0 && !rows.isExpired(record, scan.cut().step())) {
-        rows.read(keys[i], record, values, count * width, scan.cut().step());
+      int record = rows.find(keys[i], scan.snapshot());
+      if (record >= 0 && !rows.isExpired(record, scan.snapshot().step())) {
+        rows.read(keys[i], record, values, count * width, scan.snapshot().step());
         page[count++] = keys[i];
       }
     }
@@ -58,7 +58,7 @@ final class SlotRowScanner {
 
   private boolean isOfLast(ParameterRequest.Scan scan) {
     return last != null
-        && last.cut().equals(scan.cut())
+        && last.snapshot().equals(scan.snapshot())
         && last.table() == scan.table()
         && last.slot() == scan.slot()
         && scan.from() > last.from();

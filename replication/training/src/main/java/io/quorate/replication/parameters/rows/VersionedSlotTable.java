@@ -1,19 +1,20 @@
 package io.quorate.replication.parameters.rows;
 
-import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.RowFormat;
+import io.quorate.replication.parameters.core.SnapshotId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.LongStream;
 
 /**
- * The rows of one slot in one table, with their state at the last cuts. The first change after a
- * cut goes to a new record, and a layer keeps the old one. Taking a cut therefore copies no rows. A
- * cut can be read while training continues, and the changes since the previous cut are known.
+ * The rows of one slot in one table, with their state at the last snapshots. The first change after
+ * a snapshot goes to a new record, and a layer keeps the old one. Taking a snapshot therefore
+ * copies no rows. A snapshot can be read while training continues, and the changes since the
+ * previous snapshot are known.
  */
 final class VersionedSlotTable {
-  /** The records as of {@code cut} of all rows changed since, or {@link RowKeyIndex#NONE}. */
-  private record Layer(CutId cut, RowKeyIndex former) {}
+  /** The records as of {@code snapshot} of all rows changed since, or {@link RowKeyIndex#NONE}. */
+  private record Layer(SnapshotId snapshot, RowKeyIndex former) {}
 
   /**
    * The number of rows that are located before the first is used. They are scattered in memory, and
@@ -103,17 +104,17 @@ final class VersionedSlotTable {
     return current.get(key);
   }
 
-  /** Finds the record of {@code key} as of a cut that {@linkplain #has exists}. */
-  int find(long key, CutId cut) {
+  /** Finds the record of {@code key} as of a snapshot that {@linkplain #has exists}. */
+  int find(long key, SnapshotId snapshot) {
     int record = RowKeyIndex.ABSENT;
-    for (int i = indexOf(cut); i < layers.size() && record == RowKeyIndex.ABSENT; i++) {
+    for (int i = indexOf(snapshot); i < layers.size() && record == RowKeyIndex.ABSENT; i++) {
       record = layers.get(i).former().get(key);
     }
     return record == RowKeyIndex.ABSENT ? current.get(key) : record;
   }
 
-  /** Returns whether a row is certainly equal at two cuts; determined without reading it. */
-  boolean isUnchanged(long key, CutId from, CutId to) {
+  /** Returns whether a row is certainly equal at two snapshots; determined without reading it. */
+  boolean isUnchanged(long key, SnapshotId from, SnapshotId to) {
     return format.isSteady() && find(key, from) == find(key, to);
   }
 
@@ -135,43 +136,43 @@ final class VersionedSlotTable {
     format.initial(key, out, outAt);
   }
 
-  /** Returns whether rows can be read as of {@code cut}. */
-  boolean has(CutId cut) {
-    return indexOf(cut) >= 0;
+  /** Returns whether rows can be read as of {@code snapshot}. */
+  boolean has(SnapshotId snapshot) {
+    return indexOf(snapshot) >= 0;
   }
 
-  private int indexOf(CutId cut) {
+  private int indexOf(SnapshotId snapshot) {
     for (int i = layers.size() - 1; i >= 0; i--) {
-      if (layers.get(i).cut().equals(cut)) {
+      if (layers.get(i).snapshot().equals(snapshot)) {
         return i;
       }
     }
     return -1;
   }
 
-  /** Returns whether {@link #changed} has exactly the changes since {@code cut}. */
-  boolean isNewest(CutId cut) {
-    return !layers.isEmpty() && layers.get(layers.size() - 1).cut().equals(cut);
+  /** Returns whether {@link #changed} has exactly the changes since {@code snapshot}. */
+  boolean isNewest(SnapshotId snapshot) {
+    return !layers.isEmpty() && layers.get(layers.size() - 1).snapshot().equals(snapshot);
   }
 
   /** Keeps the present state of the rows as {@code id}. */
-  void cut(CutId cut) {
-    layers.add(new Layer(cut, new RowKeyIndex(memory)));
+  void snapshot(SnapshotId snapshot) {
+    layers.add(new Layer(snapshot, new RowKeyIndex(memory)));
   }
 
-  /** The cuts that can be read, the oldest first. */
-  List<CutId> cuts() {
-    return layers.stream().map(Layer::cut).toList();
+  /** The snapshots that can be read, the oldest first. */
+  List<SnapshotId> snapshots() {
+    return layers.stream().map(Layer::snapshot).toList();
   }
 
-  /** The keys whose rows changed between {@code cut} and the next one. */
-  long[] changedAfter(CutId cut) {
-    return layers.get(indexOf(cut)).former().keys();
+  /** The keys whose rows changed between {@code snapshot} and the next one. */
+  long[] changedAfter(SnapshotId snapshot) {
+    return layers.get(indexOf(snapshot)).former().keys();
   }
 
-  /** Copies the row of such a key as of {@code cut}; false if there was none. */
-  boolean copy(long key, CutId cut, float[] out) {
-    int record = layers.get(indexOf(cut)).former().get(key);
+  /** Copies the row of such a key as of {@code snapshot}; false if there was none. */
+  boolean copy(long key, SnapshotId snapshot, float[] out) {
+    int record = layers.get(indexOf(snapshot)).former().get(key);
     if (record < 0) {
       return false;
     }
@@ -179,7 +180,9 @@ final class VersionedSlotTable {
     return true;
   }
 
-  /** Stores the row of a key as of the newest cut; {@code content} is null if there was none. */
+  /**
+   * Stores the row of a key as of the newest snapshot; {@code content} is null if there was none.
+   */
   void putFormer(long key, float[] content) {
     int record = RowKeyIndex.NONE;
     if (content != null) {
@@ -189,9 +192,9 @@ final class VersionedSlotTable {
     layers.get(layers.size() - 1).former().put(key, record);
   }
 
-  /** Drops the versions before {@code cut}, unless that is the last one known. */
-  void forgetBefore(CutId cut) {
-    while (layers.size() > 1 && layers.get(0).cut().compareTo(cut) < 0) {
+  /** Drops the versions before {@code snapshot}, unless that is the last one known. */
+  void forgetBefore(SnapshotId snapshot) {
+    while (layers.size() > 1 && layers.get(0).snapshot().compareTo(snapshot) < 0) {
       forget(layers.remove(0));
     }
   }
@@ -206,7 +209,7 @@ final class VersionedSlotTable {
     layer.former().clear();
   }
 
-  /** The keys whose rows have changed since the last cut; all if there was none. */
+  /** The keys whose rows have changed since the last snapshot; all if there was none. */
   long[] changed() {
     return layers.isEmpty() ? current.keys() : layers.get(layers.size() - 1).former().keys();
   }
@@ -255,13 +258,13 @@ final class VersionedSlotTable {
     records.changed(frame);
   }
 
-  /** The keys that may have had a row as of {@code cut}, in ascending order. */
-  long[] keysAt(CutId cut) {
+  /** The keys that may have had a row as of {@code snapshot}, in ascending order. */
+  long[] keysAt(SnapshotId snapshot) {
     LongStream all = LongStream.of(current.keys());
-    for (int i = indexOf(cut); i < layers.size(); i++) {
+    for (int i = indexOf(snapshot); i < layers.size(); i++) {
       all = LongStream.concat(all, LongStream.of(layers.get(i).former().keys()));
     }
-    return all.filter(key -> find(key, cut) >= 0).sorted().distinct().toArray();
+    return all.filter(key -> find(key, snapshot) >= 0).sorted().distinct().toArray();
   }
 
   /** Releases the records of rows that expired before {@code step}. */

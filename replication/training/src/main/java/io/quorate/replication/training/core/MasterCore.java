@@ -456,15 +456,15 @@ public final class MasterCore implements MasterInputs, MasterEffects {
   }
 
   private void tick(long nowNanos) {
-    List<NodeId> silent =
+    List<NodeId> unreachable =
         heardNanos.keySet().stream()
             .filter(worker -> failureDetector.isLost(heardNanos.get(worker), nowNanos))
             .toList();
     if (scheduler.isOver()) {
       // Unreachable workers cannot be notified.
-      told.addAll(silent);
+      told.addAll(unreachable);
     } else {
-      silent.forEach(worker -> lose(worker, nowNanos));
+      unreachable.forEach(worker -> lose(worker, nowNanos));
       sayIfAlone(nowNanos);
       scheduler.tick(nowNanos, heardNanos.size());
       buffers.forget(work -> !work.isHandover() && !scheduler.isKnown(work));

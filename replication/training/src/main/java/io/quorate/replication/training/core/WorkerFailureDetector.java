@@ -4,7 +4,7 @@ import java.time.Duration;
 
 /**
  * Decides which workers are lost. On a busy link, a worker's messages wait behind the pieces of
- * large transfers. A silent worker therefore gets more time while such pieces keep moving.
+ * large transfers. An unreachable worker therefore gets more time while such pieces keep moving.
  */
 final class WorkerFailureDetector {
   /** The multiple of the time-out after which a worker is lost even if the link is busy. */
@@ -24,8 +24,8 @@ final class WorkerFailureDetector {
   }
 
   boolean isLost(long heardNanos, long nowNanos) {
-    long silentNanos = nowNanos - heardNanos;
+    long unreachableNanos = nowNanos - heardNanos;
     boolean busy = nowNanos - pieceNanos < timeoutNanos;
-    return silentNanos / (busy ? BUSY_FACTOR : 1) > timeoutNanos;
+    return unreachableNanos / (busy ? BUSY_FACTOR : 1) > timeoutNanos;
   }
 }

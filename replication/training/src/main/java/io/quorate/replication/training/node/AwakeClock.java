@@ -5,8 +5,8 @@ import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * Monotonic time that stands still while this process is suspended, for example with its laptop or
- * virtual machine. Otherwise, a master that wakes up would find that all workers were silent and
- * the step took too long. Must be read several times a second. Thread-safe.
+ * virtual machine. Otherwise, a master that wakes up would find that all workers were unreachable
+ * and the step took too long. Must be read several times a second. Thread-safe.
  */
 final class AwakeClock {
   private static final long LONGEST_GAP_NANOS = 1_000_000_000;

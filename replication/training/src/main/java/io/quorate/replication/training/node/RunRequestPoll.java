@@ -21,7 +21,7 @@ import java.util.stream.Stream;
 
 /** Reads requests and steps from the reports of a job's other nodes. Owned by the job's loop. */
 final class RunRequestPoll {
-  /** The time for which a silent participant counts as restarting, and not as stopped. */
+  /** The time for which an unreachable participant counts as restarting, and not as stopped. */
   private static final long RESTART_NANOS = 20_000_000_000L;
 
   private static final Duration TIMEOUT = Duration.ofSeconds(4);
@@ -30,7 +30,7 @@ final class RunRequestPoll {
   private final Admin admin;
   private final Scope scope;
   private final String job;
-  private final Map<NodeId, Long> silentSinceNanos = new TreeMap<>();
+  private final Map<NodeId, Long> unreachableSinceNanos = new TreeMap<>();
 
   /** A participant that had no request. While that holds, no other node needs to be asked. */
   private Optional<NodeId> objector = Optional.empty();
@@ -53,13 +53,13 @@ final class RunRequestPoll {
   CompletableFuture<Map<NodeId, RunRequest>> collect(JobState state, List<NodeId> openers) {
     if (attempt != state.attempt()) {
       attempt = state.attempt();
-      silentSinceNanos.clear();
+      unreachableSinceNanos.clear();
     }
     if (objector.isEmpty()) {
       return askAll(state, openers);
     }
     NodeId node = objector.get();
-    silentSinceNanos.clear();
+    unreachableSinceNanos.clear();
     return reportOf(node)
         .thenCompose(
             report ->
@@ -87,11 +87,11 @@ final class RunRequestPoll {
       NodeId node = nodes.get(i);
       Optional<ComponentDetail.Training> report = reports.get(i);
       if (report.isPresent()) {
-        silentSinceNanos.remove(node);
+        unreachableSinceNanos.remove(node);
         RunRequest.from(report.get(), attempt).ifPresent(its -> requests.put(node, its));
       } else if (state.nodes().participants().contains(node)) {
-        silentSinceNanos.putIfAbsent(node, scope.nowNanos());
-        awaitsRestart |= scope.nowNanos() - silentSinceNanos.get(node) < RESTART_NANOS;
+        unreachableSinceNanos.putIfAbsent(node, scope.nowNanos());
+        awaitsRestart |= scope.nowNanos() - unreachableSinceNanos.get(node) < RESTART_NANOS;
       }
       if (objects(state, node, report)) {
         objector = Optional.of(node);
@@ -106,7 +106,7 @@ final class RunRequestPoll {
         && report.filter(its -> RunRequest.from(its, state.attempt()).isEmpty()).isPresent();
   }
 
-  /** Completes on the loop; empty if the node is silent, or does not have the job open. */
+  /** Completes on the loop; empty if the node is unreachable, or does not have the job open. */
   private CompletableFuture<Optional<ComponentDetail.Training>> reportOf(NodeId node) {
     return partOn(node)
         .thenApply(
@@ -115,7 +115,7 @@ final class RunRequestPoll {
                     .filter(detail -> !detail.left()));
   }
 
-  /** Completes with the steps that {@code master} reports, or with 0 if it is silent. */
+  /** Completes with the steps that {@code master} reports, or with 0 if it is unreachable. */
   CompletableFuture<Long> stepOn(NodeId master) {
     return partOn(master)
         .thenApply(part -> part.flatMap(StatusReportCodec::trainingStep).orElse(0L));

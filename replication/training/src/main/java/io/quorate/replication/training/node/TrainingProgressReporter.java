@@ -28,7 +28,7 @@ import org.slf4j.LoggerFactory;
 final class TrainingProgressReporter {
   private static final Logger log = LoggerFactory.getLogger(TrainingProgressReporter.class);
 
-  private static final long PATIENCE_NANOS = 1_000_000_000;
+  private static final long TIMEOUT_NANOS = 1_000_000_000;
 
   /** The memory of the models that wait for the listener, unless a single one is larger. */
   private static final long MAX_WAITING_BYTES = 64 << 20;
@@ -66,7 +66,7 @@ final class TrainingProgressReporter {
    */
   void afterAll(Runnable what) {
     CompletableFuture<Void> heard = new CompletableFuture<>();
-    EventLoop.Timer timer = loop.schedule(PATIENCE_NANOS, () -> heard.complete(null));
+    EventLoop.Timer timer = loop.schedule(TIMEOUT_NANOS, () -> heard.complete(null));
     loop.then(
         heard,
         (done, failure) -> {

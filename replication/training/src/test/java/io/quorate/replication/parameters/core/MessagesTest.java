@@ -17,21 +17,21 @@ class MessagesTest {
       new ParameterJobSettings(
           TrainingOptions.of("job", "m", 3, 1), List.of(ParameterTable.of("t", 2)), 4);
   private static final long[] KEYS = {5, -1, Long.MAX_VALUE};
-  private static final CutId CUT = new CutId(3, 200, 1);
+  private static final SnapshotId SNAPSHOT = new SnapshotId(3, 200, 1);
 
   private static final List<ParameterRequest> QUESTIONS =
       List.of(
           new ParameterRequest.Fetch(7, 300, 0, KEYS),
           ParameterRequest.add(7, 300, 1, 2, 0.5, 3, out -> out.varint(1).varint(3).varint(0)),
           new ParameterRequest.Copy(7, 1, 3, 400),
-          new ParameterRequest.Cut(CUT, 9, 1),
-          new ParameterRequest.Look(CUT, 0, KEYS),
-          new ParameterRequest.Renew(CUT, CUT, 0, KEYS),
+          new ParameterRequest.Snapshot(SNAPSHOT, 9, 1),
+          new ParameterRequest.Look(SNAPSHOT, 0, KEYS),
+          new ParameterRequest.Renew(SNAPSHOT, SNAPSHOT, 0, KEYS),
           new ParameterRequest.Ping(),
-          new ParameterRequest.Describe(CUT),
+          new ParameterRequest.Describe(SNAPSHOT),
           new ParameterRequest.GaveUp("why"),
           new ParameterRequest.Put(7, 300, 0, KEYS, new float[] {1, -2, 3, 0, 0, 5}),
-          new ParameterRequest.Scan(CUT, 0, 3, -7));
+          new ParameterRequest.Scan(SNAPSHOT, 0, 3, -7));
 
   private static List<ParameterResponse> answers() {
     ParameterResponse.Values values = ParameterResponse.Values.of(3);
@@ -74,7 +74,7 @@ class MessagesTest {
   @Test
   void new_messages_look_the_same_in_every_release() {
     HexFormat hex = HexFormat.of();
-    assertThat(hex.formatHex(new ParameterRequest.Describe(CUT).encode()))
+    assertThat(hex.formatHex(new ParameterRequest.Describe(SNAPSHOT).encode()))
         .isEqualTo("0108" + "0000000000000003" + "00000000000000c8" + "00000001");
     assertThat(hex.formatHex(new ParameterRequest.GaveUp("why").encode()))
         .isEqualTo("0109" + "03776879");
@@ -88,7 +88,7 @@ class MessagesTest {
                 + "00"
                 + "010000000000000005"
                 + "020000803f00000040");
-    assertThat(hex.formatHex(new ParameterRequest.Scan(CUT, 0, 3, 5).encode()))
+    assertThat(hex.formatHex(new ParameterRequest.Scan(SNAPSHOT, 0, 3, 5).encode()))
         .isEqualTo(
             "010b"
                 + "0000000000000003"
@@ -125,12 +125,12 @@ class MessagesTest {
               ? QUESTIONS.get(random.nextInt(QUESTIONS.size())).encode().clone()
               : answers().get(random.nextInt(answers().size())).encode();
       message[random.nextInt(message.length)] = (byte) random.nextInt();
-      byte[] cut = Arrays.copyOf(message, random.nextInt(message.length + 1));
+      byte[] snapshot = Arrays.copyOf(message, random.nextInt(message.length + 1));
       try {
         if (i % 2 == 0) {
-          ParameterRequest.decode(cut, JOB);
+          ParameterRequest.decode(snapshot, JOB);
         } else {
-          ParameterResponse.decode(cut);
+          ParameterResponse.decode(snapshot);
         }
       } catch (MalformedException e) {
         refused++;

@@ -6,9 +6,9 @@ import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.storage.Storage;
 import io.quorate.replication.parameters.ParameterTable;
 import io.quorate.replication.parameters.RowOptimizer;
-import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.RowFloatCodec;
+import io.quorate.replication.parameters.core.SnapshotId;
 import io.quorate.replication.training.Speculation;
 import io.quorate.replication.training.SyncPolicy;
 import io.quorate.replication.training.TrainingOptions;
@@ -126,12 +126,12 @@ class RowSlotTest {
   @Test
   void rows_can_be_read_as_they_were_at_a_cut_until_it_is_forgotten() {
     VersionedSlotTable rows = slot(job).tables[0];
-    CutId one = new CutId(1, 1, 0);
-    CutId two = new CutId(1, 2, 0);
+    SnapshotId one = new SnapshotId(1, 1, 0);
+    SnapshotId two = new SnapshotId(1, 2, 0);
     rows.apply(new long[] {5}, 1, new float[] {1}, 1, 0);
-    rows.cut(one);
+    rows.snapshot(one);
     rows.apply(new long[] {6}, 1, new float[] {1}, 1, 1);
-    rows.cut(two);
+    rows.snapshot(two);
     rows.apply(new long[] {5}, 1, new float[] {1}, 1, 2);
     rows.apply(new long[] {6}, 1, new float[] {1}, 1, 2);
 
@@ -143,10 +143,10 @@ class RowSlotTest {
     assertThat(at(rows, two)).containsExactly(-1, -1);
   }
 
-  private static float[] at(VersionedSlotTable rows, CutId cut) {
+  private static float[] at(VersionedSlotTable rows, SnapshotId snapshot) {
     float[] out = new float[2];
-    rows.read(5, rows.find(5, cut), out, 0, cut.step());
-    rows.read(6, rows.find(6, cut), out, 1, cut.step());
+    rows.read(5, rows.find(5, snapshot), out, 0, snapshot.step());
+    rows.read(6, rows.find(6, snapshot), out, 1, snapshot.step());
     return out;
   }
 }

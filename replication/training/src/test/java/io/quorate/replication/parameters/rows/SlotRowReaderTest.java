@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.core.storage.Storage;
 import io.quorate.replication.parameters.ParameterTable;
 import io.quorate.replication.parameters.RowOptimizer;
-import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.ParameterRequest;
 import io.quorate.replication.parameters.core.ParameterResponse;
+import io.quorate.replication.parameters.core.SnapshotId;
 import io.quorate.replication.training.TrainingOptions;
 import java.util.Arrays;
 import java.util.List;
@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 
 class SlotRowReaderTest {
   private static final int KEYS = 100;
-  private static final CutId CUT = new CutId(1, 1, 0);
+  private static final SnapshotId SNAPSHOT = new SnapshotId(1, 1, 0);
   private static final ParameterJobSettings JOB =
       new ParameterJobSettings(
           TrainingOptions.of("job", "m", 1, 1),
@@ -44,7 +44,7 @@ class SlotRowReaderTest {
       rows.apply(new long[] {key}, 1, new float[] {-key}, 1, 0);
     }
     for (RowSlot slot : slots) {
-      slot.cut(CUT);
+      slot.snapshot(SNAPSHOT);
     }
   }
 
@@ -63,7 +63,8 @@ class SlotRowReaderTest {
     long[] down = LongStream.range(0, KEYS).map(i -> KEYS - 1 - i).toArray();
     Runnable lookup =
         () ->
-            assertThat(values(reads.look(new ParameterRequest.Look(CUT, 0, down)))).isEqualTo(down);
+            assertThat(values(reads.look(new ParameterRequest.Look(SNAPSHOT, 0, down))))
+                .isEqualTo(down);
 
     ParameterResponse answer =
         reads.fetch(

@@ -5,18 +5,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.core.storage.FaultyStorage;
 import io.quorate.core.storage.Storage;
 import io.quorate.replication.parameters.ParameterTable;
-import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.ParameterResponse;
+import io.quorate.replication.parameters.core.SnapshotId;
 import io.quorate.replication.training.TrainingOptions;
 import java.util.List;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
-class CutSaverTest {
-  private static final CutId CUT = new CutId(1, 10, 0);
-  private static final CutId SECOND = new CutId(1, 20, 0);
-  private static final CutId THIRD = new CutId(1, 30, 0);
+class SnapshotSaverTest {
+  private static final SnapshotId SNAPSHOT = new SnapshotId(1, 10, 0);
+  private static final SnapshotId SECOND = new SnapshotId(1, 20, 0);
+  private static final SnapshotId THIRD = new SnapshotId(1, 30, 0);
 
   private final ParameterJobSettings job =
       new ParameterJobSettings(
@@ -36,23 +36,23 @@ class CutSaverTest {
   @Test
   void a_slot_that_is_late_does_not_replace_a_finished_cut() {
     storage.createDirectories("cuts");
-    CutFileStore files = new CutFileStore(storage, "cuts", job);
-    CutSaver saver = new CutSaver(job, files, Runnable::run, Runnable::run);
-    saver.add(slot(0), CUT, new byte[0]);
-    saver.finish(CUT);
+    SnapshotFileStore files = new SnapshotFileStore(storage, "cuts", job);
+    SnapshotSaver saver = new SnapshotSaver(job, files, Runnable::run, Runnable::run);
+    saver.add(slot(0), SNAPSHOT, new byte[0]);
+    saver.finish(SNAPSHOT);
 
-    saver.add(slot(1), CUT, new byte[0]);
-    saver.finish(CUT);
+    saver.add(slot(1), SNAPSHOT, new byte[0]);
+    saver.finish(SNAPSHOT);
 
-    assertThat(files.slots(CUT).stream()).containsExactly(0);
+    assertThat(files.slots(SNAPSHOT).stream()).containsExactly(0);
     assertThat(files.newest().orElseThrow().before()).isEmpty();
   }
 
   @Test
   void the_cut_after_a_failed_one_has_the_changes_of_both() {
-    CutSaver saver = saver();
+    SnapshotSaver saver = saver();
     RowSlot slot = slot(0);
-    changeAndSave(saver, slot, CUT);
+    changeAndSave(saver, slot, SNAPSHOT);
     storage.failFrom(1, FaultyStorage.Fault.NO_SPACE);
     ParameterResponse failed = changeAndSave(saver, slot, SECOND);
     storage.heal();
@@ -65,11 +65,11 @@ class CutSaverTest {
 
   @Test
   void a_slot_that_is_two_cuts_late_spoils_no_cut() {
-    CutSaver saver = saver();
+    SnapshotSaver saver = saver();
     RowSlot punctual = slot(0);
     RowSlot late = slot(1);
     changeAndSave(saver, punctual, SECOND);
-    changeAndSave(saver, late, CUT);
+    changeAndSave(saver, late, SNAPSHOT);
     changeAndSave(saver, late, SECOND);
 
     saver.add(punctual, THIRD, new byte[0]);
@@ -77,38 +77,41 @@ class CutSaverTest {
 
     assertThat(restoredKeys(THIRD, 0)).containsExactly(20);
     assertThat(restoredKeys(THIRD, 1)).containsExactlyInAnyOrder(10, 20, 30);
-    assertThat(restoredKeys(CUT, 1)).containsExactly(10);
+    assertThat(restoredKeys(SNAPSHOT, 1)).containsExactly(10);
   }
 
   @Test
   void a_cut_refers_to_the_one_before_it() {
-    CutSaver saver = saver();
+    SnapshotSaver saver = saver();
     RowSlot slot = slot(0);
-    changeAndSave(saver, slot, CUT);
+    changeAndSave(saver, slot, SNAPSHOT);
 
     changeAndSave(saver, slot, SECOND);
 
-    assertThat(new CutFileStore(storage, "cuts", job).newest().orElseThrow().before())
-        .contains(CUT);
+    assertThat(new SnapshotFileStore(storage, "cuts", job).newest().orElseThrow().before())
+        .contains(SNAPSHOT);
     assertThat(restoredKeys(SECOND, 0)).containsExactlyInAnyOrder(10, 20);
   }
 
-  private CutSaver saver() {
+  private SnapshotSaver saver() {
     storage.createDirectories("cuts");
-    return new CutSaver(job, new CutFileStore(storage, "cuts", job), Runnable::run, Runnable::run);
+    return new SnapshotSaver(
+        job, new SnapshotFileStore(storage, "cuts", job), Runnable::run, Runnable::run);
   }
 
-  /** Adds a row whose key is the step of {@code cut}, and saves the cut. */
-  private static ParameterResponse changeAndSave(CutSaver saver, RowSlot slot, CutId cut) {
-    slot.tables[0].put(cut.step(), new float[1], 0, cut.step());
-    saver.add(slot, cut, new byte[0]);
-    return saver.finish(cut);
+  /** Adds a row whose key is the step of {@code snapshot}, and saves the snapshot. */
+  private static ParameterResponse changeAndSave(
+      SnapshotSaver saver, RowSlot slot, SnapshotId snapshot) {
+    slot.tables[0].put(snapshot.step(), new float[1], 0, snapshot.step());
+    saver.add(slot, snapshot, new byte[0]);
+    return saver.finish(snapshot);
   }
 
   /** The keys of a slot after a restart. */
-  private long[] restoredKeys(CutId cut, int number) {
+  private long[] restoredKeys(SnapshotId snapshot, int number) {
     RowSlot slot = slot(number);
-    new CutFileStore(storage, "cuts", job).restore(cut, found -> found == number ? slot : null);
+    new SnapshotFileStore(storage, "cuts", job)
+        .restore(snapshot, found -> found == number ? slot : null);
     return slot.tables[0].keys();
   }
 }

@@ -16,9 +16,9 @@ import io.quorate.core.storage.StorageFile;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.replication.calls.KeyValueConverter;
-import io.quorate.replication.parameters.core.CutId;
-import io.quorate.replication.parameters.rows.CutMerge;
+import io.quorate.replication.parameters.core.SnapshotId;
 import io.quorate.replication.parameters.rows.RowServer;
+import io.quorate.replication.parameters.rows.SnapshotMerge;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -32,8 +32,8 @@ import java.util.concurrent.Executor;
 import java.util.stream.IntStream;
 
 /**
- * Copies the cuts of a node that leaves to the nodes that stay, so that every checkpoint keeps its
- * rows. Needs no leader. Each slot goes to one node that lacks it. Owned by the event loop.
+ * Copies the snapshots of a node that leaves to the nodes that stay, so that every checkpoint keeps
+ * its rows. Needs no leader. Each slot goes to one node that lacks it. Owned by the event loop.
  *
  * <pre>
  * 1 byte    version, 1
@@ -44,7 +44,7 @@ import java.util.stream.IntStream;
  * Merge (3): count of the files (varint), then the slots to take (a set of bits) to the end
  * </pre>
  */
-final class CutHandoff implements Handler, AutoCloseable {
+final class SnapshotHandoff implements Handler, AutoCloseable {
   private static final int VERSION = 1;
   private static final int SLOTS = 1;
   private static final int PIECE = 2;
@@ -52,7 +52,7 @@ final class CutHandoff implements Handler, AutoCloseable {
   private static final int MAX_FILES = 1 << 20;
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
-  /** The receiver reads and writes its whole part of the cut. */
+  /** The receiver reads and writes its whole part of the snapshot. */
   private static final Duration MERGE_TIMEOUT = Duration.ofHours(1);
 
   private static final CompletableFuture<Void> DONE = CompletableFuture.completedFuture(null);
@@ -64,7 +64,7 @@ final class CutHandoff implements Handler, AutoCloseable {
   private final Executor disk;
   private final PeerChannel channel;
 
-  CutHandoff(
+  SnapshotHandoff(
       Environment environment, String job, EventLoop loop, Scope scope, RowServerDriver driver) {
     this.environment = environment;
     this.storage = environment.storage();
@@ -74,25 +74,26 @@ final class CutHandoff implements Handler, AutoCloseable {
     this.channel = PeerChannel.open(environment, "parameter-cuts." + job, loop, this);
   }
 
-  /** Fails if some rows of a cut are on none of {@code nodes} afterwards. */
+  /** Fails if some rows of a snapshot are on none of {@code nodes} afterwards. */
   CompletableFuture<Void> give(List<NodeId> nodes) {
     return driver
-        .with(RowServer::filesOfCuts)
+        .with(RowServer::filesOfSnapshots)
         .thenCompose(
-            cuts -> {
+            snapshots -> {
               CompletableFuture<Void> all = DONE;
-              for (CutId cut : cuts.keySet()) {
+              for (SnapshotId snapshot : snapshots.keySet()) {
                 all =
-                    all.thenCompose(earlier -> driver.with(rows -> rows.slotsOf(cut)))
-                        .thenCompose(own -> new Giving(cut, cuts.get(cut), own).run(nodes));
+                    all.thenCompose(earlier -> driver.with(rows -> rows.slotsOf(snapshot)))
+                        .thenCompose(
+                            own -> new Giving(snapshot, snapshots.get(snapshot), own).run(nodes));
               }
               return all;
             });
   }
 
-  /** The hand-over of one cut. */
+  /** The hand-over of one snapshot. */
   private final class Giving {
-    private final CutId cut;
+    private final SnapshotId snapshot;
     private final List<String> paths;
 
     /** The slots that no node has taken yet. */
@@ -101,8 +102,8 @@ final class CutHandoff implements Handler, AutoCloseable {
     private final Map<NodeId, BitSet> held = new TreeMap<>();
     private String problem = "no node remains";
 
-    Giving(CutId cut, List<String> paths, BitSet slots) {
-      this.cut = cut;
+    Giving(SnapshotId snapshot, List<String> paths, BitSet slots) {
+      this.snapshot = snapshot;
       this.paths = paths;
       this.left = slots;
     }
@@ -153,7 +154,7 @@ final class CutHandoff implements Handler, AutoCloseable {
       RangeCopy copy = RangeCopy.ofFiles(environment, scope, node, () -> channel.isCrowded(node));
       return scope
           .<List<RangeCopy.Range>>blocking(
-              disk, () -> paths.stream().map(CutHandoff.this::rangeOf).toList())
+              disk, () -> paths.stream().map(SnapshotHandoff.this::rangeOf).toList())
           .thenCompose(ranges -> copy.run(ranges, new FileMover(node)));
     }
 
@@ -191,12 +192,12 @@ final class CutHandoff implements Handler, AutoCloseable {
     private void requireHeld() {
       held.values().forEach(left::andNot);
       if (!left.isEmpty()) {
-        throw new RefusedException("rows of cut " + cut + " were not copied: " + problem);
+        throw new RefusedException("rows of snapshot " + snapshot + " were not copied: " + problem);
       }
     }
 
     private ByteWriter question(int kind) {
-      return new ByteWriter().int8(VERSION).int8(kind).text(cut.toString());
+      return new ByteWriter().int8(VERSION).int8(kind).text(snapshot.toString());
     }
   }
 
@@ -234,12 +235,12 @@ final class CutHandoff implements Handler, AutoCloseable {
   }
 
   private CompletableFuture<byte[]> answer(NodeId from, ByteReader in) {
-    in.expectVersion(VERSION, "hand-over of cuts");
+    in.expectVersion(VERSION, "hand-over of snapshots");
     int kind = in.uint8();
-    CutId cut = CutId.parse(in.text());
+    SnapshotId snapshot = SnapshotId.parse(in.text());
     String name = "from-" + from + "-";
     return switch (kind) {
-      case SLOTS -> driver.with(rows -> rows.slotsOf(cut).toByteArray());
+      case SLOTS -> driver.with(rows -> rows.slotsOf(snapshot).toByteArray());
       case PIECE -> {
         String path = driver.temporary(name + in.varint(MAX_FILES, "file"));
         yield scope.blocking(disk, () -> write(path, in.varint(), in.bytes(in.remaining())));
@@ -249,7 +250,7 @@ final class CutHandoff implements Handler, AutoCloseable {
             IntStream.range(0, in.varint(MAX_FILES, "files"))
                 .mapToObj(file -> driver.temporary(name + file))
                 .toList();
-        yield merge(cut, name + "merged", paths, BitSet.valueOf(in.bytes(in.remaining())));
+        yield merge(snapshot, name + "merged", paths, BitSet.valueOf(in.bytes(in.remaining())));
       }
       default -> throw in.malformed("kind " + kind);
     };
@@ -266,12 +267,12 @@ final class CutHandoff implements Handler, AutoCloseable {
   }
 
   private CompletableFuture<byte[]> merge(
-      CutId cut, String name, List<String> paths, BitSet slots) {
+      SnapshotId snapshot, String name, List<String> paths, BitSet slots) {
     return driver
-        .with(rows -> rows.merge(cut, name))
+        .with(rows -> rows.merge(snapshot, name))
         .thenCompose(
             merge ->
-                scope.<CutMerge>blocking(
+                scope.<SnapshotMerge>blocking(
                     disk,
                     () -> {
                       try {

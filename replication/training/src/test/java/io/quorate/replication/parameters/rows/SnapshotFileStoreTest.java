@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;
 import io.quorate.replication.parameters.ParameterTable;
-import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
+import io.quorate.replication.parameters.core.SnapshotId;
 import io.quorate.replication.training.TrainingOptions;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -15,11 +15,11 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-class CutFileStoreTest {
+class SnapshotFileStoreTest {
   private static final ParameterJobSettings JOB = job("job", 2, ParameterTable.of("t", 1));
-  private static final CutId FIRST = new CutId(1, 10, 0);
-  private static final CutId SECOND = new CutId(1, 20, 0);
-  private static final CutId THIRD = new CutId(1, 30, 0);
+  private static final SnapshotId FIRST = new SnapshotId(1, 10, 0);
+  private static final SnapshotId SECOND = new SnapshotId(1, 20, 0);
+  private static final SnapshotId THIRD = new SnapshotId(1, 30, 0);
 
   private final Storage storage = Storage.inMemory();
 
@@ -32,18 +32,18 @@ class CutFileStoreTest {
     storage.createDirectories("rows");
   }
 
-  private CutFileStore open(ParameterJobSettings job) {
-    return new CutFileStore(storage, "rows", job);
+  private SnapshotFileStore open(ParameterJobSettings job) {
+    return new SnapshotFileStore(storage, "rows", job);
   }
 
-  private void write(ParameterJobSettings job, CutId id, Optional<CutId> before) {
-    CutFileStore.Writer writer = open(job).write(id, before, new byte[0]);
+  private void write(ParameterJobSettings job, SnapshotId id, Optional<SnapshotId> before) {
+    SnapshotFileStore.Writer writer = open(job).write(id, before, new byte[0]);
     writer.end();
     writer.makeDurable();
   }
 
-  private static List<CutId> ids(CutFileStore files) {
-    return files.all().stream().map(CutFileStore.Cut::id).toList();
+  private static List<SnapshotId> ids(SnapshotFileStore files) {
+    return files.all().stream().map(SnapshotFileStore.Snapshot::id).toList();
   }
 
   @Test
@@ -70,8 +70,8 @@ class CutFileStoreTest {
   void another_job_neither_sees_nor_deletes_them() {
     write(JOB, FIRST, Optional.empty());
 
-    CutFileStore other = open(job("other", 2, ParameterTable.of("t", 1)));
-    other.keep(CutId.BEGIN, List.of(), SECOND, 1);
+    SnapshotFileStore other = open(job("other", 2, ParameterTable.of("t", 1)));
+    other.keep(SnapshotId.BEGIN, List.of(), SECOND, 1);
 
     assertThat(other.all()).isEmpty();
     assertThat(ids(open(JOB))).containsExactly(FIRST);
@@ -81,13 +81,13 @@ class CutFileStoreTest {
   void other_options_are_named_and_delete_nothing() {
     write(JOB, FIRST, Optional.empty());
 
-    CutFileStore moreSlots = open(job("job", 4, ParameterTable.of("t", 1)));
-    CutFileStore wider = open(job("job", 2, ParameterTable.of("t", 3)));
+    SnapshotFileStore moreSlots = open(job("job", 4, ParameterTable.of("t", 1)));
+    SnapshotFileStore wider = open(job("job", 2, ParameterTable.of("t", 3)));
 
     assertThat(moreSlots.all()).isEmpty();
     assertThat(moreSlots.describe(FIRST).problem()).contains("slots=2 there, slots=4 here");
     assertThat(wider.describe(FIRST).problem()).contains("table t: width=1 there, width=3 here");
-    moreSlots.keep(CutId.BEGIN, List.of(SECOND), SECOND, 1);
+    moreSlots.keep(SnapshotId.BEGIN, List.of(SECOND), SECOND, 1);
     assertThat(ids(open(JOB))).containsExactly(FIRST);
   }
 
@@ -117,14 +117,14 @@ class CutFileStoreTest {
 
   @Test
   void only_cuts_of_this_run_are_deleted_when_no_checkpoint_needs_them() {
-    CutId otherRun = new CutId(0, 50, 0);
+    SnapshotId otherRun = new SnapshotId(0, 50, 0);
     write(JOB, otherRun, Optional.empty());
     write(JOB, FIRST, Optional.empty());
     write(JOB, SECOND, Optional.empty());
     write(JOB, THIRD, Optional.empty());
-    CutFileStore files = open(JOB);
+    SnapshotFileStore files = open(JOB);
 
-    files.keep(CutId.BEGIN, List.of(SECOND), SECOND, 1);
+    files.keep(SnapshotId.BEGIN, List.of(SECOND), SECOND, 1);
 
     assertThat(ids(files)).containsExactly(otherRun, SECOND, THIRD);
     assertThat(ids(open(JOB))).containsExactly(otherRun, SECOND, THIRD);
@@ -133,17 +133,17 @@ class CutFileStoreTest {
   @Test
   void cuts_of_a_former_master_are_deleted_once_their_checkpoints_are_gone() {
     write(JOB, FIRST, Optional.empty());
-    CutId next = new CutId(2, 20, 0);
-    CutFileStore files = open(JOB);
+    SnapshotId next = new SnapshotId(2, 20, 0);
+    SnapshotFileStore files = open(JOB);
     files.keep(FIRST, List.of(FIRST), FIRST, 2);
-    CutFileStore.Writer writer = files.write(next, Optional.empty(), new byte[0]);
+    SnapshotFileStore.Writer writer = files.write(next, Optional.empty(), new byte[0]);
     writer.end();
     writer.makeDurable();
     writer.publish();
     assertThat(ids(files)).containsExactly(FIRST, next);
 
     // This node was down when the first checkpoint was deleted.
-    CutFileStore reopened = open(JOB);
+    SnapshotFileStore reopened = open(JOB);
     reopened.keep(next, List.of(next), next, 3);
     assertThat(ids(reopened)).containsExactly(next);
     assertThat(storage.list("rows/job-job")).containsExactly("cut-2-20-0", "run-2-has-2-20-0");
@@ -153,11 +153,11 @@ class CutFileStoreTest {
   void cuts_of_release_0_1_move_to_the_job_whose_checkpoint_names_them() {
     write(JOB, FIRST, Optional.empty());
     write(JOB, SECOND, Optional.of(FIRST));
-    for (CutId id : List.of(FIRST, SECOND)) {
+    for (SnapshotId id : List.of(FIRST, SECOND)) {
       storage.rename("rows/job-job/cut-" + id, "rows/cut-" + id);
     }
 
-    CutFileStore files = open(JOB);
+    SnapshotFileStore files = open(JOB);
     assertThat(ids(files)).containsExactly(FIRST, SECOND);
     files.restore(SECOND, slot -> null);
 

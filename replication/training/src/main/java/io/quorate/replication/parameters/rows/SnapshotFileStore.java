@@ -6,10 +6,10 @@ import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.storage.StorageFile;
 import io.quorate.core.storage.io.StorageInput;
-import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.ParameterResponse;
 import io.quorate.replication.parameters.core.RowLayout;
+import io.quorate.replication.parameters.core.SnapshotId;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -34,18 +34,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The cuts of one job on this node's disk, each in a file {@code job-NAME/cut-TERM-STEP-AGAIN}: it
- * contains all rows, or those that changed since an earlier cut, which the file names. A file
- * appears when it is complete and durable.
+ * The snapshots of one job on this node's disk, each in a file {@code
+ * job-NAME/cut-TERM-STEP-AGAIN}: it contains all rows, or those that changed since an earlier
+ * snapshot, which the file names. A file appears when it is complete and durable.
  *
  * <p>Files that the job cannot read are never deleted: they may belong to other options, another
  * run or a newer release. {@link #describe} returns the reason.
  *
  * <p>A run is identified by the term in which it began. An empty file {@code run-TERM-has-CUT}
- * records the run of each cut, so that a run deletes only its own cuts.
+ * records the run of each snapshot, so that a run deletes only its own snapshots.
  *
- * <p>Release 0.1 stored the cuts of all jobs in the parent directory. They are read from there, and
- * moved here once a checkpoint of the job names them.
+ * <p>Release 0.1 stored the snapshots of all jobs in the parent directory. They are read from
+ * there, and moved here once a checkpoint of the job names them.
  *
  * <pre>
  *  int8      version, 1
@@ -57,18 +57,18 @@ import org.slf4j.LoggerFactory;
  *  int32     CRC32C of all before
  * </pre>
  */
-final class CutFileStore {
-  private static final Logger log = LoggerFactory.getLogger(CutFileStore.class);
+final class SnapshotFileStore {
+  private static final Logger log = LoggerFactory.getLogger(SnapshotFileStore.class);
   private static final String PREFIX = "cut-";
   private static final String ASIDE = "aside-";
   private static final String UNFINISHED = ".part";
   private static final Pattern RUN = Pattern.compile("run-(?<run>\\d{1,18})-has-(?<cut>.+)");
   private static final int VERSION = 1;
 
-  /** A readable cut: the slots in its file, and the placement of that time. */
-  record Cut(
-      CutId id,
-      Optional<CutId> before,
+  /** A readable snapshot: the slots in its file, and the placement of that time. */
+  record Snapshot(
+      SnapshotId id,
+      Optional<SnapshotId> before,
       BitSet slots,
       byte[] placement,
       long bytes,
@@ -81,23 +81,23 @@ final class CutFileStore {
   private final ParameterJobSettings job;
   private final RowLayout layout;
   private final SlotFormat format;
-  private final TreeMap<CutId, Cut> cuts = new TreeMap<>();
+  private final TreeMap<SnapshotId, Snapshot> snapshots = new TreeMap<>();
 
-  /** Cuts that cannot be used. */
-  private final TreeMap<CutId, ParameterResponse.Described> unusable = new TreeMap<>();
+  /** Snapshots that cannot be used. */
+  private final TreeMap<SnapshotId, ParameterResponse.Described> unusable = new TreeMap<>();
 
-  /** The run of each cut, also recorded in the names of empty files. */
-  private final Map<CutId, Long> runs = new TreeMap<>();
+  /** The run of each snapshot, also recorded in the names of empty files. */
+  private final Map<SnapshotId, Long> runs = new TreeMap<>();
 
   /** The present run. */
   private long run;
 
   /**
-   * Opens the cuts of {@code job}.
+   * Opens the snapshots of {@code job}.
    *
-   * @param shared the directory of the cuts of all jobs; each job has a subdirectory
+   * @param shared the directory of the snapshots of all jobs; each job has a subdirectory
    */
-  CutFileStore(Storage storage, String shared, ParameterJobSettings job) {
+  SnapshotFileStore(Storage storage, String shared, ParameterJobSettings job) {
     this.storage = storage;
     this.shared = shared;
     this.directory = directoryOf(shared, job);
@@ -108,14 +108,16 @@ final class CutFileStore {
     open(shared);
     open(directory);
     openRuns();
-    for (Cut cut : List.copyOf(cuts.values())) {
-      if (chain(cut.id()).isEmpty()) {
-        cuts.remove(cut.id());
+    for (Snapshot snapshot : List.copyOf(snapshots.values())) {
+      if (chain(snapshot.id()).isEmpty()) {
+        snapshots.remove(snapshot.id());
         unusable.put(
-            cut.id(),
+            snapshot.id(),
             new ParameterResponse.Described(
-                cut.layout().toString(),
-                cut.path() + " needs another file, which is missing: " + cut.before().get()));
+                snapshot.layout().toString(),
+                snapshot.path()
+                    + " needs another file, which is missing: "
+                    + snapshot.before().get()));
       }
     }
     unusable.forEach(
@@ -143,15 +145,15 @@ final class CutFileStore {
     for (String name : storage.list(directory)) {
       Matcher run = RUN.matcher(name);
       if (run.matches()) {
-        runs.put(CutId.parse(run.group("cut")), Long.parseLong(run.group("run")));
+        runs.put(SnapshotId.parse(run.group("cut")), Long.parseLong(run.group("run")));
       }
     }
   }
 
   private void open(String path, String name) {
-    CutId id;
+    SnapshotId id;
     try {
-      id = CutId.parse(name);
+      id = SnapshotId.parse(name);
     } catch (IllegalArgumentException e) {
       // The file does not belong to this class.
       return;
@@ -161,7 +163,7 @@ final class CutFileStore {
       found = Optional.of(layoutOf(path));
       String differences = found.get().differences(layout);
       if (differences.isEmpty()) {
-        cuts.put(id, read(id, path, found.get(), number -> null));
+        snapshots.put(id, read(id, path, found.get(), number -> null));
         unusable.remove(id);
         return;
       }
@@ -193,52 +195,52 @@ final class CutFileStore {
     return new CorruptionException(path, 0, String.valueOf(problem));
   }
 
-  Collection<Cut> all() {
-    return cuts.values();
+  Collection<Snapshot> all() {
+    return snapshots.values();
   }
 
-  Optional<Cut> newest() {
-    return cuts.isEmpty() ? Optional.empty() : Optional.of(cuts.lastEntry().getValue());
+  Optional<Snapshot> newest() {
+    return snapshots.isEmpty() ? Optional.empty() : Optional.of(snapshots.lastEntry().getValue());
   }
 
-  /** The slots in {@code id}; empty if there is no such cut. */
-  BitSet slots(CutId id) {
-    Cut cut = cuts.get(id);
-    return cut == null ? new BitSet() : cut.slots();
+  /** The slots in {@code id}; empty if there is no such snapshot. */
+  BitSet slots(SnapshotId id) {
+    Snapshot snapshot = snapshots.get(id);
+    return snapshot == null ? new BitSet() : snapshot.slots();
   }
 
-  /** The layout of a cut and the reason why it cannot be used. */
-  ParameterResponse.Described describe(CutId id) {
-    Cut cut = cuts.get(id);
-    return cut == null
+  /** The layout of a snapshot and the reason why it cannot be used. */
+  ParameterResponse.Described describe(SnapshotId id) {
+    Snapshot snapshot = snapshots.get(id);
+    return snapshot == null
         ? unusable.getOrDefault(id, new ParameterResponse.Described("", ""))
-        : new ParameterResponse.Described(cut.layout().toString(), "");
+        : new ParameterResponse.Described(snapshot.layout().toString(), "");
   }
 
-  /** The cuts needed to read {@code id}, in order; empty if one is missing. */
-  Deque<Cut> chain(CutId id) {
-    Deque<Cut> chain = new ArrayDeque<>();
-    for (Optional<CutId> next = Optional.of(id); next.isPresent(); ) {
-      Cut cut = cuts.get(next.get());
-      if (cut == null) {
+  /** The snapshots needed to read {@code id}, in order; empty if one is missing. */
+  Deque<Snapshot> chain(SnapshotId id) {
+    Deque<Snapshot> chain = new ArrayDeque<>();
+    for (Optional<SnapshotId> next = Optional.of(id); next.isPresent(); ) {
+      Snapshot snapshot = snapshots.get(next.get());
+      if (snapshot == null) {
         return new ArrayDeque<>();
       }
-      chain.addFirst(cut);
-      next = cut.before();
+      chain.addFirst(snapshot);
+      next = snapshot.before();
     }
     return chain;
   }
 
-  /** Returns whether the next cut may be written as the changes since {@code id}. */
-  boolean isBase(CutId id) {
+  /** Returns whether the next snapshot may be written as the changes since {@code id}. */
+  boolean isBase(SnapshotId id) {
     long whole = 0;
     long changes = 0;
-    for (Cut cut : chain(id)) {
-      if (!cut.layout().equals(layout)) {
+    for (Snapshot snapshot : chain(id)) {
+      if (!snapshot.layout().equals(layout)) {
         return false;
       }
-      whole += cut.before().isEmpty() ? cut.bytes() : 0;
-      changes += cut.before().isEmpty() ? 0 : cut.bytes();
+      whole += snapshot.before().isEmpty() ? snapshot.bytes() : 0;
+      changes += snapshot.before().isEmpty() ? 0 : snapshot.bytes();
     }
     return whole > changes;
   }
@@ -248,55 +250,59 @@ final class CutFileStore {
    *
    * @param target returns the slot to fill for each number; null for slots that are not wanted
    */
-  void restore(CutId id, IntFunction<RowSlot> target) {
+  void restore(SnapshotId id, IntFunction<RowSlot> target) {
     claim(id);
     BitSet slots = slots(id);
-    for (Cut cut : chain(id)) {
-      read(cut.id(), cut.path(), cut.layout(), slot -> slots.get(slot) ? target.apply(slot) : null);
+    for (Snapshot snapshot : chain(id)) {
+      read(
+          snapshot.id(),
+          snapshot.path(),
+          snapshot.layout(),
+          slot -> slots.get(slot) ? target.apply(slot) : null);
     }
   }
 
   /**
    * Moves the files for {@code id} into the directory of the job, since a checkpoint of the job
-   * names the cut.
+   * names the snapshot.
    */
-  private void claim(CutId id) {
-    for (Cut cut : chain(id)) {
-      String own = path(cut.id());
-      if (!cut.path().equals(own)) {
-        storage.rename(cut.path(), own);
+  private void claim(SnapshotId id) {
+    for (Snapshot snapshot : chain(id)) {
+      String own = path(snapshot.id());
+      if (!snapshot.path().equals(own)) {
+        storage.rename(snapshot.path(), own);
         storage.syncDirectory(directory);
         storage.syncDirectory(shared);
-        cuts.put(
-            cut.id(),
-            new Cut(
-                cut.id(),
-                cut.before(),
-                cut.slots(),
-                cut.placement(),
-                cut.bytes(),
-                cut.layout(),
+        snapshots.put(
+            snapshot.id(),
+            new Snapshot(
+                snapshot.id(),
+                snapshot.before(),
+                snapshot.slots(),
+                snapshot.placement(),
+                snapshot.bytes(),
+                snapshot.layout(),
                 own));
       }
     }
   }
 
-  private String path(CutId id) {
+  private String path(SnapshotId id) {
     return directory + "/" + PREFIX + id;
   }
 
-  private Cut read(CutId id, String path, RowLayout form, IntFunction<RowSlot> target) {
+  private Snapshot read(SnapshotId id, String path, RowLayout form, IntFunction<RowSlot> target) {
     try (StorageFile file = storage.openToRead(path)) {
       Checksum crc = new CRC32C();
       DataInputStream in =
           new DataInputStream(new CheckedInputStream(new StorageInput(file, 0), crc));
       in.readByte();
       in.readUTF();
-      Optional<CutId> before =
-          Optional.of(in.readUTF()).filter(name -> !name.isEmpty()).map(CutId::parse);
+      Optional<SnapshotId> before =
+          Optional.of(in.readUTF()).filter(name -> !name.isEmpty()).map(SnapshotId::parse);
       if (before.isPresent() && before.get().compareTo(id) >= 0) {
-        // Prevents an endless loop between two cuts that refer to each other.
-        throw new CorruptionException(path, 0, "it depends on a later cut, " + before.get());
+        // Prevents an endless loop between two snapshots that refer to each other.
+        throw new CorruptionException(path, 0, "it depends on a later snapshot, " + before.get());
       }
       byte[] placement = in.readNBytes(in.readInt());
       BitSet slots = new BitSet();
@@ -316,29 +322,29 @@ final class CutFileStore {
         throw new CorruptionException(
             path, file.size(), "expected CRC " + expected + ", found " + found);
       }
-      return new Cut(id, before, slots, placement, file.size(), form, path);
+      return new Snapshot(id, before, slots, placement, file.size(), form, path);
     } catch (IOException | RuntimeException e) {
       throw e instanceof StorageException known ? known : damaged(path, e);
     }
   }
 
   /** Reads and verifies the file of {@code id} at {@code path}; may be called by another thread. */
-  Cut verified(CutId id, String path) {
+  Snapshot verified(SnapshotId id, String path) {
     return read(id, path, layoutOf(path), number -> null);
   }
 
-  /** Makes {@code merged} the file of its cut, unless this node is writing that cut. */
-  void replaceWith(Cut merged) {
-    CutId id = merged.id();
+  /** Makes {@code merged} the file of its snapshot, unless this node is writing that snapshot. */
+  void replaceWith(Snapshot merged) {
+    SnapshotId id = merged.id();
     if (storage.exists(path(id) + UNFINISHED) || unusable.containsKey(id)) {
-      throw new RefusedException("cut " + id + " is being written, or is unusable");
+      throw new RefusedException("snapshot " + id + " is being written, or is unusable");
     }
     claim(id);
     storage.rename(merged.path(), path(id));
     storage.syncDirectory(directory);
-    cuts.put(
+    snapshots.put(
         id,
-        new Cut(
+        new Snapshot(
             id,
             Optional.empty(),
             merged.slots(),
@@ -349,63 +355,68 @@ final class CutFileStore {
   }
 
   static void writeHeader(
-      DataOutputStream out, RowLayout layout, Optional<CutId> before, byte[] placement)
+      DataOutputStream out, RowLayout layout, Optional<SnapshotId> before, byte[] placement)
       throws IOException {
     out.writeByte(VERSION);
     out.writeUTF(layout.toString());
-    out.writeUTF(before.map(CutId::toString).orElse(""));
+    out.writeUTF(before.map(SnapshotId::toString).orElse(""));
     out.writeInt(placement.length);
     out.write(placement);
   }
 
-  /** Starts to write a cut that refers to {@code before}, if present. */
-  Writer write(CutId id, Optional<CutId> before, byte[] placement) {
+  /** Starts to write a snapshot that refers to {@code before}, if present. */
+  Writer write(SnapshotId id, Optional<SnapshotId> before, byte[] placement) {
     return new Writer(id, before, placement);
   }
 
   /**
-   * Deletes the cuts of this run that no checkpoint needs any more. Those of other runs stay.
+   * Deletes the snapshots of this run that no checkpoint needs any more. Those of other runs stay.
    *
-   * @param base the cut from which the run started in {@code term}
-   * @param kept the cuts in checkpoints
+   * @param base the snapshot from which the run started in {@code term}
+   * @param kept the snapshots in checkpoints
    * @param published the newest of them; later ones are not in a checkpoint yet
-   * @param term the term of the cuts that are written now
+   * @param term the term of the snapshots that are written now
    */
-  void keep(CutId base, Collection<CutId> kept, CutId published, long term) {
+  void keep(SnapshotId base, Collection<SnapshotId> kept, SnapshotId published, long term) {
     run = runs.getOrDefault(base, term);
     Set<Long> terms = new TreeSet<>(Set.of(term));
-    Set<CutId> needed = new TreeSet<>();
-    for (CutId id : kept) {
+    Set<SnapshotId> needed = new TreeSet<>();
+    for (SnapshotId id : kept) {
       claim(id);
       terms.add(id.term());
-      chain(id).forEach(cut -> needed.add(cut.id()));
+      chain(id).forEach(snapshot -> needed.add(snapshot.id()));
     }
     needed.forEach(this::note);
-    cuts.tailMap(published).keySet().forEach(id -> chain(id).forEach(cut -> needed.add(cut.id())));
-    for (Cut cut : List.copyOf(cuts.values())) {
+    snapshots
+        .tailMap(published)
+        .keySet()
+        .forEach(id -> chain(id).forEach(snapshot -> needed.add(snapshot.id())));
+    for (Snapshot snapshot : List.copyOf(snapshots.values())) {
       boolean own =
-          runs.containsKey(cut.id())
-              ? runs.get(cut.id()) == run
-              : terms.contains(cut.id().term()) && cut.path().equals(path(cut.id()));
-      if (own && !needed.contains(cut.id())) {
-        cuts.remove(cut.id());
-        storage.delete(cut.path());
-        if (runs.remove(cut.id()) != null) {
-          storage.delete(note(run, cut.id()));
+          runs.containsKey(snapshot.id())
+              ? runs.get(snapshot.id()) == run
+              : terms.contains(snapshot.id().term()) && snapshot.path().equals(path(snapshot.id()));
+      if (own && !needed.contains(snapshot.id())) {
+        snapshots.remove(snapshot.id());
+        storage.delete(snapshot.path());
+        if (runs.remove(snapshot.id()) != null) {
+          storage.delete(note(run, snapshot.id()));
         }
       }
     }
   }
 
-  /** Deletes the cuts in the directory of this job, the newest first, and returns their number. */
+  /**
+   * Deletes the snapshots in the directory of this job, the newest first, and returns their number.
+   */
   int deleteAll() {
-    List<Cut> own =
-        cuts.descendingMap().values().stream()
-            .filter(cut -> cut.path().equals(path(cut.id())))
+    List<Snapshot> own =
+        snapshots.descendingMap().values().stream()
+            .filter(snapshot -> snapshot.path().equals(path(snapshot.id())))
             .toList();
-    for (Cut cut : own) {
-      cuts.remove(cut.id());
-      storage.delete(cut.path());
+    for (Snapshot snapshot : own) {
+      snapshots.remove(snapshot.id());
+      storage.delete(snapshot.path());
     }
     runs.forEach((id, itsRun) -> storage.delete(note(itsRun, id)));
     runs.clear();
@@ -413,25 +424,25 @@ final class CutFileStore {
     return own.size();
   }
 
-  private void note(CutId id) {
+  private void note(SnapshotId id) {
     if (runs.putIfAbsent(id, run) == null) {
       try {
         storage.create(note(run, id)).close();
       } catch (StorageException e) {
-        // Without the record, the cut may stay on the disk for longer.
-        log.debug("run of a checkpoint cut not recorded cut={}", id, e);
+        // Without the record, the snapshot may stay on the disk for longer.
+        log.debug("run of a checkpoint snapshot not recorded snapshot={}", id, e);
       }
     }
   }
 
-  private String note(long run, CutId id) {
+  private String note(long run, SnapshotId id) {
     return directory + "/run-" + run + "-has-" + id;
   }
 
-  /** A cut that is being written, slot by slot. */
+  /** A snapshot that is being written, slot by slot. */
   final class Writer {
-    private final CutId id;
-    private final Optional<CutId> before;
+    private final SnapshotId id;
+    private final Optional<SnapshotId> before;
     private final byte[] placement;
     private final String path;
     private final StorageFile file;
@@ -440,7 +451,7 @@ final class CutFileStore {
     private final DataOutputStream out;
     private final BitSet slots = new BitSet();
 
-    private Writer(CutId id, Optional<CutId> before, byte[] placement) {
+    private Writer(SnapshotId id, Optional<SnapshotId> before, byte[] placement) {
       this.id = id;
       this.before = before;
       this.placement = placement;
@@ -455,7 +466,7 @@ final class CutFileStore {
       write(() -> writeHeader(out, layout, before, placement));
     }
 
-    CutId id() {
+    SnapshotId id() {
       return id;
     }
 
@@ -492,13 +503,13 @@ final class CutFileStore {
       storage.syncDirectory(directory);
     }
 
-    /** Adds the cut to {@link #all}, once it is durable. */
+    /** Adds the snapshot to {@link #all}, once it is durable. */
     void publish() {
-      cuts.put(id, new Cut(id, before, slots, placement, output.size(), layout, path));
+      snapshots.put(id, new Snapshot(id, before, slots, placement, output.size(), layout, path));
       note(id);
     }
 
-    /** Discards the cut. */
+    /** Discards the snapshot. */
     void abandon() {
       file.close();
       storage.delete(path + UNFINISHED);

@@ -4,7 +4,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;
 import io.quorate.core.storage.io.StorageInput;
-import io.quorate.replication.parameters.core.CutId;
+import io.quorate.replication.parameters.core.SnapshotId;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
@@ -19,23 +19,24 @@ import java.util.zip.CheckedOutputStream;
 import java.util.zip.Checksum;
 
 /**
- * Adds slots from the files of another node to this node's part of a cut. The result is one file,
- * which has the records of each slot in the order of the files that they come from. Created and
- * {@linkplain #install installed} on the thread of the rows; the other methods may run on another
- * thread, and block.
+ * Adds slots from the files of another node to this node's part of a snapshot. The result is one
+ * file, which has the records of each slot in the order of the files that they come from. Created
+ * and {@linkplain #install installed} on the thread of the rows; the other methods may run on
+ * another thread, and block.
  */
-public final class CutMerge {
+public final class SnapshotMerge {
   private final Storage storage;
-  private final CutFileStore files;
+  private final SnapshotFileStore files;
   private final SlotFormat format;
-  private final CutId id;
-  private final List<CutFileStore.Cut> own;
+  private final SnapshotId id;
+  private final List<SnapshotFileStore.Snapshot> own;
   private final String path;
 
   /** Null until {@link #write} has ended. */
-  private volatile CutFileStore.Cut merged;
+  private volatile SnapshotFileStore.Snapshot merged;
 
-  CutMerge(Storage storage, CutFileStore files, SlotFormat format, CutId id, String path) {
+  SnapshotMerge(
+      Storage storage, SnapshotFileStore files, SlotFormat format, SnapshotId id, String path) {
     this.storage = storage;
     this.files = files;
     this.format = format;
@@ -47,29 +48,30 @@ public final class CutMerge {
   /**
    * Writes the merged file.
    *
-   * @param foreign the other node's files of the cut, the oldest first
+   * @param foreign the other node's files of the snapshot, the oldest first
    * @param wanted the slots to take from these files
    */
   public void write(List<String> foreign, BitSet wanted) throws IOException {
-    List<CutFileStore.Cut> theirs = foreign.stream().map(its -> files.verified(id, its)).toList();
-    CutFileStore.Cut last = theirs.get(theirs.size() - 1);
+    List<SnapshotFileStore.Snapshot> theirs =
+        foreign.stream().map(its -> files.verified(id, its)).toList();
+    SnapshotFileStore.Snapshot last = theirs.get(theirs.size() - 1);
     BitSet kept = own.isEmpty() ? new BitSet() : own.get(own.size() - 1).slots();
     BitSet taken = (BitSet) wanted.clone();
     taken.andNot(kept);
-    if (own.stream().anyMatch(cut -> !cut.layout().equals(last.layout()))) {
-      throw new RefusedException("the tables of cut " + id + " differ between the nodes");
+    if (own.stream().anyMatch(snapshot -> !snapshot.layout().equals(last.layout()))) {
+      throw new RefusedException("the tables of snapshot " + id + " differ between the nodes");
     }
     storage.delete(path);
     try (StorageFile file = storage.create(path)) {
       FileOutput output = new FileOutput(file);
       Checksum crc = new CRC32C();
       DataOutputStream out = new DataOutputStream(new CheckedOutputStream(output, crc));
-      CutFileStore.writeHeader(out, last.layout(), Optional.empty(), last.placement());
-      for (CutFileStore.Cut cut : own) {
-        copy(files.verified(cut.id(), cut.path()), kept, out);
+      SnapshotFileStore.writeHeader(out, last.layout(), Optional.empty(), last.placement());
+      for (SnapshotFileStore.Snapshot snapshot : own) {
+        copy(files.verified(snapshot.id(), snapshot.path()), kept, out);
       }
-      for (CutFileStore.Cut cut : theirs) {
-        copy(cut, taken, out);
+      for (SnapshotFileStore.Snapshot snapshot : theirs) {
+        copy(snapshot, taken, out);
       }
       out.writeByte(0);
       out.writeInt((int) crc.getValue());
@@ -79,11 +81,12 @@ public final class CutMerge {
     merged = files.verified(id, path);
   }
 
-  private void copy(CutFileStore.Cut cut, BitSet slots, DataOutputStream out) throws IOException {
-    try (StorageFile file = storage.openToRead(cut.path())) {
+  private void copy(SnapshotFileStore.Snapshot snapshot, BitSet slots, DataOutputStream out)
+      throws IOException {
+    try (StorageFile file = storage.openToRead(snapshot.path())) {
       ByteArrayOutputStream header = new ByteArrayOutputStream();
-      CutFileStore.writeHeader(
-          new DataOutputStream(header), cut.layout(), cut.before(), cut.placement());
+      SnapshotFileStore.writeHeader(
+          new DataOutputStream(header), snapshot.layout(), snapshot.before(), snapshot.placement());
       Copying copying = new Copying(new StorageInput(file, header.size()));
       DataInputStream in = new DataInputStream(copying);
       while (in.readByte() == 1) {
@@ -93,16 +96,16 @@ public final class CutMerge {
           out.writeInt(number);
           copying.sink = out;
         }
-        format.skip(in, cut.layout());
+        format.skip(in, snapshot.layout());
         copying.sink = OutputStream.nullOutputStream();
       }
     }
   }
 
-  /** Replaces this node's file of the cut, unless the cut has changed meanwhile. */
+  /** Replaces this node's file of the snapshot, unless the snapshot has changed meanwhile. */
   public void install() {
     if (!List.copyOf(files.chain(id)).equals(own)) {
-      throw new RefusedException("cut " + id + " has changed during the merge");
+      throw new RefusedException("snapshot " + id + " has changed during the merge");
     }
     files.replaceWith(merged);
   }

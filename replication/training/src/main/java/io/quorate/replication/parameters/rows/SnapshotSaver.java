@@ -1,9 +1,9 @@
 package io.quorate.replication.parameters.rows;
 
 import io.quorate.core.storage.StorageException;
-import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.ParameterResponse;
+import io.quorate.replication.parameters.core.SnapshotId;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -14,28 +14,28 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Saves cuts of one node's rows: one cut at a time, each slot when it reaches the cut. Owned by the
- * rows' thread; another thread waits for the disk.
+ * Saves snapshots of one node's rows: one snapshot at a time, each slot when it reaches the
+ * snapshot. Owned by the rows' thread; another thread waits for the disk.
  */
-final class CutSaver {
-  private static final Logger log = LoggerFactory.getLogger(CutSaver.class);
+final class SnapshotSaver {
+  private static final Logger log = LoggerFactory.getLogger(SnapshotSaver.class);
 
   private final ParameterJobSettings job;
-  private final CutFileStore files;
+  private final SnapshotFileStore files;
   private final Executor rows;
   private final Executor disk;
 
-  /** The cut that was saved or restored last. A slot may have passed other cuts since. */
-  private Optional<CutId> last = Optional.empty();
+  /** The snapshot that was saved or restored last. A slot may have passed other snapshots since. */
+  private Optional<SnapshotId> last = Optional.empty();
 
-  private Optional<CutFileStore.Writer> writer = Optional.empty();
+  private Optional<SnapshotFileStore.Writer> writer = Optional.empty();
 
-  /** Cuts that are being written to disk, and the reasons why others could not be saved. */
-  private final Set<CutId> forced = new TreeSet<>();
+  /** Snapshots that are being written to disk, and the reasons why others could not be saved. */
+  private final Set<SnapshotId> forced = new TreeSet<>();
 
-  private final Map<CutId, String> unsaved = new TreeMap<>();
+  private final Map<SnapshotId, String> unsaved = new TreeMap<>();
 
-  CutSaver(ParameterJobSettings job, CutFileStore files, Executor rows, Executor disk) {
+  SnapshotSaver(ParameterJobSettings job, SnapshotFileStore files, Executor rows, Executor disk) {
     this.job = job;
     this.files = files;
     this.rows = rows;
@@ -43,30 +43,30 @@ final class CutSaver {
   }
 
   /** Continues from {@code base}, to which the rows were reset. */
-  void restored(CutId base) {
+  void restored(SnapshotId base) {
     last = Optional.of(base);
   }
 
   /** Discards the state, since all rows are dropped. */
   void reset() {
-    writer.ifPresent(CutFileStore.Writer::abandon);
+    writer.ifPresent(SnapshotFileStore.Writer::abandon);
     writer = Optional.empty();
     last = Optional.empty();
   }
 
-  /** Saves {@code slot} at cut {@code id}, unless it was saved before. */
-  void add(RowSlot slot, CutId id, byte[] placement) {
+  /** Saves {@code slot} at snapshot {@code id}, unless it was saved before. */
+  void add(RowSlot slot, SnapshotId id, byte[] placement) {
     if (slot.tables[0].has(id)) {
       return;
     }
     if (forced.contains(id) || unsaved.containsKey(id) || !files.slots(id).isEmpty()) {
       // The file is complete or has failed, and a second one would lack the earlier slots. The next
-      // cut has all rows of this slot.
-      slot.cut(id);
+      // snapshot has all rows of this slot.
+      slot.snapshot(id);
       return;
     }
     if (writer.isPresent() && !writer.get().id().equals(id)) {
-      // Not requested yet, but the next cut contains only the changes since this one.
+      // Not requested yet, but the next snapshot contains only the changes since this one.
       finish();
     }
     try {
@@ -77,41 +77,41 @@ final class CutSaver {
     } catch (StorageException e) {
       writer.ifPresentOrElse(now -> giveUp(now, e), () -> failed(id, e));
     }
-    slot.cut(id);
+    slot.snapshot(id);
   }
 
   /**
-   * The cut to which a file that begins with {@code slot} can refer. Empty if the slot has passed
-   * another cut last, or if the changes outweigh the rows.
+   * The snapshot to which a file that begins with {@code slot} can refer. Empty if the slot has
+   * passed another snapshot last, or if the changes outweigh the rows.
    */
-  private Optional<CutId> before(RowSlot slot) {
+  private Optional<SnapshotId> before(RowSlot slot) {
     return last.filter(slot.tables[0]::isNewest).filter(files::isBase);
   }
 
-  /** The answer for a completed cut; empty if it is not complete. */
-  Optional<ParameterResponse> finished(CutId id) {
+  /** The answer for a completed snapshot; empty if it is not complete. */
+  Optional<ParameterResponse> finished(SnapshotId id) {
     if (!files.slots(id).isEmpty()) {
       return Optional.of(new ParameterResponse.Written(files.slots(id)));
     }
     return forced.contains(id)
-        ? Optional.of(new ParameterResponse.Later("cut " + id + " is being saved"))
+        ? Optional.of(new ParameterResponse.Later("snapshot " + id + " is being saved"))
         : Optional.empty();
   }
 
-  /** Completes the cut, and returns its state. */
-  ParameterResponse finish(CutId id) {
+  /** Completes the snapshot, and returns its state. */
+  ParameterResponse finish(SnapshotId id) {
     finish();
     return unsaved.containsKey(id)
         ? new ParameterResponse.Refused(unsaved.get(id))
         : finished(id).orElseGet(() -> new ParameterResponse.Written(files.slots(id)));
   }
 
-  /** Passes the cut to the disk's thread, so that requests for rows need not wait. */
+  /** Passes the snapshot to the disk's thread, so that requests for rows need not wait. */
   private void finish() {
     if (writer.isEmpty()) {
       return;
     }
-    CutFileStore.Writer whole = writer.get();
+    SnapshotFileStore.Writer whole = writer.get();
     writer = Optional.empty();
     last = Optional.of(whole.id());
     try {
@@ -134,19 +134,19 @@ final class CutSaver {
         });
   }
 
-  private void forced(CutFileStore.Writer whole, Optional<StorageException> problem) {
+  private void forced(SnapshotFileStore.Writer whole, Optional<StorageException> problem) {
     forced.remove(whole.id());
     problem.ifPresentOrElse(e -> giveUp(whole, e), whole::publish);
   }
 
-  /** Training continues without this cut; the next one has all rows. */
-  private void giveUp(CutFileStore.Writer given, StorageException problem) {
+  /** Training continues without this snapshot; the next one has all rows. */
+  private void giveUp(SnapshotFileStore.Writer given, StorageException problem) {
     given.abandon();
     writer = writer.filter(now -> now != given);
     failed(given.id(), problem);
   }
 
-  private void failed(CutId id, StorageException problem) {
+  private void failed(SnapshotId id, StorageException problem) {
     unsaved.clear();
     unsaved.put(id, problem.getMessage());
     log.warn("rows not saved job={}", job.name, problem);

@@ -7,22 +7,22 @@ import java.util.Comparator;
 /**
  * Identifies the state of all rows after a step, as stored in a checkpoint.
  *
- * @param term distinguishes the cut from that of an abandoned run that was repeated
+ * @param term distinguishes the snapshot from that of an abandoned run that was repeated
  * @param step the number of completed steps; without lock step, one step is as many results as
  *     there are shards
- * @param again distinguishes several cuts after one step, which are possible without lock step
+ * @param again distinguishes several snapshots after one step, which are possible without lock step
  */
-public record CutId(long term, long step, int again) implements Comparable<CutId> {
+public record SnapshotId(long term, long step, int again) implements Comparable<SnapshotId> {
   /** The state before the first step of a job, which need not be stored. */
-  public static final CutId BEGIN = new CutId(0, 0, 0);
+  public static final SnapshotId BEGIN = new SnapshotId(0, 0, 0);
 
-  private static final Comparator<CutId> ORDER =
-      Comparator.comparingLong(CutId::term)
-          .thenComparingLong(CutId::step)
-          .thenComparingInt(CutId::again);
+  private static final Comparator<SnapshotId> ORDER =
+      Comparator.comparingLong(SnapshotId::term)
+          .thenComparingLong(SnapshotId::step)
+          .thenComparingInt(SnapshotId::again);
 
   @Override
-  public int compareTo(CutId other) {
+  public int compareTo(SnapshotId other) {
     return ORDER.compare(this, other);
   }
 
@@ -30,8 +30,8 @@ public record CutId(long term, long step, int again) implements Comparable<CutId
     out.int64(term).int64(step).int32(again);
   }
 
-  static CutId read(ByteReader in) {
-    return new CutId(in.int64(), in.int64(), in.int32());
+  static SnapshotId read(ByteReader in) {
+    return new SnapshotId(in.int64(), in.int64(), in.int32());
   }
 
   /** The format for file names and for the metadata of checkpoints. */
@@ -45,12 +45,12 @@ public record CutId(long term, long step, int again) implements Comparable<CutId
    *
    * @throws IllegalArgumentException if {@code text} has another form
    */
-  public static CutId parse(String text) {
+  public static SnapshotId parse(String text) {
     if (!text.matches("\\d{1,18}-\\d{1,18}-\\d{1,9}")) {
-      throw new IllegalArgumentException("not a cut id: " + text);
+      throw new IllegalArgumentException("not a snapshot id: " + text);
     }
     String[] parts = text.split("-");
-    return new CutId(
+    return new SnapshotId(
         Long.parseLong(parts[0]), Long.parseLong(parts[1]), Integer.parseInt(parts[2]));
   }
 }
