@@ -87,7 +87,7 @@ control_manual() {
   local version log=$work/control-judged.log
   version=$(changed Cluster 's/ConsistentStore<K, V> store(/ConsistentStore<K, V> renamed(/')
   try_manual control-renamed "$version" readme.UseItTest
-  complained 'FAILED OneStore.java' "$work/control-renamed.log"
+  complained 'FAILED GrowingCluster.java' "$work/control-renamed.log"
   complained 'Hello.java:[0-9]+: error: cannot find symbol' "$work/control-renamed.log"
 
   version=$(changed Cluster 's/coordination.store(name,/coordination.store(name + raft.self().value(),/')
