@@ -6,7 +6,7 @@ module io.quorate.consensus {
   requires io.quorate.partitioning;
   requires org.slf4j;
 
-  exports io.quorate.consensus.assembly to
+  exports io.quorate.consensus.cluster.assembly to
       io.quorate.spring;
   exports io.quorate.consensus.cluster;
   exports io.quorate.consensus.coordination;

@@ -2,6 +2,7 @@ package io.quorate.consensus.cluster;
 
 import io.quorate.consensus.catalog.CatalogAgent;
 import io.quorate.consensus.catalog.NodeObserver;
+import io.quorate.consensus.cluster.assembly.ClusterAssembler;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.coordination.NodeList;
 import io.quorate.consensus.election.LeaderElection;
@@ -78,6 +79,10 @@ public final class Cluster implements ClusterNode, Lifecycle {
   private static final Duration LEASE = Duration.ofSeconds(10);
   private static final int MAX_LABEL_LENGTH = 1_024;
 
+  static {
+    ClusterAssembler.register(Cluster::new);
+  }
+
   private final Raft raft;
   private final Coordination coordination;
   private final StoreOptions stores;
@@ -104,7 +109,6 @@ public final class Cluster implements ClusterNode, Lifecycle {
   private TopicsOptions topicsOptions;
   private volatile boolean ownsEnvironment;
 
-  /** {@code ClusterAssembler} also calls this constructor. */
   private Cluster(Raft raft, Coordination coordination, ClusterOptions options) {
     Environment environment = raft.environment();
     Identity identity = Identity.of(environment);

@@ -3,7 +3,7 @@ package io.quorate.consensus.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.quorate.consensus.assembly.ClusterAssembler;
+import io.quorate.consensus.cluster.assembly.ClusterAssembler;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;

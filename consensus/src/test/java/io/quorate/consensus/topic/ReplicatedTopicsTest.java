@@ -3,8 +3,8 @@ package io.quorate.consensus.topic;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
-import io.quorate.consensus.assembly.ClusterAssembler;
 import io.quorate.consensus.cluster.ClusterOptions;
+import io.quorate.consensus.cluster.assembly.ClusterAssembler;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftOptions;

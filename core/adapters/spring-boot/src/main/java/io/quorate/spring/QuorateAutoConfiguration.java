@@ -1,8 +1,8 @@
 package io.quorate.spring;
 
 import io.micrometer.core.instrument.MeterRegistry;
-import io.quorate.consensus.assembly.ClusterAssembler;
 import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.cluster.assembly.ClusterAssembler;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.coordination.NodeList;
 import io.quorate.consensus.raft.Raft;

@@ -1,2 +1,2 @@
 /** Builds a cluster from parts that a framework owns. Exported to the Spring adapter alone. */
-package io.quorate.consensus.assembly;
+package io.quorate.consensus.cluster.assembly;
