@@ -113,7 +113,7 @@ final class ChunkReader implements DataPageDecoder.Chunk {
       starts.add(offset, rows);
       Stored stored = stored(offset, header -> isData(header) && !endsBefore(header, row));
       if (isData(stored.header) && endsBefore(stored.header, row)) {
-        rows += rowsOf(stored.header);
+        rows += valuesOf(stored.header);
       } else if (isData(stored.header)) {
         source = stored;
         page = new DataPageDecoder(leaf, stored.header, stored.body, this);
@@ -127,13 +127,17 @@ final class ChunkReader implements DataPageDecoder.Chunk {
     return header.isSetData_page_header() || header.isSetData_page_header_v2();
   }
 
+  /**
+   * Only decoding reveals the rows in a page of lists. A V2 header states them, but Arrow up to
+   * version 11 wrote the number of values there.
+   */
   private boolean endsBefore(PageHeader header, long row) {
-    return (header.isSetData_page_header_v2() || !leaf.isList()) && rows + rowsOf(header) <= row;
+    return !leaf.isList() && rows + valuesOf(header) <= row;
   }
 
-  private static int rowsOf(PageHeader header) {
+  private static int valuesOf(PageHeader header) {
     return header.isSetData_page_header_v2()
-        ? header.getData_page_header_v2().getNum_rows()
+        ? header.getData_page_header_v2().getNum_values()
         : header.getData_page_header().getNum_values();
   }
 
