@@ -19,12 +19,15 @@ import java.util.stream.IntStream;
  * @param header true if the first row of the table has names and no data; only tables of numbers
  *     may lack it
  * @param repeats true if a later row that equals the header cannot be data
- * @param decimalCommas true if a comma in a number is known to be the decimal mark
+ * @param decimalMarks the marks that are known to separate decimals, not thousands
  */
 record CsvDialect(
-    char separator, int titles, boolean header, boolean repeats, boolean decimalCommas) {
-  /** The bytes at the beginning of a file that are examined. */
+    char separator, int titles, boolean header, boolean repeats, String decimalMarks) {
+  /** The bytes at the beginning of a file that are examined, unless its rows are very long. */
   static final int SAMPLE_BYTES = 1 << 16;
+
+  /** Room for two rows of the greatest length. */
+  private static final int MAX_SAMPLE_BYTES = 32 << 20;
 
   /** In the order of preference: the cells of a file with semicolons often contain commas. */
   static final String SEPARATORS = "\t;|,";
@@ -65,13 +68,12 @@ record CsvDialect(
       double score = width < 2 ? (separator == ',' ? 0.1 : 0) : (double) alike / rows.size();
       if (score > bestScore) {
         bestScore = score;
-        boolean commas = hasMark(table, ',') && !hasMark(table, '.');
         boolean named = table.isEmpty() || isHeader(table.get(0));
         boolean numbered = !named && isCount(table.get(0), 0);
         boolean fractions = numbered && hasFractions(table);
         // The row 0,1 is too likely to be data in a table of integers.
         boolean header = named || fractions || (numbered && width > 2);
-        best = new CsvDialect(separator, titles, header, !numbered || fractions, commas);
+        best = new CsvDialect(separator, titles, header, !numbered || fractions, decimalMarks(table, separator));
       }
     }
     return Objects.requireNonNull(best, "separators");
@@ -88,7 +90,7 @@ record CsvDialect(
               String.valueOf(separator),
               text -> CsvCellSplitter.parse(text, separator));
       for (Optional<List<String>> row = reader.next(); row.isPresent(); row = reader.next()) {
-        boolean cut = reader.position().offset() == SAMPLE_BYTES;
+        boolean cut = mayBeCut(sample) && reader.position().offset() == sample.length;
         if (!cut || rows.isEmpty()) {
           rows.add(row.get());
         }
@@ -150,6 +152,16 @@ record CsvDialect(
     return isMissing(bare(cell)) || (isNumber(cell) && !bare(cell).matches("[+-]?\\d+"));
   }
 
+  /** Spreadsheets use semicolons where a point separates thousands, so a point needs evidence. */
+  private static String decimalMarks(List<List<String>> table, char separator) {
+    if (hasMark(table, '.')) {
+      return ".";
+    } else if (hasMark(table, ',')) {
+      return ",";
+    }
+    return separator == ';' ? "" : ".";
+  }
+
   private static boolean hasMark(List<List<String>> rows, char mark) {
     return rows.stream()
         .flatMap(List::stream)
@@ -183,12 +195,12 @@ record CsvDialect(
   String normalize(String cell) {
     String text = bare(cell);
     boolean comma = text.indexOf(',') >= 0;
-    if (comma != decimalCommas && AMBIGUOUS.matcher(text).matches()) {
+    if (!decimalMarks.contains(comma ? "," : ".") && AMBIGUOUS.matcher(text).matches()) {
       throw new IllegalArgumentException(
           "the mark in \""
               + text
-              + "\" may separate decimals or thousands: save the file with decimal points, and"
-              + " without marks for thousands");
+              + "\" may separate decimals or thousands: save the file with commas between the"
+              + " cells, with decimal points, and without marks for thousands");
     }
     return comma && isNumber(text) ? text.replace(',', '.') : text;
   }
@@ -200,7 +212,7 @@ record CsvDialect(
     boolean first = start.equals(FilePosition.BEGIN);
     try (InputStream other = first ? null : file.open()) {
       InputStream head = first ? bytes : other;
-      byte[] sample = head.readNBytes(SAMPLE_BYTES);
+      byte[] sample = sampleOf(head);
       CsvDialect dialect = FileHead.of(file).dialect(sample, table.separators());
       String separator = String.valueOf(dialect.separator);
       LineReader<String> lines =
@@ -220,6 +232,37 @@ record CsvDialect(
       return rows.continueWith(
           dialect.repeats || !detects ? header : "", isSum, table.parser(dialect, header));
     }
+  }
+
+  /** Doubles the sample until it has two whole rows, and one of them ends in its second half. */
+  private static byte[] sampleOf(InputStream file) throws IOException {
+    byte[] sample = file.readNBytes(SAMPLE_BYTES);
+    int wantedBytes = SAMPLE_BYTES;
+    while (sample.length == wantedBytes && wantedBytes < MAX_SAMPLE_BYTES && isTooShort(sample)) {
+      wantedBytes *= 2;
+      sample = rejoin(sample, file).readNBytes(wantedBytes);
+    }
+    return sample;
+  }
+
+  private static boolean isTooShort(byte[] sample) {
+    int lineEnds = 0;
+    for (int i = sample.length - 1; i > 0 && lineEnds < 2; i--) {
+      if (lineEnds == 0 && i < sample.length / 2) {
+        return true;
+      }
+      lineEnds += isLineBreak(sample[i]) && !isLineBreak(sample[i - 1]) ? 1 : 0;
+    }
+    return lineEnds < 2;
+  }
+
+  private static boolean isLineBreak(byte value) {
+    return value == '\n' || value == '\r';
+  }
+
+  /** Returns whether the sample has one of the lengths that {@link #sampleOf} requests. */
+  private static boolean mayBeCut(byte[] sample) {
+    return sample.length >= SAMPLE_BYTES && Integer.bitCount(sample.length) == 1;
   }
 
   /** The sample and the rest of its stream, which stays open at its end. */

@@ -14,7 +14,7 @@ record CsvNamedColumnFormat<E>(String separators, Parser<CsvRow, E> parser)
   /** Converts the rows of one file to examples. */
   private final class Rows implements Parser<String, E> {
     private final CsvDialect dialect;
-    private final Map<String, Integer> columns;
+    private final CsvColumns columns;
     private final int width;
     private final String first;
 
@@ -26,14 +26,7 @@ record CsvNamedColumnFormat<E>(String separators, Parser<CsvRow, E> parser)
       } catch (IllegalArgumentException e) {
         throw new IOException("the column names have " + e.getMessage(), e);
       }
-      Map<String, Integer> places = new LinkedHashMap<>();
-      for (int i = 0; i < names.size(); i++) {
-        String name = names.get(i).strip();
-        if (!name.isEmpty() && places.put(name, i) != null) {
-          throw new IOException("two columns have the name " + name);
-        }
-      }
-      columns = places;
+      columns = new CsvColumns(names);
       width = names.size();
       first = Text.excerpt(header, MAX_EXCERPT);
     }

@@ -1,16 +1,17 @@
 package io.quorate.replication.data;
 
+import io.quorate.core.argument.Text;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalDouble;
 
 /** A row of a table with named columns. Immutable. */
 public final class CsvRow {
-  private final Map<String, Integer> columns;
+  private final CsvColumns columns;
   private final List<String> cells;
   private final CsvDialect dialect;
 
-  CsvRow(Map<String, Integer> columns, List<String> cells, CsvDialect dialect) {
+  CsvRow(CsvColumns columns, List<String> cells, CsvDialect dialect) {
     this.dialect = dialect;
     this.columns = columns;
     this.cells = cells;
@@ -23,33 +24,13 @@ public final class CsvRow {
    * @throws IllegalArgumentException if the file has no such column
    */
   public String text(String column) {
-    Integer at = columns.get(column);
-    if (at == null) {
-      List<String> alike = columns.keySet().stream().filter(column::equalsIgnoreCase).toList();
-      at = alike.size() == 1 ? columns.get(alike.get(0)) : null;
-    }
-    if (at == null) {
-      throw new IllegalArgumentException(
-          "there is no column " + column + ", only " + columns.keySet() + otherSeparator());
-    }
-    return cells.get(at);
-  }
-
-  /** A hint if the only column name looks like a row with another separator. */
-  private String otherSeparator() {
-    String first = String.join("", columns.keySet());
-    for (char other : new char[] {';', '\t', ',', '|'}) {
-      if (columns.size() == 1 && first.indexOf(other) >= 0) {
-        return ": its cells seem to be separated by "
-            + (other == '\t' ? "tabs" : "'" + other + "'");
-      }
-    }
-    return "";
+    return cells.get(columns.indexOf(column));
   }
 
   /**
    * The number in {@code column}, with a decimal point or comma. A number such as {@code 1,234} is
-   * refused unless other numbers at the beginning of the file have a decimal comma.
+   * refused unless other numbers at the beginning of the file have a decimal comma. In a file with
+   * semicolons, {@code 1.234} likewise needs other numbers with a decimal point.
    *
    * @throws IllegalArgumentException if the cell is empty or not a number, or the file has no such
    *     column
@@ -76,7 +57,7 @@ public final class CsvRow {
     }
     if (!CsvDialect.isNumber(text)) {
       throw new IllegalArgumentException(
-          "column " + column + " must be a number, was \"" + text + "\"");
+          "column " + column + " must be a number, was " + Text.quote(text));
     }
     return OptionalDouble.of(Double.parseDouble(text));
   }

@@ -24,7 +24,7 @@ final class MatchingFolder implements DataFolder {
   public List<String> files() throws IOException {
     try {
       return folder.files().stream().filter(matcher).toList();
-    } catch (TableFiles.LoggedTableException e) {
+    } catch (TableFiles.RefusedListingException e) {
       return e.select(matcher);
     }
   }

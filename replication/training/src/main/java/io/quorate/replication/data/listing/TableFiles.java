@@ -40,6 +40,13 @@ public final class TableFiles {
   /** The directories between the root of a table and its files. */
   private static final Pattern INNER = Pattern.compile("(?<=^|/)(data/)?([^/=]+=[^/]*/)*$");
 
+  /**
+   * A second extension as in {@code day.csv.bak}, or the word that file managers add as in {@code
+   * day - Copy.csv}. Numbers are no mark, since rotated logs and downloads have them.
+   */
+  private static final Pattern COPY_MARK =
+      Pattern.compile("(\\.[A-Za-z]\\w*)\\.[A-Za-z][^./]*$|(?: - Copy| copy)(\\.[^./]+)$");
+
   /** A table format whose log is in {@code directory}. */
   private record LogFormat(String name, String directory, Pattern logFile, String remedy) {
     LogFormat(String name, String directory, String file, String remedy) {
@@ -68,10 +75,10 @@ public final class TableFiles {
   }
 
   /** A refusal that keeps the listing, because a pattern may exclude the refused files. */
-  public static final class LoggedTableException extends IOException {
+  public static final class RefusedListingException extends IOException {
     private final transient Collection<String> listing;
 
-    private LoggedTableException(String message, Collection<String> listing) {
+    private RefusedListingException(String message, Collection<String> listing) {
       super(message);
       this.listing = listing;
     }
@@ -89,7 +96,8 @@ public final class TableFiles {
    *
    * @param listing all paths below the folder, separated by slashes. A hidden directory may be
    *     listed as its path with a final slash, without its files
-   * @throws IOException if a file belongs to a table format with a log; names format and remedy
+   * @throws IOException if a file belongs to a table format with a log, or looks like a copy of
+   *     another file; names the remedy
    */
   public static List<String> select(Collection<String> listing) throws IOException {
     return select(listing, TableFiles::isData);
@@ -108,8 +116,20 @@ public final class TableFiles {
       }
       for (String root : roots) {
         if (files.stream().anyMatch(file -> file.startsWith(root))) {
-          throw new LoggedTableException(format.refusal(root), listing);
+          throw new RefusedListingException(format.refusal(root), listing);
         }
+      }
+    }
+    Set<String> names = Set.copyOf(files);
+    for (String file : files) {
+      String original = COPY_MARK.matcher(file).replaceFirst("$1$2");
+      if (!original.equals(file) && names.contains(original)) {
+        throw new RefusedListingException(
+            file
+                + " looks like a copy of "
+                + original
+                + ": remove or rename one of them, or select files with DataFolder.matching",
+            listing);
       }
     }
     return files;
