@@ -13,7 +13,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 
-/** The keys of a membership at one moment; see {@link NodeListVersion} for their names. */
+/** The keys of the membership at one moment; see {@link NodeListVersion} for their names. */
 public record NodeListState(SortedMap<String, Scan.Item<String, NodeListVersion>> items) {
   public static final String PREFIX = "nodes/";
 

@@ -430,7 +430,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
     termination.failWith(group.ended().thenRun(open::close));
   }
 
-  /** The membership, for adding, removing and replacing them. */
+  /** The membership, for adding, removing and replacing nodes. */
   public NodeList nodes() {
     return coordination.nodes();
   }

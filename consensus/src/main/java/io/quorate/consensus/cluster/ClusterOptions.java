@@ -143,7 +143,7 @@ public record ClusterOptions(
       if (each.isEmpty()) {
         continue;
       }
-      Map.Entry<NodeId, Address> initialMember = parse("founders", each);
+      Map.Entry<NodeId, Address> initialMember = parse("initialMembers", each);
       if (first.containsValue(initialMember.getValue())
           || first.put(initialMember.getKey(), initialMember.getValue()) != null) {
         throw new IllegalArgumentException(

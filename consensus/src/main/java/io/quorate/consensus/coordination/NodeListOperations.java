@@ -11,7 +11,7 @@ import io.quorate.core.transport.Transport;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
-/** The report and the actions of a membership. */
+/** The report and the actions of the membership. */
 record NodeListOperations(NodeList list, Transport transport) implements Operable {
   @Override
   public CompletableFuture<Report> report() {

@@ -95,6 +95,7 @@ final class NodeRemovalCheck {
             stored ->
                 stored.entries().isEmpty()
                     ? CompletableFuture.completedFuture(Optional.empty())
+                    // The survey adds the leaving nodes that answer only now.
                     : survey(List.of())
                         .thenApply(
                             survey ->

@@ -144,7 +144,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
   /**
    * Makes {@code node} a voter, unless it is one. May be called on any member. It first catches up
    * without a vote. It has to run the group, opened without members of its own. If the group
-   * follows a list of nodes, this call changes the list, as do {@link #removeMember} and
+   * follows a cluster, this call changes the cluster's membership, as do {@link #removeMember} and
    * {@link #replaceMember}.
    *
    * @param timeout how long that may take; then the future fails, and {@code node} may be left as a

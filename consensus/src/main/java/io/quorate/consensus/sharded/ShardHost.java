@@ -348,7 +348,7 @@ final class ShardHost implements AgreedLayout.Follower {
     }
     rounds++;
     if (rounds % LAYOUT_ROUNDS == 0 && replicas.values().stream().anyMatch(Replica::leads)) {
-      // The watch of a removed node is unreachable, so its layout may look complete.
+      // The watch of a removed node gets no events, so its layout may look complete.
       loop.then(clients.isLatest(layout), (latest, failure) -> layoutRead(failure));
     }
     for (int shard : List.copyOf(replicas.keySet())) {

@@ -415,9 +415,10 @@ public final class ShardedStore<K, V> implements Lifecycle {
   }
 
   /**
-   * All items whose keys begin with {@code prefix}, by a linearizable read. The result is in memory
-   * as a whole; {@link #scanPrefix(Object, int, Read)} limits it.
+   * All items of one group whose keys begin with {@code prefix}, by a linearizable read. The result
+   * is in memory as a whole; {@link #scanPrefix(Object, int, Read)} limits it.
    *
+   * @param prefix must contain the separator of {@link ShardOptions#groupedBy}
    * @since 0.4.0
    */
   public CompletableFuture<Scan<K, V>> scanPrefix(K prefix) {

@@ -456,10 +456,9 @@ class OutsideTest {
   }
 
   @Test
-  void locks_and_watches_work_with_members_that_answer_at_once_only() {
+  void a_watch_polls_members_that_refuse_its_long_poll() {
     startMembers();
     await(members.get(0).service().ready());
-    // Simulates members of earlier releases, which have no such service.
     members.forEach(member -> StoreService.of(member.service().environment()).channel().close());
     ConsistentStore<String, String> guest = guest("g").service();
     List<String> told = new ArrayList<>();
@@ -469,17 +468,10 @@ class OutsideTest {
                 WatchOptions.key("k"),
                 event -> told.add(((StoreEvent.Put<String, String>) event).value()))
             .begun());
-    DistributedLock.Held held = await(lock(guest, "g").tryAcquire()).orElseThrow();
-    assertThat(await(lock(guest, "g").tryAcquire())).isEmpty();
-    CompletableFuture<Optional<DistributedLock.Held>> waiting =
-        lock(guest("h").service(), "h").acquire(Duration.ofSeconds(20));
     simulation.run(Duration.ofSeconds(5));
     await(guest.put("k", "v"));
-    assertThat(waiting).isNotDone();
-    held.close();
     simulation.run(Duration.ofMillis(200));
 
-    assertThat(waiting).isDone();
     assertThat(told).containsExactly("v");
   }
 

@@ -156,8 +156,8 @@ public final class Admin {
 
   /**
    * The reports of all {@code nodes} that the components name; needs no quorum. The {@code state}
-   * of a node is {@code up}, {@code unreachable}, or {@code older} for a release without this
-   * service. The field {@code gaps} lists the components that some of their members do not serve.
+   * of a node is {@code up}, or {@code silent} if it is unreachable. The field {@code gaps} lists
+   * the components that some of their members do not serve.
    *
    * @param maxWait the time after which a node counts as unreachable
    */

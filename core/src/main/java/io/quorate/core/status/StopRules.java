@@ -117,10 +117,7 @@ record StopRules(String node) {
     }
     if (StatusReportCodec.handoff(answer).isEmpty()
         && answer.parts().stream().anyMatch(part -> ComponentKinds.WEAK.contains(part.kind()))) {
-      warnings.add(
-          node
-              + " runs an earlier release, and cannot prove that other nodes have its writes. Keep"
-              + " its directory.");
+      warnings.add(node + " has not proved that other nodes have its writes. Keep its directory.");
     }
     return warnings;
   }

@@ -41,7 +41,7 @@ public interface CheckpointStore extends Lifecycle {
   }
 
   /**
-   * As {@link #open(ClusterNode, String)}, with {@code options}. The list of nodes replaces their
+   * As {@link #open(ClusterNode, String)}, with {@code options}. The membership replaces their
    * peers; their copies apply if they are more than one.
    *
    * @param name replaces the name in the options; empty for a store that had none so far

@@ -101,10 +101,8 @@ final class JobPlacement implements JobStoreRegistry.Placement {
       }
       scope.then(
           copies.isSpare(node),
-          (answer, unreachable) -> {
-            if (unreachable == null
-                && !answer.equals(isSpare.put(node, answer))
-                && asked.isDone()) {
+          (answer, failure) -> {
+            if (failure == null && !answer.equals(isSpare.put(node, answer)) && asked.isDone()) {
               place();
             }
             answered.complete(null);

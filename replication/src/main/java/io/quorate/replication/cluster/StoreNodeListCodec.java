@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** Writes and reads a membership: a count (varint), then the names (texts). */
+/** Writes and reads the members of a store: a count (varint), then the names (texts). */
 public final class StoreNodeListCodec {
   private StoreNodeListCodec() {}
 

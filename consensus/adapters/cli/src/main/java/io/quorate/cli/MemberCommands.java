@@ -31,7 +31,7 @@ final class MemberCommands {
     @Option(
         names = "--group",
         paramLabel = "NAME",
-        description = "Change this Raft group, in an application without a membership.")
+        description = "Change this Raft group, in an application without a Cluster.")
     private String group = "";
 
     @Option(
@@ -170,7 +170,7 @@ final class MemberCommands {
     }
 
     /**
-     * The node still has data if it fell unreachable, or if a component does not follow the list.
+     * The node still has data if it became unreachable, or if a component does not follow the list.
      */
     private int checkGone(String node) {
       ClusterSurvey survey;

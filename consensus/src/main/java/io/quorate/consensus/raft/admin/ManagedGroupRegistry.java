@@ -12,7 +12,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.Supplier;
 
-/** The groups of a node whose members follow a membership. Thread-safe. */
+/** The groups of a node whose members follow the cluster's membership. Thread-safe. */
 public final class ManagedGroupRegistry {
   private final Map<String, Owned> groups = new ConcurrentSkipListMap<>();
 

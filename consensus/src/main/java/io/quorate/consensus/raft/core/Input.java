@@ -39,7 +39,7 @@ public sealed interface Input {
   /**
    * A group that rests has to look after itself again.
    *
-   * @param unreachable whether a node that it relied on has fallen unreachable
+   * @param unreachable whether a node that it relied on has become unreachable
    */
   record Wake(boolean unreachable, long nowNanos) implements Input {}
 

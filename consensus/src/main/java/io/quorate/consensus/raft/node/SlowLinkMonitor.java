@@ -10,9 +10,9 @@ import java.util.TreeMap;
 import java.util.function.Supplier;
 
 /**
- * Distinguishes an unreachable peer from one whose heartbeats wait behind a long message. The
- * receiver of the message sees its bytes arrive, and notifies the sender, which gets no answers
- * meanwhile. Owned by the host's loop.
+ * Distinguishes a dead peer from one whose heartbeats wait behind a long message. The receiver of
+ * the message sees its bytes arrive, and notifies the sender, which gets no answers meanwhile.
+ * Owned by the host's loop.
  *
  * <p>A notice consists of {@link #NOTICE}. Releases up to 0f55ed9e ignore it.
  */
@@ -42,9 +42,7 @@ final class SlowLinkMonitor {
     return timeoutNanos / 3;
   }
 
-  /**
-   * Returns whether the messages of an unreachable peer are delayed, and if so notifies the peer.
-   */
+  /** Returns whether the messages of a quiet peer are delayed, and if so notifies the peer. */
   boolean delaysFrom(NodeId peer) {
     if (!isWithin(sentNanos, peer, timeoutNanos / NOTICES_PER_TIMEOUT)
         && environment.transport().isReceivingSlowly(peer)) {

@@ -53,7 +53,7 @@ public final class ReplicaLeaseTable {
     /** The time of the first heartbeat. */
     public final long beganNanos;
 
-    /** True if the connection closed while heartbeats were due. A cut link is unreachable first. */
+    /** True if the connection closed while heartbeats were due. A cut link is silent first. */
     private boolean isClosedAbruptly;
 
     /** The time of the last heartbeat. */

@@ -548,7 +548,7 @@ public final class CoordinatorCore {
 
   /** On a full link, all answers are late. Asking further replicas early would keep it full. */
   private boolean isOverdue(Operation operation, long waitedNanos) {
-    return waitedNanos > peers.timeoutNanos()
+    return waitedNanos > peers.hedgeDelayNanos()
         && (!effects.isLinkFull() || waitedNanos > operation.resendNanos(peers));
   }
 

@@ -16,8 +16,8 @@ final class ReplicaLatencyTracker {
 
   private static final int WINDOW = 256;
   private static final double QUANTILE = 0.99;
-  private static final long MIN_TIMEOUT_NANOS = 2_000_000;
-  private static final long MAX_TIMEOUT_NANOS = 50_000_000;
+  private static final long MIN_HEDGE_DELAY_NANOS = 2_000_000;
+  private static final long MAX_HEDGE_DELAY_NANOS = 50_000_000;
   private static final long MAX_SILENCE_NANOS = 500_000_000;
   private static final double WEIGHT = 0.1;
 
@@ -31,7 +31,7 @@ final class ReplicaLatencyTracker {
   private final long[] recent = new long[WINDOW];
   private int count;
   private double spareCopies = MAX_SPARE_COPIES;
-  private long timeoutNanos = 20_000_000;
+  private long hedgeDelayNanos = 20_000_000;
 
   /** The moving average of one replica's response times. */
   private static final class Mean {
@@ -59,10 +59,10 @@ final class ReplicaLatencyTracker {
     if (count % WINDOW == 0) {
       long[] sorted = recent.clone();
       java.util.Arrays.sort(sorted);
-      timeoutNanos =
+      hedgeDelayNanos =
           Math.max(
-              MIN_TIMEOUT_NANOS,
-              Math.min(MAX_TIMEOUT_NANOS, 2 * sorted[(int) (QUANTILE * WINDOW)]));
+              MIN_HEDGE_DELAY_NANOS,
+              Math.min(MAX_HEDGE_DELAY_NANOS, 2 * sorted[(int) (QUANTILE * WINDOW)]));
     }
   }
 
@@ -132,8 +132,8 @@ final class ReplicaLatencyTracker {
   }
 
   /** The time to wait for an answer before one more replica is asked. */
-  long timeoutNanos() {
-    return timeoutNanos;
+  long hedgeDelayNanos() {
+    return hedgeDelayNanos;
   }
 
   /**

@@ -128,8 +128,8 @@ final class PlacementChangeHandler {
   }
 
   /**
-   * Makes the placement follow a membership. Completes or cancels a change in progress first, and
-   * is not refused because of a node that is down or has not opened the store.
+   * Makes the placement follow the cluster's membership. Completes or cancels a change in progress
+   * first, and is not refused because of a node that is down or has not opened the store.
    *
    * @param onNodes gives a placement with exactly {@code nodes}
    */

@@ -5,7 +5,6 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
@@ -41,7 +40,8 @@ final class CsvColumns {
 
   /** Folds each character as {@link String#equalsIgnoreCase} does. */
   private static String folded(String name) {
-    int[] points = name.codePoints().map(Character::toUpperCase).map(Character::toLowerCase).toArray();
+    int[] points =
+        name.codePoints().map(Character::toUpperCase).map(Character::toLowerCase).toArray();
     return new String(points, 0, points.length);
   }
 

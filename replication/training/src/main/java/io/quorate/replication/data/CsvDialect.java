@@ -73,7 +73,9 @@ record CsvDialect(
         boolean fractions = numbered && hasFractions(table);
         // The row 0,1 is too likely to be data in a table of integers.
         boolean header = named || fractions || (numbered && width > 2);
-        best = new CsvDialect(separator, titles, header, !numbered || fractions, decimalMarks(table, separator));
+        best =
+            new CsvDialect(
+                separator, titles, header, !numbered || fractions, decimalMarks(table, separator));
       }
     }
     return Objects.requireNonNull(best, "separators");

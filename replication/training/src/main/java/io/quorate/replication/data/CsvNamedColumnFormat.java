@@ -2,9 +2,7 @@ package io.quorate.replication.data;
 
 import io.quorate.core.argument.Text;
 import java.io.IOException;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 
 /** A format of rows whose columns are named in the first line of their file. */
 record CsvNamedColumnFormat<E>(String separators, Parser<CsvRow, E> parser)

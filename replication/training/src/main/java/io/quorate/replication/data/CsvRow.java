@@ -2,7 +2,6 @@ package io.quorate.replication.data;
 
 import io.quorate.core.argument.Text;
 import java.util.List;
-import java.util.Map;
 import java.util.OptionalDouble;
 
 /** A row of a table with named columns. Immutable. */

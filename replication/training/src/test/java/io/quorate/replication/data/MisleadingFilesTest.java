@@ -82,7 +82,8 @@ class MisleadingFilesTest {
 
   @Test
   void rotated_and_numbered_files_are_data() throws IOException {
-    List<String> files = List.of("day", "day (1).csv", "day.csv", "day.csv.1", "part.0", "part.0.csv");
+    List<String> files =
+        List.of("day", "day (1).csv", "day.csv", "day.csv.1", "part.0", "part.0.csv");
 
     assertThat(TableFiles.select(files)).isEqualTo(files);
   }

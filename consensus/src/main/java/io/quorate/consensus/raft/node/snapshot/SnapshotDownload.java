@@ -32,7 +32,7 @@ public final class SnapshotDownload implements RangeCopy.Mover {
   private static final long MIN_TIMEOUT_NANOS = 10_000_000_000L;
 
   /** Attempts that fail at once are repeated for at least this time. */
-  private static final long TIMEOUT_NANOS = 4_500_000_000L;
+  private static final long RETRY_FOR_NANOS = 4_500_000_000L;
 
   /** The bytes {@code [from, to)} of a file, which are written to {@code sink} in order. */
   public record Part(String name, long from, long to, Sink sink) {}
@@ -139,6 +139,6 @@ public final class SnapshotDownload implements RangeCopy.Mover {
   @Override
   public boolean resumes(RangeCopy.Gap gap) {
     roundTrip.timedOut();
-    return gap.attempts() < MAX_ATTEMPTS || gap.nanos() < TIMEOUT_NANOS;
+    return gap.attempts() < MAX_ATTEMPTS || gap.nanos() < RETRY_FOR_NANOS;
   }
 }

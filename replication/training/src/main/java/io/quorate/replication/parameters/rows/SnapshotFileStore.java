@@ -430,7 +430,7 @@ final class SnapshotFileStore {
         storage.create(note(run, id)).close();
       } catch (StorageException e) {
         // Without the record, the snapshot may stay on the disk for longer.
-        log.debug("run of a checkpoint snapshot not recorded snapshot={}", id, e);
+        log.debug("run of a snapshot not recorded snapshot={}", id, e);
       }
     }
   }
