@@ -593,6 +593,7 @@ public final class CircuitBreaker implements Measured {
     private Timer timer = RealTime.timer();
     private long seed = RealTime.seed();
     private Listener listener = Listener.none();
+    private Listener changes = Listener.none();
 
     private Builder(String name) {
       this.name = Checks.name(name);
@@ -629,16 +630,18 @@ public final class CircuitBreaker implements Measured {
     }
 
     /**
-     * Sets a listener that receives only the former and the new state when the breaker changes.
+     * Sets a function that receives the former and the new state when the breaker changes. It does
+     * not replace the {@link Listener}.
      *
      * @since 0.4.0
      */
     public Builder listener(BiConsumer<State, State> changes) {
-      return listener(new StateChangeListener(changes));
+      this.changes = new StateChangeListener(changes);
+      return this;
     }
 
     public CircuitBreaker build() {
-      return new CircuitBreaker(name, options, clock, timer, seed, listener);
+      return new CircuitBreaker(name, options, clock, timer, seed, ContainedListener.plus(listener, changes));
     }
   }
 }

@@ -530,6 +530,7 @@ public final class Guard implements Measured {
     Outcome.Classifier classifier;
     Supplier<Executor> context;
     Listener listener = Listener.none();
+    private Listener changes = Listener.none();
     LongSupplier clock = RealTime.clock();
     Timer timer = RealTime.timer();
     long seed = RealTime.seed();
@@ -658,12 +659,14 @@ public final class Guard implements Measured {
     }
 
     /**
-     * Sets a listener that receives only the former and the new state when the breaker changes.
+     * Sets a function that receives the former and the new state when the breaker changes. It does
+     * not replace the {@link Listener}.
      *
      * @since 0.4.0
      */
     public Builder listener(BiConsumer<CircuitBreaker.State, CircuitBreaker.State> changes) {
-      return listener(new StateChangeListener(changes));
+      this.changes = new StateChangeListener(changes);
+      return this;
     }
 
     /**
@@ -714,7 +717,7 @@ public final class Guard implements Measured {
     CircuitBreaker builtBreaker() {
       return breakerOptions == null
           ? breaker
-          : new CircuitBreaker(name, breakerOptions, clock, timer, seed, listener);
+          : new CircuitBreaker(name, breakerOptions, clock, timer, seed, ContainedListener.plus(listener, changes));
     }
   }
 }

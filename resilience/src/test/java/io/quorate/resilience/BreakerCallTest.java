@@ -59,16 +59,23 @@ class BreakerCallTest {
   }
 
   @Test
-  void a_guard_reports_the_changes_of_its_breaker_to_a_lambda() throws IOException {
+  void a_guard_reports_the_changes_of_its_breaker_to_a_listener_and_a_lambda() throws IOException {
     Guard guard =
         Guard.named("search")
             .breaker(OPTIONS)
+            .listener(
+                new Listener() {
+                  @Override
+                  public void onTransition(String name, State from, State to, long atNanos) {
+                    changes.add(name);
+                  }
+                })
             .listener((from, to) -> changes.add(to.name()))
             .build();
     for (int i = 0; i < 5; i++) {
       guard.call(() -> fail(), failure -> "");
     }
 
-    assertThat(changes).containsExactly("OPEN");
+    assertThat(changes).containsExactly("search", "OPEN");
   }
 }
