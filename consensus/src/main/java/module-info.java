@@ -13,7 +13,8 @@ module io.quorate.consensus {
   exports io.quorate.consensus.election;
   exports io.quorate.consensus.raft;
   exports io.quorate.consensus.raft.node to
-      io.quorate.cli;
+      io.quorate.cli,
+      io.quorate.spring;
   exports io.quorate.consensus.replica to
       io.quorate.cli;
   exports io.quorate.consensus.sharded;

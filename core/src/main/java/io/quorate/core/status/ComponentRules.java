@@ -77,7 +77,8 @@ final class ComponentRules {
                 new HealthFinding(
                     problem,
                     "The artifact " + missing + ", so the data can be neither moved nor saved.",
-                    "Add that artifact to the application, and restart these nodes."));
+                    "Add that artifact to the application, and restart these nodes. A shaded jar"
+                        + " must merge the files in META-INF/services."));
   }
 
   /** A component that has not begun has no members, so it leaves no gap. */

@@ -38,6 +38,14 @@ public final class MachineKindMarker {
     this.kind = group.machine() instanceof InternalStateMachine<?, ?> own ? own.kind() : CUSTOM;
   }
 
+  /** The kind that this node has recorded for {@code group}, such as {@code store}. */
+  public static Optional<String> recordedKind(Storage storage, String group) {
+    return storage.list(SnapshotFiles.directory(group)).stream()
+        .filter(name -> name.startsWith(PREFIX))
+        .map(name -> name.substring(PREFIX.length()))
+        .findFirst();
+  }
+
   /** The reason why the group's state machine must not use the data; empty if none is known. */
   public Optional<String> conflict() {
     for (String name : storage.list(directory)) {

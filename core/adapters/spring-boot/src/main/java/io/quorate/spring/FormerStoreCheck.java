@@ -1,6 +1,7 @@
 package io.quorate.spring;
 
 import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.raft.node.MachineKindMarker;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Spec;
@@ -39,10 +40,17 @@ final class FormerStoreCheck implements StoreOpeningCheck {
   /** The groups that had files on this node at its start, unless they are known to be dropped. */
   private final Set<String> storedGroups = ConcurrentHashMap.newKeySet();
 
+  /** The groups whose files on this node belong to another state machine than a store. */
+  private final Set<String> otherGroups = ConcurrentHashMap.newKeySet();
+
   /** Waits for the local disk. */
   FormerStoreCheck(Cluster cluster) {
     this.cluster = cluster;
-    storedGroups.addAll(cluster.raft().stored().join());
+    for (String group : cluster.raft().stored().join()) {
+      Optional<String> kind =
+          MachineKindMarker.recordedKind(cluster.environment().storage(), group);
+      (kind.orElse("store").equals("store") ? storedGroups : otherGroups).add(group);
+    }
   }
 
   @Override
@@ -64,6 +72,9 @@ final class FormerStoreCheck implements StoreOpeningCheck {
 
   @Override
   public CompletableFuture<Optional<String>> refusalOfStrong(String name) {
+    if (otherGroups.contains(name)) {
+      return NONE;
+    }
     return group(name)
         .thenApply(
             entry -> entry.filter(its -> !its.phase().isDropped()).map(its -> strongRefusal(name)));

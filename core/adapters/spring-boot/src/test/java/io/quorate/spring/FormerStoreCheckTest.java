@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.consensus.topic.ReplicatedTopics;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.process.StablePorts;
 import io.quorate.replication.eventual.EventualOptions;
@@ -141,6 +142,21 @@ class FormerStoreCheckTest {
           assertThat(stock.get("k1").join()).isEmpty();
           assertThat(towns.get("k1").join().value()).isEmpty();
         });
+  }
+
+  @Test
+  void a_store_may_have_the_name_of_a_group_with_another_state_machine() {
+    for (int starts = 0; starts < 2; starts++) {
+      start(
+          cluster -> {
+            var orders = cluster.store("orders", STRING, STRING);
+            var topics =
+                ReplicatedTopics.open(cluster.raft(), "orders", List.of(cluster.raft().self()));
+            topics.ready().join();
+            cluster.ready().join();
+            assertThat(orders.get("k1").join()).isEmpty();
+          });
+    }
   }
 
   @Test

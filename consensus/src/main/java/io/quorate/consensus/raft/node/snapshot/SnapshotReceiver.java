@@ -20,9 +20,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Stores the snapshot that a leader sends. The leader pushes the first chunk, and this node then
- * {@linkplain SnapshotDownload downloads} the rest and the files to which the snapshot refers. A
- * leader of e35e56a9 or earlier pushes the whole snapshot, one chunk at a time. Owned by the
- * group's loop.
+ * {@linkplain SnapshotDownload downloads} the rest and the files to which the snapshot refers.
+ * Owned by the group's loop.
  */
 final class SnapshotReceiver {
   private static final Logger log = LoggerFactory.getLogger(SnapshotReceiver.class);
