@@ -95,7 +95,7 @@ class MisuseTest {
           () -> Guard.named(null),
           () -> Guard.named("g").retry(null),
           () -> Guard.named("g").limit(null),
-          () -> Guard.named("g").listener(null),
+          () -> Guard.named("g").listener((Listener) null),
           () -> guard.call((Guard.Work<String, RuntimeException>) null),
           () -> guard.call(null, (Guard.TargetWork<String, String, RuntimeException>) t -> t),
           () -> guard.call(() -> "x", null),
