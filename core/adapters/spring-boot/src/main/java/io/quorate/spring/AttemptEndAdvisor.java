@@ -10,12 +10,12 @@ import org.springframework.aop.support.StaticMethodMatcherPointcutAdvisor;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 
 /**
- * The innermost advice of a guarded method that has a transaction or a cache. It sees the end of an
- * attempt before they do, so that a failed attempt is neither committed nor cached.
+ * The innermost advice of a guarded method that has a transaction, a cache or validation. It sees
+ * the end of an attempt before they do, so that a failed attempt is neither committed nor cached.
  */
 @SuppressWarnings("serial") // Proxies with guards are never serialized.
 final class AttemptEndAdvisor extends StaticMethodMatcherPointcutAdvisor {
-  /** The advisors of the proxy that keep the effect of a call. */
+  /** The advisors of the proxy that keep the effect of a call, or validate it. */
   private final List<Advisor> keeping;
 
   AttemptEndAdvisor(List<Advisor> others) {
@@ -24,7 +24,7 @@ final class AttemptEndAdvisor extends StaticMethodMatcherPointcutAdvisor {
         others.stream()
             .filter(
                 advisor ->
-                    List.of(ProxyAdvice.TRANSACTION, ProxyAdvice.CACHE)
+                    List.of(ProxyAdvice.TRANSACTION, ProxyAdvice.CACHE, ProxyAdvice.VALIDATION)
                         .contains(ProxyAdvice.of(advisor)))
             .toList();
   }

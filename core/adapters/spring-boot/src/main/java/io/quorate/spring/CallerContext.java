@@ -7,10 +7,12 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.slf4j.MDC;
+import org.springframework.context.i18n.LocaleContext;
 import org.springframework.context.i18n.LocaleContextHolder;
 import org.springframework.security.core.context.SecurityContext;
 import org.springframework.security.core.context.SecurityContextHolder;
 import org.springframework.util.ClassUtils;
+import org.springframework.web.context.request.RequestAttributes;
 import org.springframework.web.context.request.RequestContextHolder;
 
 /**
@@ -59,12 +61,17 @@ final class CallerContext {
         };
     Executor localized =
         carry(
-            LocaleContextHolder::getLocaleContext, LocaleContextHolder::setLocaleContext, logging);
+            LocaleContextHolder::getLocaleContext,
+            LocaleContextHolder::setLocaleContext,
+            LocaleContext::getLocale,
+            logging);
     Executor web = HAS_WEB ? Web.captureAround(localized) : localized;
     return HAS_SECURITY ? Security.captureAround(web) : web;
   }
 
-  private static <T> Executor carry(Supplier<T> getter, Consumer<T> setter, Executor inner) {
+  /** Carries a thread's value, unless {@code probe} shows that its request has ended. */
+  private static <T> Executor carry(
+      Supplier<T> getter, Consumer<T> setter, Consumer<T> probe, Executor inner) {
     T captured = getter.get();
     return task -> {
       T own = getter.get();
@@ -73,7 +80,7 @@ final class CallerContext {
         inner.execute(task);
         return;
       }
-      setter.accept(captured);
+      setter.accept(captured == null || hasEnded(captured, probe) ? null : captured);
       try {
         inner.execute(task);
       } finally {
@@ -82,12 +89,23 @@ final class CallerContext {
     };
   }
 
+  /** The locale and the attributes of a servlet request throw once the request has ended. */
+  private static <T> boolean hasEnded(T value, Consumer<T> probe) {
+    try {
+      probe.accept(value);
+      return false;
+    } catch (IllegalStateException ended) {
+      return true;
+    }
+  }
+
   /** A separate class, so that it is loaded only if Spring Web is present. */
   private static final class Web {
     static Executor captureAround(Executor inner) {
       return carry(
           RequestContextHolder::getRequestAttributes,
           RequestContextHolder::setRequestAttributes,
+          request -> request.getAttribute("quorate", RequestAttributes.SCOPE_REQUEST),
           inner);
     }
   }

@@ -97,6 +97,7 @@ final class GuardedMethod {
    * attempts run in the application's pool.
    */
   private Object callOnAsyncThread(MethodCall call) throws Exception {
+    call.awaitResult();
     Guard.AttemptWork<Object, Exception> work =
         attempt -> await(proceed(new MethodAttempt(call, attempt)));
     Object value =

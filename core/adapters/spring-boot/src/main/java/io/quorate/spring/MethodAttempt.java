@@ -33,6 +33,9 @@ final class MethodAttempt {
 
   private boolean hasCommitted;
 
+  /** The open declarative transactions that have begun within this attempt. */
+  int ownTransactions;
+
   MethodAttempt(MethodCall call, Attempt attempt) {
     this.call = call;
     this.control = (AttemptControl) attempt;
@@ -72,7 +75,7 @@ final class MethodAttempt {
       // Aspects look up the invocation in a thread-local, which a retry's thread lacks.
       Object result =
           ExposeInvocationInterceptor.INSTANCE.invoke(call.invocation().invocableClone());
-      if (hasTimeLimit && control.isAbandoned() && call.style().outcomeOf(result).isDone()) {
+      if (hasTimeLimit && control.isAbandoned() && call.outcomeOf(result).isDone()) {
         // No transaction of this method has undone its work.
         control.forbidRetry();
       }
@@ -102,6 +105,7 @@ final class MethodAttempt {
 
   /** Runs the method itself, inside its transaction and its cache. */
   Object runMethod(MethodInvocation method) throws Throwable {
+    call.noteValidArguments();
     MethodTransaction.Running running =
         transaction().flatMap(MethodTransaction::running).orElse(null);
     if (running != null && running.isJoined()) {
@@ -117,7 +121,7 @@ final class MethodAttempt {
       }
       throw failure;
     }
-    CompletableFuture<?> outcome = call.style().outcomeOf(result);
+    CompletableFuture<?> outcome = call.outcomeOf(result);
     boolean isInTime =
         running == null || !outcome.isDone() ? !isAbandoned() : settle(running, outcome);
     if (!isInTime) {
@@ -125,9 +129,23 @@ final class MethodAttempt {
     }
     if (running != null && !outcome.isDone()) {
       // The transaction ends now, so a later failure cannot undo it.
-      forbidRetryUnlessReadOnly();
+      if (running.isJoined()) {
+        answerLater();
+      } else {
+        running.onCommit(this::answerLater);
+      }
     }
     return result;
+  }
+
+  /** Makes the pending result of a method that may have written the answer of its call. */
+  private void answerLater() {
+    MethodTransaction transaction = transaction().orElseThrow();
+    if (!transaction.isReadOnly()) {
+      transaction.warnOfEarlyCommit();
+      control.countAsAnswered();
+      call.noteCommit();
+    }
   }
 
   private boolean settle(MethodTransaction.Running running, CompletableFuture<?> outcome) {
@@ -151,7 +169,7 @@ final class MethodAttempt {
       running.setRollbackOnly();
       return false;
     }
-    if (!control.isFailure(value, failure) || commitsOnPurpose(failure)) {
+    if (commitsOnPurpose(failure) || !control.isFailure(value, failure)) {
       running.onCommit(this::noteCommit);
     } else {
       running.setRollbackOnly();

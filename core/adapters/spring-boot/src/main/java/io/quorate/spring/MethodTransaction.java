@@ -2,7 +2,10 @@ package io.quorate.spring;
 
 import java.lang.reflect.Method;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.aopalliance.intercept.MethodInterceptor;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import org.springframework.core.Ordered;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.TransactionStatus;
@@ -16,17 +19,31 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 
 /** The transaction of one guarded method. It is used only if Spring's transactions are present. */
 final class MethodTransaction {
-  private final TransactionAttribute rules;
+  private static final Logger log = LoggerFactory.getLogger(MethodTransaction.class);
 
-  private MethodTransaction(TransactionAttribute rules) {
+  private final TransactionAttribute rules;
+  private final Method method;
+  private final AtomicBoolean hasWarned = new AtomicBoolean();
+
+  private MethodTransaction(TransactionAttribute rules, Method method) {
     this.rules = rules;
+    this.method = method;
   }
 
   static Optional<MethodTransaction> of(MethodInterceptor advice, Method method, Class<?> bean) {
     TransactionAttributeSource source =
         ((TransactionAspectSupport) advice).getTransactionAttributeSource();
     return Optional.ofNullable(source == null ? null : source.getTransactionAttribute(method, bean))
-        .map(MethodTransaction::new);
+        .map(rules -> new MethodTransaction(rules, method));
+  }
+
+  void warnOfEarlyCommit() {
+    if (!hasWarned.getAndSet(true)) {
+      log.warn(
+          "a transaction ends before the result of its guarded method, so the call gets no retry"
+              + " and no fallback; if the method writes nothing, set readOnly = true method={}",
+          method);
+    }
   }
 
   boolean isReadOnly() {

@@ -14,6 +14,7 @@ import org.springframework.aop.framework.Advised;
 enum ProxyAdvice {
   GUARD(GuardAdvisor.class.getName()),
   ATTEMPT_END(AttemptEndAdvisor.class.getName()),
+  JOINED_TRANSACTION("io.quorate.spring.JoinedTransactionAdvisor"),
   SECURITY("org.springframework.security."),
   TRANSACTION("org.springframework.transaction.interceptor.TransactionInterceptor"),
   CACHE(

@@ -32,6 +32,11 @@ final class ProxyAdviceArranger implements SmartInstantiationAwareBeanPostProces
         }
       }
       List<Advisor> advisors = List.of(proxy.getAdvisors());
+      if (!ProxyAdvice.TRANSACTION.in(advisors).isEmpty()
+          && ProxyAdvice.JOINED_TRANSACTION.in(advisors).isEmpty()
+          && !proxy.isFrozen()) {
+        proxy.addAdvisor(new JoinedTransactionAdvisor(advisors));
+      }
       if (!ProxyAdvice.GUARD.in(advisors).isEmpty()
           && ProxyAdvice.ATTEMPT_END.in(advisors).isEmpty()) {
         proxy.addAdvisor(new AttemptEndAdvisor(advisors));
@@ -47,13 +52,28 @@ final class ProxyAdviceArranger implements SmartInstantiationAwareBeanPostProces
     for (int inner = advisors.length - 1; inner > place; inner--) {
       if (ProxyAdvice.of(advisors[inner]) == ProxyAdvice.SECURITY
           && shareMethod(cache, advisors[inner], proxy.getTargetClass())) {
-        proxy.removeAdvisor(place);
-        proxy.addAdvisor(inner, cache);
+        List<Advisor> between = List.of(advisors).subList(place, inner + 1);
+        if (ProxyAdvice.GUARD.in(between).isEmpty()) {
+          proxy.removeAdvisor(place);
+          proxy.addAdvisor(inner, cache);
+        } else {
+          moveChecksBefore(cache, between, proxy);
+        }
         log.warn(
             "caching was ordered before Spring Security, and now follows it; give @EnableCaching a"
                 + " higher order than the access checks bean={}",
             name);
         return;
+      }
+    }
+  }
+
+  /** Leaves the cache outside the guard, so that hits are served while the breaker is open. */
+  private static void moveChecksBefore(Advisor cache, List<Advisor> inner, Advised proxy) {
+    for (Advisor advisor : inner) {
+      if (ProxyAdvice.of(advisor) == ProxyAdvice.SECURITY) {
+        proxy.removeAdvisor(advisor);
+        proxy.addAdvisor(proxy.indexOf(cache), advisor);
       }
     }
   }

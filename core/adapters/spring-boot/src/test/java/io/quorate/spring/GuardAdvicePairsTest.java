@@ -311,9 +311,7 @@ class GuardAdvicePairsTest {
       assertThat(call("refused", () -> "stored")).isEqualTo(FALLBACK);
       assertThat(rows("refused")).isZero();
       boolean isCacheOutside =
-          pair.contains(Advice.EARLY_CACHING)
-              && !pair.contains(Advice.EARLY_TRANSACTIONS)
-              && !pair.contains(Advice.LATE_SECURITY);
+          pair.contains(Advice.EARLY_CACHING) && !pair.contains(Advice.EARLY_TRANSACTIONS);
       assertThat(call("retried", fails)).isEqualTo(isCacheOutside ? "stored" : FALLBACK);
       guard.breaker().orElseThrow().reset();
     }

@@ -31,6 +31,8 @@ import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.jdbc.datasource.embedded.EmbeddedDatabase;
 import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseBuilder;
 import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseType;
+import org.springframework.scheduling.annotation.Async;
+import org.springframework.scheduling.annotation.EnableAsync;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.UnexpectedRollbackException;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
@@ -122,6 +124,16 @@ class GuardTransactionTest {
     @Guarded(value = "ranker", fallback = "required")
     String failOverToGuard(Callable<String> work) {
       throw new IllegalStateException("down");
+    }
+
+    @Guarded(value = "ranker", fallback = "later")
+    @Transactional
+    CompletableFuture<String> writeThenFallBack(Supplier<CompletableFuture<String>> work) {
+      return work.get();
+    }
+
+    private CompletableFuture<String> later(Supplier<CompletableFuture<String>> work) {
+      return CompletableFuture.completedFuture("fallback");
     }
 
     private String constant(Callable<String> work) {
@@ -348,6 +360,70 @@ class GuardTransactionTest {
 
               assertThat(orders.withoutTransaction(facade)).isEqualTo("fallback");
               assertThat(rows()).containsOnly("failure noted");
+            });
+  }
+
+  @Test
+  void a_time_limit_that_interrupts_a_called_bean_rolls_back_the_transaction_that_it_has_joined() {
+    orders("timeout=100ms")
+        .run(
+            context -> {
+              Orders orders = context.getBean(Orders.class);
+              Callable<String> facade =
+                  () -> {
+                    attempts.incrementAndGet();
+                    return orders.withoutGuard(this::insertAndHang);
+                  };
+
+              assertThatThrownBy(() -> orders.withoutGuard(() -> orders.withoutTransaction(facade)))
+                  .isInstanceOf(UnexpectedRollbackException.class);
+              assertThat(attempts).hasValue(1);
+              assertThat(rows()).isEmpty();
+            });
+  }
+
+  @Test
+  void no_fallback_answers_for_a_stage_that_fails_after_the_commit() {
+    orders()
+        .run(
+            context -> {
+              CompletableFuture<String> pending = new CompletableFuture<>();
+              CompletableFuture<String> written =
+                  context
+                      .getBean(Orders.class)
+                      .writeThenFallBack(() -> pending.thenApply(insert("order")::concat));
+
+              pending.completeExceptionally(new IOException());
+
+              assertThat(written).failsWithin(Duration.ofMinutes(1));
+              assertThat(rows()).containsExactly("order");
+            });
+  }
+
+  @Configuration
+  @EnableAsync
+  static class Threads {}
+
+  static class Audit {
+    @Async
+    @Guarded("ranker")
+    @Transactional
+    CompletableFuture<Void> note(Runnable work) {
+      work.run();
+      return null;
+    }
+  }
+
+  @Test
+  void an_async_method_that_returns_null_commits() {
+    orders()
+        .withUserConfiguration(Threads.class)
+        .withBean(Audit.class)
+        .run(
+            context -> {
+              assertThat(context.getBean(Audit.class).note(() -> insert("login")))
+                  .succeedsWithin(Duration.ofMinutes(1));
+              assertThat(rows()).containsExactly("login");
             });
   }
 
