@@ -10,6 +10,8 @@ module io.quorate.resilience {
   exports io.quorate.resilience.framework to
       io.quorate.spring;
   exports io.quorate.resilience.judge to
+      io.quorate.clients,
+      io.quorate.inference,
       io.quorate.models,
       io.quorate.serving,
       io.quorate.spring;

@@ -2,16 +2,14 @@ package io.quorate.resilience.balance;
 
 import io.quorate.resilience.Figure;
 import io.quorate.resilience.Measured;
+import io.quorate.resilience.judge.TargetName;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.DoubleSupplier;
-import java.util.regex.Pattern;
 
 /** The metrics of a balancer and its replicas. They can be read at any time, without a lock. */
 final class BalancerMetrics<T> implements Measured {
-  private static final Pattern USER_INFO = Pattern.compile("://[^/?#]*@");
-
   private final String name;
   private final Roster<T> roster;
   private final ReplicaCallTracker<T> calls;
@@ -44,8 +42,7 @@ final class BalancerMetrics<T> implements Measured {
   }
 
   private void addReplica(List<Figure> figures, Member<T> member) {
-    // Metrics are often public, and a URL may contain a password.
-    String replica = USER_INFO.matcher(String.valueOf(member.target)).replaceFirst("://");
+    String replica = TargetName.of(member.target);
     figures.add(gauge("replica.state", () -> stateOf(member).ordinal(), "replica", replica));
     figures.add(gauge("replica.in.flight", member::inFlight, "replica", replica));
     figures.add(

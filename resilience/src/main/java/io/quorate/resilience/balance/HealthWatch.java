@@ -4,6 +4,7 @@ import io.quorate.resilience.Timer;
 import io.quorate.resilience.balance.HealthChecker.Listener;
 import io.quorate.resilience.balance.HealthChecker.Options;
 import io.quorate.resilience.balance.HealthChecker.Probe;
+import io.quorate.resilience.judge.TargetName;
 import java.util.Objects;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletionStage;
@@ -116,7 +117,7 @@ final class HealthWatch<T> {
     try {
       parts.executor().execute(task);
     } catch (RuntimeException e) {
-      log.debug("executor refused a health probe's task target={}", target, e);
+      log.debug("executor refused a health probe's task target={}", TargetName.of(target), e);
       refused.run();
     }
   }
@@ -130,7 +131,7 @@ final class HealthWatch<T> {
               call.run(() -> parts.probe().check(target, timeoutNanos)), "probe's stage");
     } catch (Exception | Error e) {
       // An exception from a probe concerns its target, as does a null stage; probing goes on.
-      log.debug("health probe failed target={}", target, e);
+      log.debug("health probe failed target={}", TargetName.of(target), e);
       thrown = e;
     }
     if (!asked(current, stage)) {
@@ -161,7 +162,7 @@ final class HealthWatch<T> {
     try {
       stage.whenComplete((good, failure) -> end(current, Boolean.TRUE.equals(good), false, failure));
     } catch (RuntimeException | Error e) {
-      log.debug("health probe's stage failed target={}", target, e);
+      log.debug("health probe's stage failed target={}", TargetName.of(target), e);
       end(current, false, false, e);
     }
   }
@@ -176,7 +177,7 @@ final class HealthWatch<T> {
       long millis = TimeUnit.NANOSECONDS.toMillis(timeoutNanos);
       HUNG.add(
           new TimeoutException(
-              "interrupted, since it had not returned after " + millis + " ms target=" + target));
+              "interrupted, since it had not returned after " + millis + " ms target=" + TargetName.of(target)));
     }
   }
 
@@ -186,7 +187,7 @@ final class HealthWatch<T> {
         late.toCompletableFuture().cancel(true);
       } catch (RuntimeException | Error e) {
         // Not every stage can be cancelled; its answer is not waited for in any case.
-        log.debug("health probe not cancelled target={}", target, e);
+        log.debug("health probe not cancelled target={}", TargetName.of(target), e);
       }
     }
   }
@@ -233,15 +234,15 @@ final class HealthWatch<T> {
 
   private void logHealth(boolean healthy, boolean timedOut, Throwable failure) {
     if (healthy) {
-      log.info("replica is healthy again target={}", target);
+      log.info("replica is healthy again target={}", TargetName.of(target));
     } else if (failure != null) {
-      log.warn("replica is unhealthy target={} reason={}", target, failure.toString(), failure);
+      log.warn("replica is unhealthy target={} reason={}", TargetName.of(target), failure.toString(), failure);
     } else {
       String reason =
           timedOut
               ? "the probe did not answer within " + parts.options().timeout()
               : "the probe did not return true";
-      log.warn("replica is unhealthy target={} reason={}", target, reason);
+      log.warn("replica is unhealthy target={} reason={}", TargetName.of(target), reason);
     }
   }
 

@@ -1,5 +1,6 @@
 package io.quorate.resilience.balance;
 
+import io.quorate.resilience.judge.TargetName;
 import java.util.Objects;
 
 /**
@@ -20,7 +21,7 @@ public record Replica<T>(T target, int weight, String zone) {
     Objects.requireNonNull(zone, "zone");
     if (weight < 0 || weight > MAX_WEIGHT) {
       throw new IllegalArgumentException(
-          "weight must be 0 to " + MAX_WEIGHT + ", was " + weight + " for " + target);
+          "weight must be 0 to " + MAX_WEIGHT + ", was " + weight + " for " + TargetName.of(target));
     }
   }
 

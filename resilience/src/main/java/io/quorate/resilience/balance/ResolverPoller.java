@@ -1,6 +1,7 @@
 package io.quorate.resilience.balance;
 
 import io.quorate.resilience.Timer;
+import io.quorate.resilience.judge.TargetName;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
@@ -155,7 +156,7 @@ final class ResolverPoller<T> {
       log.warn(
           "the resolver returns other targets each time, so that dead replicas are not recognised;"
               + " their class may lack equals and hashCode resolver={} class={}",
-          resolver,
+          TargetName.of(resolver),
           targets.iterator().next().getClass().getName());
     }
   }
@@ -216,9 +217,16 @@ final class ResolverPoller<T> {
     }
     failures++;
     if (failuresInRow++ == 0) {
-      log.warn("replicas not resolved, keeping the last known ones resolver={}", resolver, failure);
+      log.warn(
+          "replicas not resolved, keeping the last known ones resolver={}",
+          TargetName.of(resolver),
+          failure);
     } else {
-      log.debug("replicas not resolved resolver={} failures={}", resolver, failuresInRow, failure);
+      log.debug(
+          "replicas not resolved resolver={} failures={}",
+          TargetName.of(resolver),
+          failuresInRow,
+          failure);
     }
   }
 

@@ -2,6 +2,7 @@ package io.quorate.resilience.balance;
 
 import io.quorate.resilience.Timer;
 import io.quorate.resilience.judge.FailureRateComparison;
+import io.quorate.resilience.judge.TargetName;
 import java.time.Duration;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
@@ -254,7 +255,7 @@ public final class RollingDeploy<T> {
 
       private void stop(String problem) {
         good.completeExceptionally(
-            new IllegalStateException(target + " after its redeployment is " + problem));
+            new IllegalStateException(TargetName.of(target) + " after its redeployment is " + problem));
       }
     }
 
@@ -270,11 +271,11 @@ public final class RollingDeploy<T> {
       return within(options.stepTimeout(), deployed, call::interrupt)
           .exceptionallyCompose(
               failure -> {
-                log.warn("{} was not redeployed and stays drained until undrain is called", target);
+                log.warn("{} was not redeployed and stays drained until undrain is called", TargetName.of(target));
                 return CompletableFuture.failedFuture(
                     failure instanceof CancellationException
                         ? new IllegalStateException(
-                            target + " was not redeployed within " + options.stepTimeout())
+                            TargetName.of(target) + " was not redeployed within " + options.stepTimeout())
                         : failure);
               });
     }
@@ -283,7 +284,7 @@ public final class RollingDeploy<T> {
       try {
         Objects.requireNonNull(
                 call.run(() -> redeploy.apply(target)),
-                () -> "redeploy returned null for " + target)
+                () -> "redeploy returned null for " + TargetName.of(target))
             .whenComplete(
                 (value, failure) -> {
                   if (failure == null) {
@@ -331,7 +332,7 @@ public final class RollingDeploy<T> {
                         && stats.replica().weight() > 0
                         && isWell(stats.state()));
     if (!another && !balancer.hasIdleBesides(target)) {
-      throw new IllegalStateException("no other replica is available to take over from " + target);
+      throw new IllegalStateException("no other replica is available to take over from " + TargetName.of(target));
     }
   }
 
@@ -353,7 +354,7 @@ public final class RollingDeploy<T> {
     notWell(target, before)
         .ifPresent(
             state -> {
-              throw new IllegalStateException(target + " after its redeployment is " + state);
+              throw new IllegalStateException(TargetName.of(target) + " after its redeployment is " + state);
             });
   }
 

@@ -1,6 +1,7 @@
 package io.quorate.resilience.balance;
 
 import io.quorate.resilience.balance.LoadBalancer.Listener;
+import io.quorate.resilience.judge.TargetName;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -210,7 +211,7 @@ final class Roster<T> {
     Map<T, Replica<T>> wanted = new LinkedHashMap<>();
     for (Replica<T> replica : replicas) {
       if (wanted.put(replica.target(), replica) != null) {
-        throw new IllegalArgumentException("replicas must differ, was twice " + replica.target());
+        throw new IllegalArgumentException("replicas must differ, was twice " + TargetName.of(replica.target()));
       }
     }
     change(
@@ -241,7 +242,7 @@ final class Roster<T> {
         nowNanos -> {
           if (members.containsKey(replica.target())) {
             throw new IllegalArgumentException(
-                "replicas must differ, is already a member: " + replica.target());
+                "replicas must differ, is already a member: " + TargetName.of(replica.target()));
           }
           join(replica, proven, meanNanos(), nowNanos);
         });
@@ -322,7 +323,7 @@ final class Roster<T> {
   private Member<T> member(T target) {
     Member<T> member = members.get(target);
     if (member == null) {
-      throw new IllegalArgumentException("target must be a member, was " + target);
+      throw new IllegalArgumentException("target must be a member, was " + TargetName.of(target));
     }
     return member;
   }

@@ -1,5 +1,6 @@
 package io.quorate.clients;
 
+import io.quorate.resilience.judge.TargetName;
 import java.net.URI;
 import java.time.Duration;
 import java.time.Instant;
@@ -16,7 +17,8 @@ final class HttpCallRules {
   /** Moves a request to a replica. A path of the replica's URI comes before that of the request. */
   static URI at(URI replica, URI request) {
     if (replica.getScheme() == null || replica.getRawAuthority() == null) {
-      throw new IllegalArgumentException("replica must be like http://host:port, was " + replica);
+      throw new IllegalArgumentException(
+          "replica must be like http://host:port, was " + TargetName.of(replica));
     }
     String prefix = replica.getRawPath().replaceFirst("/$", "");
     String path = request.getRawPath();

@@ -7,6 +7,7 @@ import io.quorate.resilience.Verdict;
 import io.quorate.resilience.balance.HealthChecker;
 import io.quorate.resilience.balance.LoadBalancer;
 import io.quorate.resilience.balance.Replica;
+import io.quorate.resilience.judge.TargetName;
 import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.Tensors;
 import java.io.IOException;
@@ -68,6 +69,17 @@ public final class RemoteModel implements Model<Tensors, Tensors> {
             "maxResponseBytes must be 1 to 2^30, was " + maxResponseBytes);
       }
       headers = Map.copyOf(headers);
+      headers.forEach(
+          (name, value) -> {
+            // The HTTP client would refuse the value later, and quote it.
+            if (value.chars().anyMatch(c -> c < ' ' && c != '\t' || c == 0x7f || c > 0xff)) {
+              throw new IllegalArgumentException(
+                  "the value of header "
+                      + name
+                      + " must have no line break, control character"
+                      + " or character above U+00FF; strip a token that comes from a file");
+            }
+          });
     }
 
     /** A shared client, binary tensors without compression, a minute, and responses of 64 MiB. */
@@ -153,7 +165,8 @@ public final class RemoteModel implements Model<Tensors, Tensors> {
     if (server.getHost() == null
         || server.getRawQuery() != null
         || !("http".equals(server.getScheme()) || "https".equals(server.getScheme()))) {
-      throw new IllegalArgumentException("server must be like http://host:port, was " + server);
+      throw new IllegalArgumentException(
+          "server must be like http://host:port, was " + TargetName.of(server));
     }
     return new RemoteModel(
         server.toString().replaceFirst("/$", ""), "/v2/models/" + segment("name", name), options);
@@ -335,7 +348,7 @@ public final class RemoteModel implements Model<Tensors, Tensors> {
   /** The JDK's exception for a refused connection has no message. */
   private Throwable withAddress(Throwable failure) {
     return failure instanceof ConnectException
-        ? new ConnectException("cannot connect to " + server).initCause(failure)
+        ? new ConnectException("cannot connect to " + TargetName.of(server)).initCause(failure)
         : failure;
   }
 
@@ -424,6 +437,6 @@ public final class RemoteModel implements Model<Tensors, Tensors> {
 
   @Override
   public String toString() {
-    return server + path;
+    return TargetName.of(server) + path;
   }
 }
