@@ -151,7 +151,9 @@ class JobRecordTest {
     open("a b c d e");
     assertAllFail(CAUSE);
     for (String node : fleet.running()) {
-      assertThat(fleet.report(node, "training").text("cause")).contains(CAUSE);
+      assertThat(fleet.report(node, "training").text("cause"))
+          .contains("Exception")
+          .doesNotContain(CAUSE);
       assertThat(fleet.await(Admin.of(fleet.on(node).environment()).page("/ready")).status())
           .isEqualTo(200);
     }

@@ -62,10 +62,12 @@ class JobTableTest {
 
       cluster.run(45);
       assertThat(cluster.quorate("status").text())
-          .contains("ranker 7 failed", "step 30", "row 17 has no label");
+          .contains("ranker 7 failed", "step 30", "Exception")
+          .doesNotContain("row 17");
       assertThat(cluster.quorate("doctor").out())
           .containsOnlyOnce("training job ranker has failed")
-          .contains("row 17");
+          .contains("its message is in the job's log")
+          .doesNotContain("row 17");
 
       Environment early = cluster.node(1).environment();
       TrainingJob.open(

@@ -404,10 +404,12 @@ public final class JobDriver implements Lifecycle {
     if (!ending) {
       int needed =
           error instanceof TrainingException || error instanceof IllegalArgumentException ? 2 : 1;
-      end(
-          Optional.empty(),
-          error,
-          ledger.update(left, state -> state.lose(self, FailureInspector.reason(error), needed)));
+      // The class marks a message that may come from the application, which reports then omit.
+      String reason =
+          error instanceof TrainingException
+              ? FailureInspector.reason(error)
+              : FailureInspector.text(error);
+      end(Optional.empty(), error, ledger.update(left, state -> state.lose(self, reason, needed)));
     }
   }
 

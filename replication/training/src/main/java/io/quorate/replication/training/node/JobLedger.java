@@ -34,12 +34,17 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiFunction;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
+import java.util.regex.Pattern;
 
 /**
  * One node's access to the agreed record of a job. It outlives the node's part in the job, so that
  * the node's report keeps showing the outcome. Thread-safe; the state belongs to {@link #LOOP}.
  */
 final class JobLedger {
+  /** The class of an exception and all text after it, as {@link Throwable#toString} joins them. */
+  private static final Pattern EXCEPTION_MESSAGE =
+      Pattern.compile("(?s)(\\.[A-Z][\\w$]*|Exception|Error): .*");
+
   static final String KIND = "training";
   static final String LOOP = "training-job";
 
@@ -345,7 +350,7 @@ final class JobLedger {
             .with(observer.report());
     List<HealthFinding> findings = new ArrayList<>(observer.finding().stream().toList());
     if (!finished && !now.note().isEmpty()) {
-      report = report.with("cause", now.note());
+      report = report.with("cause", publicNote(now));
       findings.add(0, findingOf(now));
     }
     return findings.isEmpty()
@@ -353,15 +358,25 @@ final class JobLedger {
         : report.with(Report.from(StatusReportCodec.problems(findings)));
   }
 
+  /**
+   * The note up to the class of its first exception, whose message may quote a row. Every peer can
+   * read reports.
+   */
+  private static String publicNote(JobState now) {
+    return EXCEPTION_MESSAGE
+        .matcher(now.note())
+        .replaceFirst("$1; its message is in the job's log");
+  }
+
   private HealthFinding findingOf(JobState now) {
     return now.phase() == Phase.FAILED
         ? new HealthFinding(
             "training job " + job + " has failed",
-            now.note(),
+            publicNote(now),
             "correct the cause, and open the job again on its nodes" + keptVersion(now))
         : new HealthFinding(
             "training job " + job + " has a problem",
-            now.note(),
+            publicNote(now),
             "check that the job's nodes run, with equal options and data");
   }
 }
