@@ -66,7 +66,7 @@ class JobTableTest {
           .doesNotContain("row 17");
       assertThat(cluster.quorate("doctor").out())
           .containsOnlyOnce("training job ranker has failed")
-          .contains("its message is in the job's log")
+          .contains("IllegalStateException; its message")
           .doesNotContain("row 17");
 
       Environment early = cluster.node(1).environment();

@@ -314,9 +314,18 @@ final class KafkaTopicCatalog implements AutoCloseable {
   /** Creates a topic of the bus itself with one partition, unless the topic exists. */
   synchronized void createOwn(String name, Map<String, String> config) {
     if (!exists(name)) {
-      createInKafka(
-          new NewTopic(names.outside(name), Optional.of(1), Optional.empty()).configs(config));
+      createInKafka(new NewTopic(names.outside(name), 1, replicas()).configs(config));
     }
+  }
+
+  /**
+   * Three, or one for each broker if there are fewer. The brokers' own default is a single copy.
+   */
+  private short replicas() {
+    int brokers =
+        get("cannot list the brokers", clients.admin().describeCluster().nodes(), options.timeout())
+            .size();
+    return (short) Math.max(1, Math.min(3, brokers));
   }
 
   /** Returns false if the topic has existed before. */
@@ -407,7 +416,7 @@ final class KafkaTopicCatalog implements AutoCloseable {
   }
 
   private NewTopic toKafka(String topic, TopicOptions wish) {
-    return new NewTopic(names.outside(topic), Optional.of(wish.partitions()), Optional.empty())
+    return new NewTopic(names.outside(topic), wish.partitions(), replicas())
         .configs(TopicConfigMapper.of(wish));
   }
 

@@ -26,6 +26,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -143,6 +144,29 @@ class KafkaOperationsTest {
                 throw e.getCause();
               }
             }));
+  }
+
+  @Test
+  void new_topics_ask_for_a_replica_on_each_broker_instead_of_the_default() throws Exception {
+    KafkaClients real = server.clients(Map.of());
+    List<Short> replicas = new CopyOnWriteArrayList<>();
+    Admin recording =
+        (Admin)
+            Proxy.newProxyInstance(
+                Admin.class.getClassLoader(),
+                new Class<?>[] {Admin.class},
+                (proxy, method, arguments) -> {
+                  if (method.getName().equals("createTopics")) {
+                    ((Collection<?>) arguments[0])
+                        .forEach(topic -> replicas.add(((NewTopic) topic).replicationFactor()));
+                  }
+                  return method.invoke(real.admin(), arguments);
+                });
+    KafkaBus bus = bus(new KafkaClients(recording, real.producer(), real.consumers()));
+
+    get(bus.create("replicated", KafkaBus.topicOptions()));
+
+    assertThat(replicas).containsOnly((short) 1);
   }
 
   @Test

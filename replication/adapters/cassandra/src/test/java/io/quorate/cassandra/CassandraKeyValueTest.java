@@ -178,14 +178,27 @@ class CassandraKeyValueTest {
               .join();
       embedded.ready().join();
       embedded.put("user-2", bytes).join();
+      embedded
+          .put(
+              "session",
+              bytes,
+              WriteOptions.at(Consistency.QUORUM).withTimeToLive(Duration.ofHours(1)))
+          .join();
 
       embedded
-          .forEach((user, found) -> profiles.put(user, found.value().orElseThrow()).join())
+          .forEach(
+              (user, found) -> {
+                var sameExpiry =
+                    new WriteOptions(Consistency.QUORUM, Duration.ofSeconds(2), found.timeToLive());
+                profiles.put(user, found.value().orElseThrow(), sameExpiry).join();
+              })
           .join();
     }
 
     assertThat(profiles.get("user-1").join().value()).hasValue(bytes);
     assertThat(profiles.get("user-2").join().value()).hasValue(bytes);
+    assertThat(profiles.get("user-2").join().timeToLive()).isEmpty();
+    assertThat(profiles.get("session").join().timeToLive()).isPresent();
   }
 
   @Test
