@@ -13,7 +13,7 @@ final class LibraryClasses {
   static final JavaClasses LIBRARIES =
       new ClassFileImporter()
           .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
-          .withImportOption(location -> !location.contains("/testkit/"))
+          .withImportOption(location -> !location.contains("testkit"))
           .importPackages(
               "io.quorate.core",
               "io.quorate.partitioning",

@@ -71,11 +71,14 @@ public final class CircuitBreaker implements Measured {
 
   private static final Logger log = LoggerFactory.getLogger(CircuitBreaker.class);
 
+  private static final VarHandle LISTENER;
   private static final VarHandle PHASE;
 
   static {
     try {
       PHASE = MethodHandles.lookup().findVarHandle(CircuitBreaker.class, "phase", Phase.class);
+      LISTENER =
+          MethodHandles.lookup().findVarHandle(CircuitBreaker.class, "listener", Listener.class);
     } catch (ReflectiveOperationException e) {
       throw new ExceptionInInitializerError(e);
     }
@@ -518,8 +521,11 @@ public final class CircuitBreaker implements Measured {
                 + ", or with ignored-exceptions in Spring");
   }
 
-  synchronized void addListener(Listener added) {
-    listener = ContainedListener.plus(listener, added);
+  void addListener(Listener added) {
+    Listener present;
+    do {
+      present = listener;
+    } while (!LISTENER.compareAndSet(this, present, ContainedListener.plus(present, added)));
   }
 
   /** Listeners learn that the open time is over when it is, not with the next call. */

@@ -1,6 +1,8 @@
 package io.quorate.resilience;
 
 import io.quorate.resilience.window.Latencies;
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Executor;
@@ -18,6 +20,17 @@ import org.slf4j.LoggerFactory;
  */
 final class Pipeline {
   private static final Logger log = LoggerFactory.getLogger(Guard.class);
+
+  private static final VarHandle LISTENER;
+
+  static {
+    try {
+      LISTENER =
+          MethodHandles.lookup().findVarHandle(Pipeline.class, "listener", Listener.class);
+    } catch (ReflectiveOperationException e) {
+      throw new ExceptionInInitializerError(e);
+    }
+  }
 
   /** Says: do not try again. */
   static final long GIVE_UP = -1;
@@ -116,8 +129,11 @@ final class Pipeline {
             || breaker != null && breaker.timed();
   }
 
-  synchronized void addListener(Listener added) {
-    listener = ContainedListener.plus(listener, added);
+  void addListener(Listener added) {
+    Listener present;
+    do {
+      present = listener;
+    } while (!LISTENER.compareAndSet(this, present, ContainedListener.plus(present, added)));
     timed = true;
     watched = true;
     if (breaker != null) {

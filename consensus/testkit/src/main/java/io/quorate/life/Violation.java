@@ -3,10 +3,14 @@ package io.quorate.life;
 import io.quorate.core.future.FailureInspector;
 import java.util.List;
 import java.util.Locale;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** The violation of a guarantee that the simulation checks. */
 final class Violation extends AssertionError {
+  private static final Pattern FUTURES =
+      Pattern.compile("io\\.quorate\\.core\\.(callback|future|lifecycle)\\.");
+
   final Check check;
 
   Violation(Check check, String what) {
@@ -18,7 +22,7 @@ final class Violation extends AssertionError {
   static List<StackTraceElement> place(StackTraceElement[] stack) {
     return Stream.of(stack)
         .filter(frame -> frame.getModuleName() == null)
-        .filter(frame -> !frame.getClassName().startsWith(FailureInspector.class.getPackageName()))
+        .filter(frame -> !FUTURES.matcher(frame.getClassName()).lookingAt())
         .limit(3)
         .toList();
   }

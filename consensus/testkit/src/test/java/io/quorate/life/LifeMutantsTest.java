@@ -58,7 +58,7 @@ class LifeMutantsTest {
               "order: the token of lock");
       case WORK ->
           new Bug(
-              "core",
+              "core/topics",
               new Mutant(
                   "some messages are acknowledged without a delivery",
                   "io.quorate.core.pubsub.bus.BusSubscription",

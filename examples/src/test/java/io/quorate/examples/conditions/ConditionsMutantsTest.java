@@ -131,8 +131,9 @@ class ConditionsMutantsTest {
               bug(
                   "messages for later pass through one member",
                   "consensus.topic.RemoteBrokerClient",
-                  "&& !(command instanceof BrokerCommand.Schedule)",
-                  "")),
+                  "return command instanceof BrokerCommand.Change",
+                  "return command instanceof BrokerCommand.Schedule"
+                      + " || command instanceof BrokerCommand.Change")),
           new Fault("store far+narrow", Check.PROGRESS, FIXED_WINDOW),
           new Fault("quorum far+narrow", Check.PROGRESS, FIXED_WINDOW),
           new Fault("checkpoints far+narrow", Check.PROGRESS, FIXED_WINDOW),

@@ -120,7 +120,7 @@ public final class TableFiles {
         }
       }
     }
-    Set<String> names = Set.copyOf(files);
+    Set<String> names = new TreeSet<>(files);
     for (String file : files) {
       String original = COPY_MARK.matcher(file).replaceFirst("$1$2");
       if (!original.equals(file) && names.contains(original)) {
