@@ -1,13 +1,11 @@
 package io.quorate.onnx;
 
-import ai.onnxruntime.TensorInfo;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
-import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.UnaryOperator;
 
@@ -17,19 +15,12 @@ import java.util.function.UnaryOperator;
  */
 final class FixedRowsAdapter {
   private final int fixedRows;
-  private final Map<String, TensorInfo> inputs;
-  private final RowIndependenceCheck independenceCheck = new RowIndependenceCheck();
 
-  FixedRowsAdapter(int fixedRows, Map<String, TensorInfo> inputs) {
+  FixedRowsAdapter(int fixedRows) {
     this.fixedRows = fixedRows;
-    this.inputs = inputs;
   }
 
-  /**
-   * Computes the answer to {@code input}.
-   *
-   * @throws IllegalArgumentException if the rows of the model affect each other
-   */
+  /** Computes the answer to {@code input}, whose rows must be independent. */
   Tensors compute(UnaryOperator<Tensors> model, Tensors input) {
     int rows = input.rows();
     TreeMap<String, List<Tensor>> parts = new TreeMap<>();
@@ -37,17 +28,7 @@ final class FixedRowsAdapter {
     for (int from = 0; from < Math.max(1, rows); from += fixedRows) {
       Tensors step = filled(input, from);
       Tensors output = model.apply(step);
-      if (!independenceCheck.holdFor(model, step, output)) {
-        String name = input.byName().firstKey();
-        throw new IllegalArgumentException(
-            "input "
-                + name
-                + " must be "
-                + OrtTensorConverter.text(inputs.get(name))
-                + ", was "
-                + input.get(name)
-                + ": the rows of this model affect each other, so none can be added or split off");
-      }
+      RequestJoiner.requireRows(output, fixedRows);
       OutputSizeLimit.OF_HEAP.checkWhole(output, rows);
       output
           .byName()
@@ -64,7 +45,7 @@ final class FixedRowsAdapter {
    */
   private Tensors filled(Tensors input, int from) {
     int present = Math.min(fixedRows, input.rows() - from);
-    Tensors filler = VerifiedRequestBatcher.rows(input, from, 1);
+    Tensors filler = RequestJoiner.rows(input, from, 1);
     if (present == 0) {
       for (Tensor tensor : filler.byName().values()) {
         if (tensor.values() instanceof long[] longs) {
@@ -74,9 +55,8 @@ final class FixedRowsAdapter {
         }
       }
     }
-    List<Tensors> rows =
-        new ArrayList<>(List.of(VerifiedRequestBatcher.rows(input, from, present)));
+    List<Tensors> rows = new ArrayList<>(List.of(RequestJoiner.rows(input, from, present)));
     rows.addAll(Collections.nCopies(fixedRows - present, filler));
-    return VerifiedRequestBatcher.joined(rows);
+    return RequestJoiner.joined(rows);
   }
 }

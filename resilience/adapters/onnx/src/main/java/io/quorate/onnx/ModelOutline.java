@@ -1,12 +1,12 @@
 package io.quorate.onnx;
 
-import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.InvalidProtocolBufferException;
-import com.google.protobuf.WireFormat;
+import io.quorate.onnx.OnnxProtoReader.Field;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -14,9 +14,15 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
+import java.util.SortedSet;
+import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,32 +33,31 @@ import org.slf4j.LoggerFactory;
  */
 final class ModelOutline {
   private static final Logger log = LoggerFactory.getLogger(OnnxModel.class);
-  private static final int MAX_TEXT_BYTES = 4_096;
+  private static final Set<String> STANDARD_DOMAINS = Set.of("", "ai.onnx");
+  private static final int FLOAT = 1;
+  private static final int INT32 = 6;
+  private static final int INT64 = 7;
+  private static final int BOOL = 9;
 
-  /** Reads any part of a nested message or a text. */
-  private interface Field {
-    void read() throws IOException;
-  }
+  /** Floats count as integers up to this size, so that their products are exact. */
+  private static final int MAX_WHOLE_FLOAT = 4_096;
 
-  private final CodedInputStream in;
-  private final Set<String> weightFiles = new HashSet<>();
+  private final OnnxProtoReader in;
+  private final SortedSet<String> weightFiles = new TreeSet<>();
   private final Set<String> unranked = new HashSet<>();
-  private final List<RowWiseGraphCheck.Node> nodes = new ArrayList<>();
+  private final List<OnnxNode> nodes = new ArrayList<>();
+  private final Map<String, SymbolicTensor> weights = new HashMap<>();
+  private long opset;
 
-  /** The number of dimensions of each initializer. */
-  private final Map<String, Long> weightRanks = new HashMap<>();
-
-  /** The number of classes, by the output of a ZipMap node or of an Identity node behind one. */
-  private final Map<String, Long> classes = new HashMap<>();
-
-  private ModelOutline(CodedInputStream in) {
-    this.in = in;
+  private ModelOutline(InputStream model) {
+    this.in = new OnnxProtoReader(model);
   }
 
   static ModelOutline of(InputStream model) throws IOException {
-    ModelOutline outline = new ModelOutline(CodedInputStream.newInstance(model));
+    ModelOutline outline = new ModelOutline(model);
     try {
-      outline.read(Map.of(7, outline::readGraph));
+      outline.in.read(
+          Map.of(7, outline::readGraph, 8, outline::readOpset, 25, outline::readFunction));
     } catch (InvalidProtocolBufferException e) {
       // The runtime reports a damaged file, and reads its own format, which has a single file.
       log.debug("model is not a protocol buffer", e);
@@ -61,20 +66,39 @@ final class ModelOutline {
     return outline;
   }
 
-  /** The size of a model and of the files with its weights. */
-  static long totalBytes(Path model) throws IOException {
-    File file = model.toAbsolutePath().toFile();
+  static ModelOutline of(Path model) throws IOException {
     try (InputStream content = Files.newInputStream(model)) {
-      return file.length()
-          + of(content).weightFiles.stream()
-              .mapToLong(name -> new File(file.getParent(), name).length())
-              .sum();
+      return of(content);
     }
   }
 
-  /** Returns whether the operators of the graph prove that no row affects another. */
-  boolean isRowWise() {
-    return RowWiseGraphCheck.passes(nodes, weightRanks);
+  /** The size of a model and of the files with its weights. */
+  static long totalBytes(Path model) throws IOException {
+    File file = model.toAbsolutePath().toFile();
+    return file.length()
+        + of(model).weightFiles.stream()
+            .mapToLong(name -> new File(file.getParent(), name).length())
+            .sum();
+  }
+
+  /** The operators of the main graph, in topological order; empty if the file is unreadable. */
+  List<OnnxNode> nodes() {
+    return nodes;
+  }
+
+  /** The initializers of the main graph. */
+  Map<String, SymbolicTensor> weights() {
+    return weights;
+  }
+
+  /** The version of the standard operators. */
+  long opset() {
+    return opset;
+  }
+
+  /** The files with weights that the model names, relative to its folder. */
+  SortedSet<String> weightFiles() {
+    return weightFiles;
   }
 
   /** Returns false for an input or output without a shape, which the runtime calls a scalar. */
@@ -82,75 +106,156 @@ final class ModelOutline {
     return !unranked.contains(port);
   }
 
-  /** The files with weights that the model names, and that are not beside it. */
-  static List<String> missingWeights(Path model) throws IOException {
-    String folder = model.toAbsolutePath().toFile().getParent();
-    try (InputStream content = Files.newInputStream(model)) {
-      return of(content).weightFiles.stream()
-          .filter(name -> !new File(folder, name).exists())
-          .sorted()
-          .toList();
+  /** The most values that a dense layer takes or gives for one row; 0 without such layers. */
+  long widestLayer() {
+    return nodes.stream()
+        .filter(node -> node.operator().equals("MatMul") || node.operator().equals("Gemm"))
+        .flatMap(node -> node.inputs().stream())
+        .filter(weights::containsKey)
+        .flatMap(name -> weights.get(name).shape().stream())
+        .mapToLong(Dimension::value)
+        .max()
+        .orElse(0);
+  }
+
+  private void readOpset() throws IOException {
+    StringBuilder domain = new StringBuilder();
+    AtomicLong version = new AtomicLong();
+    in.read(Map.of(1, in.textInto(domain)), Map.of(2, version::set));
+    if (STANDARD_DOMAINS.contains(domain.toString())) {
+      opset = version.get();
     }
   }
 
-  /** The number of classes in an output of maps; -1 if no ZipMap of the main graph lists them. */
-  long classes(String output) {
-    return classes.getOrDefault(output, -1L);
-  }
-
   private void readGraph() throws IOException {
-    read(
+    Field node = () -> nodes.add(readNode());
+    Field initializer =
+        () -> {
+          StringBuilder name = new StringBuilder();
+          SymbolicTensor tensor = readTensor(name);
+          weights.put(name.toString(), tensor);
+        };
+    in.read(
         Map.of(
-            1, this::readNode, 5, this::readInitializer, 11, this::readPort, 12, this::readPort));
+            1, node, 5, initializer, 11, this::readPort, 12, this::readPort, 15, this::findSparse));
   }
 
-  private void readInitializer() throws IOException {
-    StringBuilder name = new StringBuilder();
-    List<Long> dimensions = new ArrayList<>();
-    read(Map.of(8, textInto(name), 13, this::readExternalData), Map.of(1, dimensions::add));
-    weightRanks.put(name.toString(), (long) dimensions.size());
+  // Subgraphs, functions and sparse tensors matter only for the files that they name.
+  private void readSubgraph() throws IOException {
+    in.read(Map.of(1, this::readNode, 5, this::findTensor, 15, this::findSparse));
   }
 
-  /** Nodes are sorted topologically, so a node's input is known before the node. */
-  private void readNode() throws IOException {
+  private void readFunction() throws IOException {
+    in.read(Map.of(7, this::readNode));
+  }
+
+  private void findSparse() throws IOException {
+    in.read(Map.of(1, this::findTensor, 2, this::findTensor));
+  }
+
+  private void findTensor() throws IOException {
+    in.read(Map.of(13, this::readExternalData));
+  }
+
+  private SymbolicTensor readTensor(StringBuilder name) throws IOException {
+    List<Dimension> shape = new ArrayList<>();
+    List<Dimension> elements = new ArrayList<>();
+    AtomicLong type = new AtomicLong();
+    AtomicReference<byte[]> raw = new AtomicReference<>(new byte[0]);
+    Field bytes = () -> raw.set(in.readBytes(Long.BYTES * SymbolicTensor.MAX_ELEMENTS));
+    LongConsumer element =
+        value -> {
+          if (elements.size() < SymbolicTensor.MAX_ELEMENTS) {
+            elements.add(Dimension.of(value));
+          }
+        };
+    in.read(
+        Map.of(4, bytes, 8, in.textInto(name), 9, bytes, 13, this::readExternalData),
+        Map.of(1, size -> shape.add(Dimension.of(size)), 2, type::set, 5, element, 7, element));
+    SymbolicTensor tensor = SymbolicTensor.of(shape);
+    int width = type.get() == INT64 ? Long.BYTES : type.get() == BOOL ? 1 : Integer.BYTES;
+    if (tensor.rank() > 1 || !Set.of(FLOAT, INT32, INT64, BOOL).contains(type.intValue())) {
+      return tensor;
+    }
+    ByteBuffer data = ByteBuffer.wrap(raw.get()).order(ByteOrder.LITTLE_ENDIAN);
+    while (data.remaining() >= width) {
+      elements.add(elementOf(type.intValue(), data));
+    }
+    return tensor.withElements(
+        Optional.of(elements).filter(all -> tensor.fromEnd(1).is(all.size())));
+  }
+
+  private static Dimension elementOf(int type, ByteBuffer data) {
+    if (type != FLOAT) {
+      return Dimension.of(
+          type == INT64 ? data.getLong() : type == INT32 ? data.getInt() : data.get());
+    }
+    float value = data.getFloat();
+    return Math.abs(value) <= MAX_WHOLE_FLOAT && value == Math.rint(value)
+        ? Dimension.of((long) value)
+        : Dimension.unknown();
+  }
+
+  private OnnxNode readNode() throws IOException {
     List<String> inputs = new ArrayList<>();
     List<String> outputs = new ArrayList<>();
     StringBuilder operator = new StringBuilder();
     StringBuilder domain = new StringBuilder();
-    Map<String, Long> integers = new HashMap<>();
-    AtomicLong labels = new AtomicLong();
-    Field input = () -> inputs.add(readText());
-    Field output = () -> outputs.add(readText());
-    Field attribute = () -> readAttribute(integers, labels);
-    read(Map.of(1, input, 2, output, 4, textInto(operator), 5, attribute, 7, textInto(domain)));
-    String type = operator.toString();
-    nodes.add(new RowWiseGraphCheck.Node(domain.toString(), type, inputs, outputs, integers));
-    if (inputs.isEmpty() || outputs.isEmpty()) {
-      return;
-    }
-    if (type.equals("ZipMap") && labels.get() > 0) {
-      classes.put(outputs.get(0), labels.get());
-    } else if (type.equals("Identity") && classes(inputs.get(0)) > 0) {
-      classes.put(outputs.get(0), classes(inputs.get(0)));
-    }
+    Map<String, OnnxNode.Attribute> attributes = new HashMap<>();
+    Field input = () -> inputs.add(in.readText());
+    Field output = () -> outputs.add(in.readText());
+    Field attribute = () -> readAttribute(attributes);
+    in.read(
+        Map.of(
+            1, input, 2, output, 4, in.textInto(operator), 5, attribute, 7, in.textInto(domain)));
+    String prefix = STANDARD_DOMAINS.contains(domain.toString()) ? "" : domain + ".";
+    return new OnnxNode(prefix + operator, inputs, outputs, attributes);
   }
 
-  /** Stores an attribute's single integer, and counts the entries of a list. */
-  private void readAttribute(Map<String, Long> integers, AtomicLong listEntries)
-      throws IOException {
+  private void readAttribute(Map<String, OnnxNode.Attribute> attributes) throws IOException {
     StringBuilder name = new StringBuilder();
-    // A writer of proto3 omits a value of 0.
-    AtomicLong single = new AtomicLong();
-    read(
-        Map.of(1, textInto(name), 9, listEntries::incrementAndGet),
-        Map.of(3, single::set, 8, entry -> listEntries.incrementAndGet()));
-    integers.put(name.toString(), single.get());
+    List<Long> integers = new ArrayList<>();
+    List<String> texts = new ArrayList<>();
+    AtomicInteger count = new AtomicInteger();
+    AtomicReference<SymbolicTensor> tensor = new AtomicReference<>();
+    // The lists of a forest have millions of entries. The name may follow its list.
+    BooleanSupplier keepsNext =
+        () ->
+            count.incrementAndGet() <= SymbolicTensor.MAX_ELEMENTS
+                || name.isEmpty()
+                || name.indexOf(ClassNameFinder.ATTRIBUTE_PREFIX) == 0;
+    LongConsumer integer =
+        value -> {
+          if (keepsNext.getAsBoolean()) {
+            integers.add(value);
+          }
+        };
+    Field text =
+        () -> {
+          if (keepsNext.getAsBoolean()) {
+            texts.add(in.readText());
+          }
+        };
+    in.read(
+        Map.ofEntries(
+            Map.entry(1, in.textInto(name)),
+            Map.entry(4, text),
+            Map.<Integer, Field>entry(5, () -> tensor.set(readTensor(new StringBuilder()))),
+            Map.<Integer, Field>entry(6, this::readSubgraph),
+            Map.entry(9, text),
+            Map.<Integer, Field>entry(10, this::findTensor),
+            Map.<Integer, Field>entry(11, this::readSubgraph),
+            Map.<Integer, Field>entry(22, this::findSparse)),
+        Map.of(3, integer, 8, integer));
+    attributes.put(
+        name.toString(),
+        new OnnxNode.Attribute(integers, texts, count.get(), Optional.ofNullable(tensor.get())));
   }
 
   private void readExternalData() throws IOException {
     StringBuilder key = new StringBuilder();
     StringBuilder value = new StringBuilder();
-    read(Map.of(1, textInto(key), 2, textInto(value)));
+    in.read(Map.of(1, in.textInto(key), 2, in.textInto(value)));
     if (key.toString().equals("location")) {
       weightFiles.add(value.toString());
     }
@@ -160,57 +265,11 @@ final class ModelOutline {
     StringBuilder name = new StringBuilder();
     AtomicBoolean hasShape = new AtomicBoolean();
     Field shape = () -> hasShape.set(true);
-    Field tensorType = () -> read(Map.of(2, shape));
-    Field type = () -> read(Map.of(1, tensorType));
-    read(Map.of(1, textInto(name), 2, type));
+    Field tensorType = () -> in.read(Map.of(2, shape));
+    Field type = () -> in.read(Map.of(1, tensorType));
+    in.read(Map.of(1, in.textInto(name), 2, type));
     if (!hasShape.get()) {
       unranked.add(name.toString());
-    }
-  }
-
-  private Field textInto(StringBuilder text) {
-    return () -> text.replace(0, text.length(), readText());
-  }
-
-  private String readText() throws IOException {
-    byte[] bytes = in.readRawBytes(Math.min(MAX_TEXT_BYTES, in.getBytesUntilLimit()));
-    return new String(bytes, StandardCharsets.UTF_8);
-  }
-
-  private void read(Map<Integer, Field> fields) throws IOException {
-    read(fields, Map.of());
-  }
-
-  /**
-   * Reads the given fields of the current message, and skips all others.
-   *
-   * @param integers receive each value of a field of integers, which may be packed
-   */
-  private void read(Map<Integer, Field> fields, Map<Integer, LongConsumer> integers)
-      throws IOException {
-    for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
-      int type = WireFormat.getTagWireType(tag);
-      LongConsumer integer = integers.get(WireFormat.getTagFieldNumber(tag));
-      Field field =
-          integer == null
-              ? fields.get(WireFormat.getTagFieldNumber(tag))
-              : () -> readPacked(integer);
-      if (integer != null && type == WireFormat.WIRETYPE_VARINT) {
-        integer.accept(in.readRawVarint64());
-      } else if (field != null && type == WireFormat.WIRETYPE_LENGTH_DELIMITED) {
-        int outer = in.pushLimit(in.readRawVarint32());
-        field.read();
-        in.skipRawBytes(in.getBytesUntilLimit());
-        in.popLimit(outer);
-      } else {
-        in.skipField(tag);
-      }
-    }
-  }
-
-  private void readPacked(LongConsumer integers) throws IOException {
-    while (!in.isAtEnd()) {
-      integers.accept(in.readRawVarint64());
     }
   }
 }

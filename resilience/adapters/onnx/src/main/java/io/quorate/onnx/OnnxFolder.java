@@ -8,11 +8,11 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
@@ -53,10 +53,16 @@ public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
   private final Optional<String> only;
 
   private final Map<String, Integer> batchSizes;
+  private final Set<String> independent;
   private final boolean omitsOutputs;
 
   private OnnxFolder(
-      Path folder, Optional<String> only, Map<String, Integer> batchSizes, boolean omitsOutputs) {
+      Path folder,
+      Optional<String> only,
+      Map<String, Integer> batchSizes,
+      Set<String> independent,
+      boolean omitsOutputs) {
+    this.independent = independent;
     this.folder = folder;
     this.only = only;
     this.batchSizes = batchSizes;
@@ -72,7 +78,7 @@ public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
     if (!Files.isDirectory(folder)) {
       throw new IllegalArgumentException("folder must be a directory, was " + folder);
     }
-    return new OnnxFolder(folder, Optional.empty(), Map.of(), false);
+    return new OnnxFolder(folder, Optional.empty(), Map.of(), Set.of(), false);
   }
 
   /**
@@ -86,7 +92,11 @@ public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
       throw new IllegalArgumentException("model must be a file NAME.onnx, was " + file);
     }
     return new OnnxFolder(
-        file.toAbsolutePath().getParent(), Optional.of(withoutSuffix(name)), Map.of(), false);
+        file.toAbsolutePath().getParent(),
+        Optional.of(withoutSuffix(name)),
+        Map.of(),
+        Set.of(),
+        false);
   }
 
   /**
@@ -101,7 +111,7 @@ public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
       throw new IllegalArgumentException(
           "rowsByName must have sizes of at least 1, was " + rowsByName);
     }
-    return new OnnxFolder(folder, only, Map.copyOf(rowsByName), omitsOutputs);
+    return new OnnxFolder(folder, only, Map.copyOf(rowsByName), independent, omitsOutputs);
   }
 
   /**
@@ -111,7 +121,17 @@ public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
    * @since 0.2.0
    */
   public OnnxFolder withRequestedOutputsOnly() {
-    return new OnnxFolder(folder, only, batchSizes, true);
+    return new OnnxFolder(folder, only, batchSizes, independent, true);
+  }
+
+  /**
+   * Creates a loader that {@linkplain OnnxModel#withIndependentRows declares the rows independent}
+   * for all versions of the named models.
+   *
+   * @since 0.4.0
+   */
+  public OnnxFolder withIndependentRows(Set<String> names) {
+    return new OnnxFolder(folder, only, batchSizes, Set.copyOf(names), omitsOutputs);
   }
 
   private static String withoutSuffix(String name) {
@@ -143,6 +163,9 @@ public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
               + (version.equals("1") ? " or " + name + SUFFIX : ""));
     }
     OnnxModel model = OnnxModel.open(file).withHalfOutputs();
+    if (independent.contains(name)) {
+      model = model.withIndependentRows();
+    }
     if (omitsOutputs) {
       model = model.withRequestedOutputsOnly();
     }
@@ -185,16 +208,8 @@ public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
     Path file = files(name).get(version);
     return file == null
         ? ""
-        : fingerprint(file) + fingerprint(file.resolveSibling(file.getFileName() + ".data"));
-  }
-
-  private static String fingerprint(Path file) throws IOException {
-    try {
-      BasicFileAttributes its = Files.readAttributes(file, BasicFileAttributes.class);
-      return its.fileKey() + " " + its.size() + " " + its.lastModifiedTime() + ";";
-    } catch (NoSuchFileException e) {
-      return "";
-    }
+        : OnnxModelOpener.fingerprint(file)
+            + OnnxModelOpener.fingerprint(file.resolveSibling(file.getFileName() + ".data"));
   }
 
   private Map<String, Path> files(String name) throws IOException {

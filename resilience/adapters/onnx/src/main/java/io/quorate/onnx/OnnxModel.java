@@ -23,47 +23,45 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.UnaryOperator;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A model in ONNX format, as frameworks export it: any number of inputs and outputs of the usual
  * types, with a fixed or a variable number of rows, in one file or in two.
  *
- * <p>A model that was exported for a fixed number of rows gets that number: missing rows are copies
- * of a given row, and more rows are computed in several steps. If the rows affect each other, as
- * the steps of a sequence do, any other number is refused. Requests whose rows differ in shape,
- * such as texts of different length, are computed separately. So are those of a model whose outputs
- * do not have one row for each row of the input, such as the objects found in all images.
+ * <p>Requests are joined or split only if the graph proves that its rows are independent, or after
+ * {@link #withIndependentRows}. Requests whose rows differ in shape, such as texts of different
+ * length, are computed separately. So are those of a model whose outputs do not have one row for
+ * each row of the input, such as the objects found in all images.
  *
- * <p>A request of more than 65,536 independent rows is computed in steps, unless the batch size is
- * 1. For a network of dense layers, steps begin above 4,096 rows. Working memory is kept while
- * requests of a similar size keep coming. An answer may take an eighth of the heap.
+ * <p>A model that was exported for a fixed number of independent rows takes any number: missing
+ * rows are copies of a given row, and more rows are computed in several steps.
+ *
+ * <p>A request of more than 4,096 independent rows is computed in steps, unless the batch size is
+ * 1. Working memory is kept while requests of a similar size keep coming. An answer may take an
+ * eighth of the heap.
  *
  * <p>An output that maps classes to probabilities, scikit-learn's ZipMap, becomes a matrix with one
  * column for each class in ascending order, as {@code predict_proba} returns it. Thread-safe.
  */
 public final class OnnxModel implements Model<Tensors, Tensors> {
+  private static final Logger log = LoggerFactory.getLogger(OnnxModel.class);
   private static final int CORES = Math.min(1_024, Runtime.getRuntime().availableProcessors());
 
-  /** A request of up to this many rows may be a series, which steps would cut. */
+  private static final String DECLARATION = "withIndependentRows (--independent-rows)";
+
+  /** The most independent rows that are computed whole. */
+  private static final int WHOLE_ROWS = 4_096;
+
+  /** A request that cannot be split is refused if it exceeds both these rows and these bytes. */
   private static final int SERIES_ROWS = 65_536;
 
-  /** The most rows that are computed whole if the graph is known to treat each row alone. */
-  private static final int ROW_WISE_ROWS = 4_096;
+  private static final long SERIES_LAYER_BYTES = 1L << 30;
 
   /** A longer request is computed alone: a batch would gain no time, and multiply its memory. */
   private static final int JOINED_ROWS = 1_024;
-
-  /** Further combinations of requested outputs get all outputs. */
-  private static final int MAX_SELECTIONS = 256;
-
-  /** Some outputs, with the tests of their rows. A test says nothing about other outputs. */
-  private record OutputSelection(
-      Set<String> names,
-      VerifiedRequestBatcher together,
-      FixedRowsAdapter fixed,
-      LargeRequestSplitter steps) {}
 
   private final ArenaSession session;
   private final Map<String, TensorInfo> inputs;
@@ -75,18 +73,21 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   private final int fixedRows;
 
   /** True if inputs and outputs have the same number of rows, as far as the model declares it. */
-  private final boolean joins;
+  private final boolean hasRows;
 
-  /** No request of up to this many rows is answered in steps. */
-  private final int wholeRows;
+  /** The reason why the rows are not proved to be independent; empty if they are. */
+  private final Optional<String> obstacle;
+
+  private final long widestLayer;
 
   /** The model's file or size, for the log. */
   private final String source;
 
-  private final OutputSelection allOutputs;
-  private final Map<Set<String>, OutputSelection> selections = new ConcurrentHashMap<>();
+  private final LargeRequestSplitter steps =
+      new LargeRequestSplitter(RealTime.clock(), OutputSizeLimit.OF_HEAP);
 
   // Set before the model is shared.
+  private boolean hasIndependentRows;
   private boolean keepsHalves;
   private boolean omitsOutputs;
   private OptionalInt ownBatchRows = OptionalInt.empty();
@@ -107,13 +108,15 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     this.source = source;
     this.bytes = bytes;
     this.inputs = tensors(session.getInputInfo().values());
+    Map<String, List<String>> classes = ClassNameFinder.of(outline.nodes());
     for (NodeInfo node : session.getOutputInfo().values()) {
-      outputs.put(
-          node.getName(),
+      List<String> names = classes.getOrDefault(node.getName(), List.of());
+      long columns = names.isEmpty() ? -1 : names.size();
+      Signature.Port port =
           ZipMapConverter.isZipMap(node.getInfo())
-              ? new Signature.Port(
-                  node.getName(), Tensor.Type.FP32, List.of(-1L, outline.classes(node.getName())))
-              : port(node.getName(), tensor("output", node), outline));
+              ? new Signature.Port(node.getName(), Tensor.Type.FP32, List.of(-1L, columns))
+              : port(node.getName(), tensor("output", node), outline);
+      outputs.put(node.getName(), port);
     }
     if (inputs.isEmpty()) {
       throw new IllegalArgumentException("it has no inputs.");
@@ -123,28 +126,33 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     inputs.forEach((name, info) -> ports.add(port(name, info, outline)));
     this.signature = new Signature("onnx_onnxv1", ports, List.copyOf(outputs.values()));
     long rows = rowsOf(inputs.values().iterator().next());
-    boolean alike =
+    this.hasRows =
         rows != 0
             && inputs.values().stream().allMatch(info -> rowsOf(info) == rows)
             && outputs.values().stream()
                 .allMatch(port -> port.isRanked() && port.shape().indexOf(rows) == 0);
-    this.joins = alike;
-    this.wholeRows = outline.isRowWise() ? ROW_WISE_ROWS : SERIES_ROWS;
-    this.fixedRows = alike && rows > 0 ? Math.toIntExact(rows) : 0;
+    this.fixedRows = hasRows && rows > 0 ? Math.toIntExact(rows) : 0;
+    Map<String, List<Long>> shapes = new LinkedHashMap<>();
+    ports.forEach(port -> shapes.put(port.name(), port.shape()));
+    this.obstacle =
+        hasRows
+            ? RowWiseGraphCheck.obstacle(outline, shapes, outputs.keySet(), fixedRows)
+            : Optional.of("its inputs and outputs do not declare the same number of rows");
+    this.hasIndependentRows = obstacle.isEmpty();
+    this.widestLayer = outline.widestLayer();
     this.session = new ArenaSession(OrtLibraryLoader.runtime(), session, inputs);
-    this.allOutputs = select(outputs.keySet());
-  }
-
-  private OutputSelection select(Set<String> names) {
-    return new OutputSelection(
-        names,
-        new VerifiedRequestBatcher(source),
-        new FixedRowsAdapter(fixedRows, inputs),
-        new LargeRequestSplitter(RealTime.clock(), OutputSizeLimit.OF_HEAP));
+    obstacle.ifPresent(
+        reason ->
+            log.info(
+                "requests to {} are computed one by one{}: {}",
+                source,
+                hasRows ? ", unless you set " + DECLARATION : "",
+                reason));
   }
 
   /**
-   * Opens a model by its path. Weights in a second file are found beside it.
+   * Opens a model by its path. Weights in a second file are found beside it, and are loaded from a
+   * temporary copy. Later changes of the files do not affect the model.
    *
    * @throws IllegalArgumentException if the runtime cannot read the model, or if an input or output
    *     is neither a tensor nor a ZipMap
@@ -152,6 +160,16 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
    */
   public static OnnxModel open(Path path) {
     return OnnxModelOpener.open(path);
+  }
+
+  /**
+   * As {@link #open(Path)}, without the copy of the weights. Use it only for files that nothing
+   * writes while the model is open, such as those of a registry.
+   *
+   * @since 0.4.0
+   */
+  public static OnnxModel openInPlace(Path path) {
+    return OnnxModelOpener.openInPlace(path);
   }
 
   /**
@@ -234,6 +252,34 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     return this;
   }
 
+  /**
+   * Declares that the answer to each row depends on no other row, where the graph does not prove
+   * that. Requests are then joined and split. If the declaration is wrong, callers get answers that
+   * depend on the inputs of other callers. It has no effect unless all inputs and outputs declare
+   * the same first dimension. Call it before the model is served.
+   *
+   * @return this model
+   * @since 0.4.0
+   */
+  public OnnxModel withIndependentRows() {
+    if (hasRows && !hasIndependentRows) {
+      hasIndependentRows = true;
+      log.info("rows of {} are declared independent, although {}", source, obstacle.orElseThrow());
+    }
+    return this;
+  }
+
+  /** Returns whether the rows are proved or declared to be independent. */
+  boolean hasIndependentRows() {
+    return hasIndependentRows;
+  }
+
+  /** Requests that cannot be joined get a batch each, so that all cores share them. */
+  @Override
+  public int maxRows() {
+    return hasIndependentRows ? Integer.MAX_VALUE : 1;
+  }
+
   @Override
   public int chooseBatchRows(int configured) {
     int rows = ownBatchRows.orElse(configured);
@@ -283,12 +329,22 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     boolean fits =
         (wanted.length == 0 || shape.length == wanted.length)
             && tensor.fits(OrtTensorConverter.typeOf(info));
-    for (int i = joins ? 1 : 0; i < wanted.length && fits; i++) {
+    for (int i = hasRows ? 1 : 0; i < wanted.length && fits; i++) {
       fits = wanted[i] < 0 || wanted[i] == shape[i];
     }
     if (!fits) {
       throw new IllegalArgumentException(
           "input " + name + " must be " + OrtTensorConverter.text(info) + ", was " + tensor);
+    }
+    if (fixedRows > 0 && !hasIndependentRows && tensor.rows() != fixedRows) {
+      throw new IllegalArgumentException(
+          "input "
+              + name
+              + " must be "
+              + OrtTensorConverter.text(info)
+              + ", was "
+              + tensor
+              + unsplit());
     }
     if (fixedRows > 0 && tensor.rows() != rows) {
       throw new IllegalArgumentException(
@@ -316,6 +372,11 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     }
   }
 
+  /** The end of the refusal of a request that would have to be filled or split. */
+  private String unsplit() {
+    return ": " + obstacle.orElseThrow() + ". If the rows are independent, set " + DECLARATION;
+  }
+
   /** One batch for each core. */
   @Override
   public int concurrency() {
@@ -325,7 +386,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   @Override
   public int rows(Tensors input) {
     // A request of the exported size is one step of the model, however many rows that has.
-    return joins && input.rows() != fixedRows ? Math.max(1, input.rows()) : 1;
+    return hasIndependentRows && input.rows() != fixedRows ? Math.max(1, input.rows()) : 1;
   }
 
   /**
@@ -338,8 +399,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   }
 
   /**
-   * Computes the answers, each as if its request were alone. Requests are joined only while tests
-   * on real batches confirm that. The tests can miss rare effects; see {@link #withBatchSize}.
+   * Computes the answers, each as if its request were alone.
    *
    * @throws IllegalArgumentException if an input is missing or does not fit, or if the answers
    *     would take more than an eighth of the heap
@@ -360,7 +420,9 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
       try {
         return compute(run, requests, selects);
       } catch (OutputSizeLimit.OversizedAnswerException e) {
-        if (selects || requests.size() > 1 || selectionOf(requests.get(0)).equals(allOutputs)) {
+        if (selects
+            || requests.size() > 1
+            || selectionOf(requests.get(0)).equals(outputs.keySet())) {
           throw e;
         }
         return compute(run, requests, true);
@@ -371,13 +433,16 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   /** Joins the requests that need the same outputs, and computes large ones alone. */
   private List<Tensors> compute(OnnxBatchRun run, List<Tensors> requests, boolean selects) {
     List<Tensors> answers = new ArrayList<>(requests);
-    Map<OutputSelection, List<Integer>> groups = new LinkedHashMap<>();
+    Map<Set<String>, List<Integer>> groups = new LinkedHashMap<>();
     for (int i = 0; i < requests.size(); i++) {
       Tensors request = requests.get(i);
-      OutputSelection selection = selects ? selectionOf(request) : allOutputs;
-      if (needsSteps(request.rows(), selection)) {
-        answers.set(i, selection.steps.compute(step -> computeRows(run, selection, step), request));
-      } else if (joins && !keepsRequestsWhole && request.rows() <= JOINED_ROWS) {
+      Set<String> selection = selects ? selectionOf(request) : outputs.keySet();
+      if (!hasIndependentRows) {
+        checkWhole(request.rows(), selection);
+        answers.set(i, computeRows(run, selection, request));
+      } else if (needsSteps(request.rows(), selection)) {
+        answers.set(i, steps.compute(step -> computeRows(run, selection, step), request));
+      } else if (!keepsRequestsWhole && request.rows() <= JOINED_ROWS) {
         groups.computeIfAbsent(selection, first -> new ArrayList<>()).add(i);
       } else {
         answers.set(i, computeRows(run, selection, request));
@@ -387,45 +452,56 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
         (selection, indexes) -> {
           List<Tensors> group = indexes.stream().map(requests::get).toList();
           Iterator<Tensors> computed =
-              selection.together.predict(all -> computeRows(run, selection, all), group).iterator();
+              RequestJoiner.predict(all -> computeRows(run, selection, all), group).iterator();
           indexes.forEach(i -> answers.set(i, computed.next()));
         });
     return answers;
   }
 
   /** Selects all outputs for an unknown name, so that the server's error can list them. */
-  private OutputSelection selectionOf(Tensors request) {
+  private Set<String> selectionOf(Tensors request) {
     List<String> requested = request.requestedOutputs();
-    if (requested.isEmpty()
-        || !outputs.keySet().containsAll(requested)
-        || requested.containsAll(outputs.keySet())) {
-      return allOutputs;
-    }
-    Set<String> names = Set.copyOf(requested);
-    return selections.size() < MAX_SELECTIONS
-        ? selections.computeIfAbsent(names, this::select)
-        : selections.getOrDefault(names, allOutputs);
+    return requested.isEmpty() || !outputs.keySet().containsAll(requested)
+        ? outputs.keySet()
+        : Set.copyOf(requested);
   }
 
-  private boolean needsSteps(int rows, OutputSelection selection) {
-    if (!joins || fixedRows > 0 || rows <= LargeRequestSplitter.FIRST_ROWS) {
-      return false;
-    }
+  private boolean needsSteps(int rows, Set<String> selection) {
     // An answer whose declared shape is too large is refused after one step, at little cost.
-    long rowBytes =
-        selection.names.stream()
-            .map(outputs::get)
-            .mapToLong(OutputSizeLimit::declaredRowBytes)
-            .sum();
-    return (rows > wholeRows && !keepsRequestsWhole)
-        || rowBytes > OutputSizeLimit.OF_HEAP.maxBytes() / rows;
+    return fixedRows == 0
+        && rows > LargeRequestSplitter.FIRST_ROWS
+        && ((rows > WHOLE_ROWS && !keepsRequestsWhole)
+            || declaredRowBytes(selection) > OutputSizeLimit.OF_HEAP.maxBytes() / rows);
   }
 
-  private Tensors computeRows(OnnxBatchRun run, OutputSelection selection, Tensors input) {
-    UnaryOperator<Tensors> model = step -> session.compute(run, step, selection.names, keepsHalves);
+  private long declaredRowBytes(Set<String> selection) {
+    return selection.stream().map(outputs::get).mapToLong(OutputSizeLimit::declaredRowBytes).sum();
+  }
+
+  /** Refuses a request that cannot be split, and whose memory could end the process. */
+  private void checkWhole(int rows, Set<String> selection) {
+    if (!hasRows || fixedRows > 0 || rows <= LargeRequestSplitter.FIRST_ROWS) {
+      return;
+    }
+    OutputSizeLimit.OF_HEAP.check(rows * declaredRowBytes(selection));
+    long mostRows =
+        Math.max(SERIES_ROWS, SERIES_LAYER_BYTES / Math.max(1, Float.BYTES * widestLayer));
+    if (rows > mostRows && !keepsRequestsWhole) {
+      throw new IllegalArgumentException(
+          "a request must have at most "
+              + mostRows
+              + " rows, had "
+              + rows
+              + unsplit()
+              + "; to compute it whole, set a batch size of 1");
+    }
+  }
+
+  private Tensors computeRows(OnnxBatchRun run, Set<String> selection, Tensors input) {
+    UnaryOperator<Tensors> model = step -> session.compute(run, step, selection, keepsHalves);
     return fixedRows == 0 || input.rows() == fixedRows
         ? model.apply(input)
-        : selection.fixed.compute(model, input);
+        : new FixedRowsAdapter(fixedRows).compute(model, input);
   }
 
   /** Must not be called during a prediction. May be called twice. */

@@ -12,8 +12,11 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.FileSystems;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /** Creates the runtime's session for a file or for bytes, and explains a failure to load. */
@@ -21,9 +24,88 @@ final class OnnxModelOpener {
   private static final String WEIGHTS_FOLDER =
       "session.model_external_initializers_file_folder_path";
 
+  private static final int ATTEMPTS = 3;
+
   private OnnxModelOpener() {}
 
+  /** Opens a model that may be replaced or overwritten at any time. */
   static OnnxModel open(Path path) {
+    return open(path, Path.of(System.getProperty("java.io.tmpdir")), () -> {});
+  }
+
+  /**
+   * The model's file is read several times, so a load counts only if no file has changed meanwhile.
+   *
+   * @param afterLoad runs before each such comparison
+   */
+  static OnnxModel open(Path path, Path temporary, Runnable afterLoad) {
+    requireFile(path);
+    try {
+      for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
+        String graph = fingerprint(path);
+        Set<String> weightFiles = ModelOutline.of(path).weightFiles();
+        String weights = fingerprint(path, weightFiles);
+        OnnxModel model = openPrivately(path, weightFiles, temporary);
+        boolean isUnchanged = false;
+        try {
+          afterLoad.run();
+          isUnchanged =
+              graph.equals(fingerprint(path)) && weights.equals(fingerprint(path, weightFiles));
+        } finally {
+          if (!isUnchanged) {
+            model.close();
+          }
+        }
+        if (isUnchanged) {
+          return model;
+        }
+      }
+    } catch (IOException e) {
+      throw new IllegalArgumentException("cannot load the model " + path + ": " + e, e);
+    }
+    throw new IllegalArgumentException(
+        "cannot load the model " + path + ": its files keep changing");
+  }
+
+  private static OnnxModel openPrivately(Path path, Set<String> weightFiles, Path temporary)
+      throws IOException {
+    // The runtime reads a single file into its own memory.
+    if (weightFiles.isEmpty() || !missing(path, weightFiles).isEmpty()) {
+      return openFile(path, path);
+    }
+    try (PrivateModelCopy copy = PrivateModelCopy.of(path, weightFiles, temporary)) {
+      return openFile(path, copy.model());
+    }
+  }
+
+  /** The identity, size and time of a file; empty if there is none. */
+  static String fingerprint(Path file) throws IOException {
+    try {
+      BasicFileAttributes its = Files.readAttributes(file, BasicFileAttributes.class);
+      return its.fileKey() + " " + its.size() + " " + its.lastModifiedTime() + ";";
+    } catch (NoSuchFileException e) {
+      return "";
+    }
+  }
+
+  private static String fingerprint(Path model, Set<String> weightFiles) throws IOException {
+    StringBuilder all = new StringBuilder();
+    for (String name : weightFiles) {
+      all.append(fingerprint(model.resolveSibling(name)));
+    }
+    return all.toString();
+  }
+
+  private static List<String> missing(Path model, Set<String> weightFiles) {
+    return weightFiles.stream().filter(name -> !Files.exists(model.resolveSibling(name))).toList();
+  }
+
+  static OnnxModel openInPlace(Path path) {
+    requireFile(path);
+    return openFile(path, path);
+  }
+
+  private static void requireFile(Path path) {
     if (!Files.isReadable(path)) {
       throw new IllegalArgumentException("model " + path + " does not exist or cannot be read");
     }
@@ -33,14 +115,18 @@ final class OnnxModelOpener {
               + path.toUri()
               + " must be an ordinary file; open a model in a jar by its bytes");
     }
+  }
+
+  /** Opens {@code path}, which is {@code original} or a copy of it. */
+  private static OnnxModel openFile(Path original, Path path) {
     return open(
-        "the model " + path,
+        "the model " + original,
         ", which must be a complete ONNX file",
         new Opening() {
           @Override
           public OrtSession open(OrtEnvironment runtime, OrtSession.SessionOptions options)
               throws OrtException, IOException {
-            List<String> missing = ModelOutline.missingWeights(path);
+            List<String> missing = missing(path, ModelOutline.of(path).weightFiles());
             if (!missing.isEmpty()) {
               throw new IOException("its weights are missing; put " + missing + " beside it");
             }

@@ -48,7 +48,7 @@ final class ZipMapConverter {
   }
 
   /** Python orders texts by code points, not by their UTF-16. */
-  private static int compare(Object one, Object other) {
+  static int compare(Object one, Object other) {
     return one instanceof String text
         ? Arrays.compare(text.codePoints().toArray(), ((String) other).codePoints().toArray())
         : Long.compare((Long) one, (Long) other);

@@ -17,6 +17,8 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Compares the answers of default exports with those of the frameworks that wrote them. */
 class DefaultExportsTest {
@@ -70,16 +72,37 @@ class DefaultExportsTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "forest",
+        "labels",
+        "categories",
+        "boosted",
+        "perceptron",
+        "regressor",
+        "images",
+        "images_traced",
+        "images_fixed",
+        "tokens",
+        "tokens_traced",
+        "sequence_traced"
+      })
+  void usual_exports_are_proved_and_give_their_answers_in_a_batch(String name) {
+    try (OnnxModel model = OnnxModel.open(folder.resolve(name + ".onnx"))) {
+      assertThat(model.hasIndependentRows()).isTrue();
+    }
+    assertAnswers(name);
+  }
+
   private static void assertAnswers(String name) {
     Tensors input = tensors(name, "input");
     Tensors expected = tensors(name, "output");
     try (OnnxModel model = OnnxModel.open(folder.resolve(name + ".onnx"))) {
       List<Tensors> rows =
-          IntStream.range(0, input.rows())
-              .mapToObj(i -> VerifiedRequestBatcher.rows(input, i, 1))
-              .toList();
+          IntStream.range(0, input.rows()).mapToObj(i -> RequestJoiner.rows(input, i, 1)).toList();
       assertLike(model.predict(List.of(input)).get(0), expected);
-      assertLike(VerifiedRequestBatcher.joined(model.predict(rows)), expected);
+      assertLike(RequestJoiner.joined(model.predict(rows)), expected);
     }
   }
 

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.UnaryOperator;
@@ -65,50 +64,6 @@ class LargeRequestSplitterTest {
       assertThat(answer.get("x").floats()).isEqualTo(counting(rows).get("x").floats());
     }
     assertThat(computedRows).allMatch(rows -> rows > 1 && rows <= 1_024);
-  }
-
-  @Test
-  void a_model_that_needs_all_rows_gets_the_whole_request() {
-    UnaryOperator<Tensors> runningSum =
-        input -> {
-          float[] sums = input.get("x").floats().clone();
-          for (int i = 1; i < sums.length; i++) {
-            sums[i] += sums[i - 1];
-          }
-          return column(sums);
-        };
-    UnaryOperator<Tensors> timesRowCount =
-        input -> {
-          float[] products = input.get("x").floats().clone();
-          for (int i = 0; i < products.length; i++) {
-            products[i] *= (float) products.length;
-          }
-          return column(products);
-        };
-    UnaryOperator<Tensors> traced =
-        input -> {
-          if (input.rows() != 2000) {
-            throw new IllegalArgumentException("rows must be 2000");
-          }
-          return input;
-        };
-    UnaryOperator<Tensors> best100 =
-        input -> {
-          float[] scores = input.get("x").floats().clone();
-          float[] sorted = scores.clone();
-          Arrays.sort(sorted);
-          for (int i = 0; i < scores.length; i++) {
-            scores[i] = scores[i] >= sorted[Math.max(0, sorted.length - 100)] ? scores[i] : 0;
-          }
-          return column(scores);
-        };
-    UnaryOperator<Tensors> firstRow = input -> VerifiedRequestBatcher.rows(input, 0, 1);
-
-    for (UnaryOperator<Tensors> model :
-        List.of(runningSum, timesRowCount, traced, best100, firstRow)) {
-      assertThat(steps(1 << 20).compute(model, counting(2000)).get("x").floats())
-          .isEqualTo(model.apply(counting(2000)).get("x").floats());
-    }
   }
 
   @Test

@@ -128,7 +128,8 @@ class OnnxModelTest {
         Tensors other = Tensors.of("x", Tensor.of(new float[steps], steps, 1));
         assertThatThrownBy(() -> answer(model, other))
             .isInstanceOf(IllegalArgumentException.class)
-            .hasMessageContaining("input x must be float[3, 1]");
+            .hasMessageContainingAll(
+                "input x must be float[3, 1]", "CumSum", "withIndependentRows");
       }
       assertThat(answer(model, Tensors.of("x", Tensor.of(new float[] {1, 2, 3}, 3, 1))))
           .containsExactly(1, 3, 6);
@@ -438,17 +439,13 @@ class OnnxModelTest {
   @Test
   void independent_rows_are_still_computed_together() {
     List<Integer> rows = new ArrayList<>();
-    VerifiedRequestBatcher together = new VerifiedRequestBatcher("echo");
     UnaryOperator<Tensors> model =
         input -> {
           rows.add(input.rows());
           return input;
         };
-    together.predict(model, List.of(row(1, 2), row(3, 4)));
-    together.predict(model, List.of(row(5, 6), row(7, 8), row(9, 1)));
-    rows.clear();
 
-    together.predict(model, List.of(row(1, 2), row(3, 4), row(5), row(6, 7)));
+    RequestJoiner.predict(model, List.of(row(1, 2), row(3, 4), row(5), row(6, 7)));
 
     assertThat(rows).containsExactly(3, 1);
   }
@@ -467,7 +464,7 @@ class OnnxModelTest {
   }
 
   @Test
-  void requests_that_agree_by_accident_do_not_end_the_trials() {
+  void requests_that_agree_by_accident_prove_nothing() {
     OnnxProtoBuilder graph =
         new OnnxProtoBuilder()
             .message(1, node("ReduceMax", List.of("x"), "most"))
@@ -614,7 +611,7 @@ class OnnxModelTest {
   @Test
   void the_signature_of_a_zip_map_has_its_number_of_classes() {
     for (String encoding : List.of("texts", "integers", "packed")) {
-      for (int classes : new int[] {2, 3}) {
+      for (int classes : new int[] {2, 100}) {
         try (OnnxModel model = OnnxModel.open(classifier(encoding, classes))) {
           assertThat(model.signature().orElseThrow().outputs())
               .as(encoding)
@@ -675,11 +672,35 @@ class OnnxModelTest {
   }
 
   @Test
-  void only_a_request_of_more_than_65536_rows_is_split() {
-    try (OnnxModel model = relativeToLargest()) {
-      assertThat(isComputedWhole(model, 1_440)).isTrue();
-      assertThat(isComputedWhole(model, 65_536)).isTrue();
-      assertThat(isComputedWhole(model, 65_538)).isFalse();
+  void an_unproved_model_is_split_and_joined_only_after_a_declaration() {
+    List<Tensors> callers = List.of(tokens(1), tokens(9));
+    try (OnnxModel model = relativeToLargest().withBatchSize(64);
+        OnnxModel declared = relativeToLargest().withIndependentRows()) {
+      assertThat(isComputedWhole(model, 70_000)).isTrue();
+      assertThat((long[]) model.predict(callers).get(0).get("y").values()).containsExactly(0);
+      assertThat(model.maxRows()).isOne();
+
+      assertThat(isComputedWhole(declared, 4_096)).isTrue();
+      assertThat(isComputedWhole(declared, 4_098)).isFalse();
+      assertThat((long[]) declared.predict(callers).get(0).get("y").values()).containsExactly(-8);
+    }
+  }
+
+  @Test
+  void a_request_that_cannot_be_split_is_refused_if_a_layer_would_take_gigabytes() {
+    OnnxProtoBuilder wide =
+        new OnnxProtoBuilder().number(1, 1).number(1, 8_192).number(2, FLOAT).text(8, "w");
+    OnnxProtoBuilder graph =
+        column(node("MatMul", List.of("x", "w"), "hidden"), FLOAT, ANY)
+            .message(1, node("ReduceMax", List.of("hidden"), "most"))
+            .message(1, node("Sub", List.of("x", "most"), "y"))
+            .message(5, wide.bytes(9, new byte[4 * 8_192]));
+    try (OnnxModel model = OnnxModel.open(model(graph))) {
+      Tensors bulk = Tensors.of("x", Tensor.of(new float[1_000_000], 1_000_000, 1));
+
+      assertThatThrownBy(() -> answer(model, bulk))
+          .isInstanceOf(IllegalArgumentException.class)
+          .hasMessageContainingAll("at most 65536 rows", "ReduceMax", "withIndependentRows");
     }
   }
 
@@ -705,9 +726,9 @@ class OnnxModelTest {
 
   @Test
   void with_a_batch_size_of_one_no_request_is_split() {
-    try (OnnxModel own = relativeToLargest().withBatchSize(1);
-        OnnxModel first = relativeToLargest();
-        OnnxModel second = relativeToLargest();
+    try (OnnxModel own = relativeToLargest().withIndependentRows().withBatchSize(1);
+        OnnxModel first = relativeToLargest().withIndependentRows();
+        OnnxModel second = relativeToLargest().withIndependentRows();
         Batcher<Tensors, Tensors> batcher =
             Batcher.of("series", first, BatchOptions.defaults().withMaxRows(1))) {
       batcher.replace(second).join();

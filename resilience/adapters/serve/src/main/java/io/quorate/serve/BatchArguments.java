@@ -4,7 +4,9 @@ import io.quorate.resilience.serving.BatchOptions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.TypeConversionException;
@@ -37,6 +39,14 @@ final class BatchArguments {
   private List<BatchSize> sizes = new ArrayList<>();
 
   @Option(
+      names = "--independent-rows",
+      paramLabel = "MODEL",
+      description =
+          "Declares that no row of this model affects another, where its graph does not prove it."
+              + " Its requests are then joined and split. May be repeated.")
+  private List<String> independent = new ArrayList<>();
+
+  @Option(
       names = "--max-waiting",
       paramLabel = "COUNT",
       converter = OptionConverters.Count.class,
@@ -57,5 +67,10 @@ final class BatchArguments {
     sizes.forEach(size -> rows.put(size.model, size.rows));
     rows.remove("");
     return rows;
+  }
+
+  /** The models whose rows are declared to be independent. */
+  Set<String> independentModels() {
+    return new TreeSet<>(independent);
   }
 }

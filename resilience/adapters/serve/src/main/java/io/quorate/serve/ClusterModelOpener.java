@@ -17,7 +17,6 @@ import io.quorate.resilience.serving.Tensors;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
@@ -27,15 +26,12 @@ final class ClusterModelOpener {
   private ClusterModelOpener() {}
 
   static ServedModels open(
-      NodeArguments node,
-      InferenceOptions http,
-      ServingOptions serving,
-      Map<String, Integer> batchSizes)
+      NodeArguments node, InferenceOptions http, ServingOptions serving, BatchArguments batches)
       throws IOException {
     node.check();
     RegistryOptions all = RegistryOptions.defaults().withServing(serving);
     RegistryOptions options = node.servesNothing ? all.withServed(model -> false) : all;
-    ModelRegistry.Loader<Tensors, Tensors> loader = files -> load(files, batchSizes, node);
+    ModelRegistry.Loader<Tensors, Tensors> loader = files -> load(files, batches, node);
     return node.isReplica()
         ? replica(node, http, options, loader)
         : member(node, http, options, loader);
@@ -109,7 +105,7 @@ final class ClusterModelOpener {
 
   /** Further files, such as weights, lie beside the one that the runtime opens. */
   private static Model<Tensors, Tensors> load(
-      ModelFiles files, Map<String, Integer> batchSizes, NodeArguments node) {
+      ModelFiles files, BatchArguments batches, NodeArguments node) {
     List<String> all = files.names();
     List<String> models =
         all.stream().filter(name -> all.size() == 1 || name.endsWith(".onnx")).toList();
@@ -119,13 +115,16 @@ final class ClusterModelOpener {
     }
     String file = models.size() == 1 ? models.get(0) : "model.onnx";
     OnnxModel model = openModel(files.folder().resolve(file), node.allowsNan);
-    Integer rows = batchSizes.get(files.name());
+    if (batches.independentModels().contains(files.name())) {
+      model = model.withIndependentRows();
+    }
+    Integer rows = batches.rowsByModel().get(files.name());
     return rows == null ? model : model.withBatchSize(rows);
   }
 
   /** The check for NaN needs all outputs: a label looks valid even if its scores are NaN. */
   static OnnxModel openModel(Path file, boolean allowsNan) {
-    OnnxModel model = OnnxModel.open(file).withHalfOutputs();
+    OnnxModel model = OnnxModel.openInPlace(file).withHalfOutputs();
     return allowsNan ? model.withRequestedOutputsOnly() : model;
   }
 

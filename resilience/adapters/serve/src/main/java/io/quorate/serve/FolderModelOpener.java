@@ -12,9 +12,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletionException;
+import java.util.function.BiConsumer;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
@@ -31,7 +31,7 @@ final class FolderModelOpener {
    * @throws IllegalArgumentException if there is no model that can be served
    */
   static ServedModels open(
-      Path path, ServingOptions options, Map<String, Integer> batchSizes, PrintWriter out)
+      Path path, ServingOptions options, BatchArguments batches, PrintWriter out)
       throws IOException {
     if (!Files.exists(path)) {
       throw new IllegalArgumentException(path + " does not exist");
@@ -43,7 +43,12 @@ final class FolderModelOpener {
           path + " has no model; expected NAME.onnx or NAME/VERSION/model.onnx in it");
     }
     ModelServer<Tensors, Tensors> server =
-        ModelServer.open(loader.withBatchSizes(batchSizes).withRequestedOutputsOnly(), options);
+        ModelServer.open(
+            loader
+                .withBatchSizes(batches.rowsByModel())
+                .withIndependentRows(batches.independentModels())
+                .withRequestedOutputsOnly(),
+            options);
     List<String> problems = new ArrayList<>();
     for (String name : names) {
       long usedBytes = server.loaded().stream().mapToLong(ModelServer.Loaded::bytes).sum();
@@ -67,11 +72,14 @@ final class FolderModelOpener {
       throw new IllegalArgumentException(String.join(System.lineSeparator(), problems));
     }
     problems.forEach(problem -> out.println("not served: " + TerminalText.escape(problem)));
-    batchSizes.keySet().stream()
-        .filter(name -> !names.contains(name))
-        .forEach(
-            name ->
-                out.println("warning: --batch-size names " + name + ", which is not in " + path));
+    BiConsumer<String, String> warnIfAbsent =
+        (flag, name) -> {
+          if (!names.contains(name)) {
+            out.println("warning: " + flag + " names " + name + ", which is not in " + path);
+          }
+        };
+    batches.rowsByModel().keySet().forEach(name -> warnIfAbsent.accept("--batch-size", name));
+    batches.independentModels().forEach(name -> warnIfAbsent.accept("--independent-rows", name));
     return new ServedModels(
         ModelSource.of(server), server.ended(), http -> {}, () -> {}, server::close);
   }

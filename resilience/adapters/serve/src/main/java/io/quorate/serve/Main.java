@@ -171,8 +171,8 @@ public final class Main implements Callable<Integer> {
             .withBatches(batches.options());
     ServedModels models =
         node == null
-            ? FolderModelOpener.open(path.orElseThrow(), serving, batches.rowsByModel(), out)
-            : ClusterModelOpener.open(node, options, serving, batches.rowsByModel());
+            ? FolderModelOpener.open(path.orElseThrow(), serving, batches, out)
+            : ClusterModelOpener.open(node, options, serving, batches);
     try (InferenceServer server = InferenceServer.open(models.source(), options)) {
       Optional<GrpcServer> grpc =
           http.grpcPort.map(port -> GrpcServer.open(server.service(), port));
