@@ -42,7 +42,7 @@ import java.util.function.UnaryOperator;
  * The models of a cluster: publish a version on one node, release it, and every replica serves it.
  *
  * <pre>{@code
- * var models = ModelRegistry.open(cluster, files -> OnnxModel.open(files.path()));
+ * var models = ModelRegistry.open(cluster, files -> OnnxModel.openInPlace(files.path()));
  * models.publish("ranker", "7", Path.of("ranker.onnx")).join();
  * models.release("ranker", "7").join();
  * Tensors scores = models.predict("ranker", user, inputs, deadline).join();

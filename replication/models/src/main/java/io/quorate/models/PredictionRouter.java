@@ -70,20 +70,20 @@ final class PredictionRouter<I, O> {
     }
 
     /** The stable version of a candidate, which may be on probation itself. */
-    TrialCall.Version<ModelRegistry.Answer<O>> mainVersion(ReplicaTrial candidate) {
+    TrialCall.Version<O> mainVersion(ReplicaTrial candidate) {
       return new TrialCall.Version<>(this::main, route.timesOf(candidate.id.stable()));
     }
 
     CompletableFuture<ModelRegistry.Answer<O>> during(
-        ReplicaTrial trial, TrialCall.Version<ModelRegistry.Answer<O>> stable, boolean isCopy) {
-      TrialCall<ModelRegistry.Answer<O>> call =
+        ReplicaTrial trial, TrialCall.Version<O> stable, boolean isCopy) {
+      TrialCall<O> call =
           new TrialCall<>(context, trial, input, version(trial.id.version()), stable);
       return route.hasStable(trial)
           ? call.answer(trial.takes(user), isCopy, deadline)
           : call.answerAlone(isCopy);
     }
 
-    TrialCall.Version<ModelRegistry.Answer<O>> version(String version) {
+    TrialCall.Version<O> version(String version) {
       return new TrialCall.Version<>(
           isCopy -> attempt(this, version, isCopy), route.timesOf(version));
     }

@@ -13,7 +13,8 @@ import java.util.List;
  *
  * <p>Failures count if the version fails more often than the stable one on the same inputs, at odds
  * of 10,000 to one. With few calls, it suffices that most calls of a wave or step have failed once
- * {@code patience} has passed.
+ * {@code patience} has passed. An answer with more NaNs or infinities than the other version's is a
+ * failure.
  *
  * <p>A version is too slow if it takes over {@code maxSlowdown} times as long as the stable one and
  * 5 ms more, for at least 1 % of all or of the recent inputs. It is saturated if 5 % of the callers

@@ -58,6 +58,11 @@ final class ReplicaTrial {
     boolean isAnswer() {
       return verdict == Verdict.ANSWERED;
     }
+
+    Outcome asFailure(String reason) {
+      return new Outcome(
+          Verdict.FAILED, nanos, workNanos, 0, Optional.of(new IllegalStateException(reason)));
+    }
   }
 
   final TrialId id;
@@ -75,6 +80,11 @@ final class ReplicaTrial {
   private TrialTally tally = TrialTally.NONE;
   private boolean isPairing;
   private long dueNanos;
+
+  // The stable version's answers in pairs, and those among them with each kind of value.
+  private long stableAnswers;
+  private long stableNans;
+  private long stableInfinities;
 
   private final StableQueueEstimator stableQueue;
 
@@ -131,6 +141,22 @@ final class ReplicaTrial {
     boolean begins = !isPairing && nowNanos - dueNanos >= 0;
     isPairing |= begins;
     return begins;
+  }
+
+  /** Records the stable version's part of a pair. */
+  synchronized void learn(NonFiniteCount stable) {
+    stableAnswers++;
+    stableNans += stable.hasNan() ? 1 : 0;
+    stableInfinities += stable.hasInfinity() ? 1 : 0;
+  }
+
+  /**
+   * Returns whether the stable version should check an answer. It does not if over a fifth of its
+   * own answers have such values, as with masked logits, since most calls would be computed twice.
+   */
+  synchronized boolean isUnusual(NonFiniteCount own) {
+    return (own.hasNan() && 5 * stableNans <= stableAnswers)
+        || (own.hasInfinity() && 5 * stableInfinities <= stableAnswers);
   }
 
   synchronized void endPair(Outcome own, Outcome stable, long nowNanos) {

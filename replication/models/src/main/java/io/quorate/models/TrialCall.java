@@ -9,24 +9,29 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * One call during a trial. If the user has the version on trial and that version fails or is late,
- * the stable version answers. If the call is a pair, both versions compute it at once. Thread-safe.
+ * the stable version answers. The same holds for an answer with NaN or Infinity in place of the
+ * stable version's numbers. If the call is a pair, both versions compute it at once. Thread-safe.
  */
 final class TrialCall<T> {
+  private static final Logger log = LoggerFactory.getLogger(ModelRegistry.class);
+
   /** Once the caller has its answer, the rest of a pair gets this time, or ten times the call's. */
   private static final long GRACE_NANOS = 1_000_000_000L;
 
   /** Computes the call. */
   interface Computation<T> {
     /** {@code isCopy} is true for a computation that only the trial needs. */
-    CompletableFuture<T> call(boolean isCopy);
+    CompletableFuture<ModelRegistry.Answer<T>> call(boolean isCopy);
   }
 
   /** The call to one version, and the times of that version's batches. */
   record Version<T>(Computation<T> computation, BatchTimeTracker times) {
-    CompletableFuture<T> call(boolean isCopy) {
+    CompletableFuture<ModelRegistry.Answer<T>> call(boolean isCopy) {
       return computation.call(isCopy);
     }
   }
@@ -34,10 +39,13 @@ final class TrialCall<T> {
   /** One version's part of the call. Completing its result ends the computation. */
   private final class Leg {
     final Version<T> version;
-    final CompletableFuture<T> result = new CompletableFuture<>();
+    final CompletableFuture<ModelRegistry.Answer<T>> result = new CompletableFuture<>();
     final CompletableFuture<ReplicaTrial.Outcome> outcome = new CompletableFuture<>();
     final AtomicBoolean isBegun = new AtomicBoolean();
     volatile long beganNanos = context.scope().nowNanos();
+
+    /** Set before the outcome and the result complete. */
+    volatile NonFiniteCount nonFinite = NonFiniteCount.NONE;
 
     Leg(Version<T> version) {
       this.version = version;
@@ -48,22 +56,45 @@ final class TrialCall<T> {
         beganNanos = context.scope().nowNanos();
         Optional<BatchTimeTracker.Stopwatch> watch =
             isPair ? Optional.of(version.times.time(input)) : Optional.empty();
-        CompletableFuture<T> call = FutureCombinators.begun(() -> version.call(isCopy));
+        CompletableFuture<ModelRegistry.Answer<T>> call =
+            FutureCombinators.begun(() -> version.call(isCopy));
         result.whenComplete((value, failure) -> FutureCombinators.settle(call, value, failure));
         call.whenComplete(
             (value, failure) -> {
               // Timed first, since completing the result runs the caller's code.
               long nowNanos = context.scope().nowNanos();
-              outcome.complete(
+              ReplicaTrial.Outcome ended =
                   new ReplicaTrial.Outcome(
                       Verdict.of(call),
                       nowNanos - beganNanos,
                       watch.map(BatchTimeTracker.Stopwatch::stop).orElse(OptionalLong.empty()),
                       failure == null ? 0 : version.times.runningNanosPerInput(nowNanos),
-                      Optional.ofNullable(failure)));
+                      Optional.ofNullable(failure));
+              if (failure == null) {
+                scan(value.value());
+              }
+              outcome.complete(ended);
               FutureCombinators.settle(result, value, failure);
             });
       }
+    }
+
+    /** Runs before the caller gets the answer, which it may change. */
+    private void scan(T value) {
+      try {
+        nonFinite = NonFiniteCount.of(value);
+      } catch (RuntimeException e) {
+        log.debug("answer not searched for NaN, since its collection has failed", e);
+      }
+    }
+
+    /** The outcome, as a failure if only the other version has answered with finite numbers. */
+    ReplicaTrial.Outcome comparedWith(Leg other) {
+      ReplicaTrial.Outcome ended = outcome.join();
+      return nonFinite
+          .excessOver(other.nonFinite)
+          .map(excess -> ended.asFailure(excess + " where the other version has numbers"))
+          .orElse(ended);
     }
 
     void abandon(Throwable reason) {
@@ -78,7 +109,7 @@ final class TrialCall<T> {
   private final ReplicaTrial trial;
   private final Leg own;
   private final Leg stable;
-  private final CompletableFuture<T> answer = new CompletableFuture<>();
+  private final CompletableFuture<ModelRegistry.Answer<T>> answer = new CompletableFuture<>();
   private final Object input;
   private volatile boolean isPair;
 
@@ -100,7 +131,8 @@ final class TrialCall<T> {
    *
    * @param isTaken true if the user has the version on trial
    */
-  CompletableFuture<T> answer(boolean isTaken, boolean isCopy, Deadline deadline) {
+  CompletableFuture<ModelRegistry.Answer<T>> answer(
+      boolean isTaken, boolean isCopy, Deadline deadline) {
     boolean beginsPair = trial.beginPair(context.scope().nowNanos());
     if (!beginsPair && !isTaken) {
       return stable.version.call(isCopy);
@@ -120,7 +152,7 @@ final class TrialCall<T> {
   }
 
   /** Answers on a replica that does not have the stable version. */
-  CompletableFuture<T> answerAlone(boolean isCopy) {
+  CompletableFuture<ModelRegistry.Answer<T>> answerAlone(boolean isCopy) {
     own.outcome.thenAccept(trial::countUnpaired);
     FutureCombinators.pipe(own.result, answer);
     abandonWithCaller();
@@ -138,9 +170,13 @@ final class TrialCall<T> {
     isPair = true;
     long beganNanos = context.scope().nowNanos();
     CompletableFuture<Void> judged =
-        own.outcome.thenAcceptBoth(
+        own.outcome.runAfterBoth(
             stable.outcome,
-            (first, second) -> trial.endPair(first, second, context.scope().nowNanos()));
+            () -> {
+              trial.learn(stable.nonFinite);
+              trial.endPair(
+                  own.comparedWith(stable), stable.comparedWith(own), context.scope().nowNanos());
+            });
     answer.whenComplete(
         (value, failure) -> {
           if (!judged.isDone()) {
@@ -197,7 +233,15 @@ final class TrialCall<T> {
     own.result.whenComplete(
         (value, failure) -> {
           cancelHedge.run();
-          if (failure == null) {
+          if (failure == null && trial.isUnusual(own.nonFinite)) {
+            stable.begin(true);
+            stable.result.whenComplete(
+                (other, second) ->
+                    answer.complete(
+                        second == null && own.nonFinite.excessOver(stable.nonFinite).isPresent()
+                            ? other
+                            : value));
+          } else if (failure == null) {
             answer.complete(value);
           } else if (!answer.isDone()) {
             rescue.run();

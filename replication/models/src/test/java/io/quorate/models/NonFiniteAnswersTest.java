@@ -1,0 +1,101 @@
+package io.quorate.models;
+
+import static java.lang.Float.NEGATIVE_INFINITY;
+import static java.lang.Float.NaN;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.resilience.serving.Tensor;
+import io.quorate.resilience.serving.Tensors;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.function.IntFunction;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+class NonFiniteAnswersTest {
+  private static boolean loses(Object own, Object other) {
+    return NonFiniteCount.of(own).excessOver(NonFiniteCount.of(other)).isPresent();
+  }
+
+  private static Tensors output(String name, float... values) {
+    return Tensors.of(name, Tensor.row(values));
+  }
+
+  @Test
+  void numbers_are_found_in_the_usual_types_of_answers() {
+    assertThat(loses(Double.NaN, 1.0)).isTrue();
+    assertThat(loses(new double[][] {{NEGATIVE_INFINITY}}, new double[][] {{1}})).isTrue();
+    assertThat(loses(List.of(Map.of("a", NaN)), List.of(Map.of("a", 1f)))).isTrue();
+    assertThat(loses(output("y", 1, NaN), output("y", 1, NEGATIVE_INFINITY))).isTrue();
+    assertThat(
+            loses(
+                Tensor.typed(Tensor.Type.FP16, new short[] {0x7E00}, 1),
+                Tensor.typed(Tensor.Type.FP16, new short[] {0x3C00}, 1)))
+        .isTrue();
+    assertThat(loses("NaN", "1")).isFalse();
+  }
+
+  @Test
+  void moved_masks_and_other_outputs_count_against_neither_version() {
+    assertThat(loses(output("y", 1, NEGATIVE_INFINITY), output("y", NEGATIVE_INFINITY, 1)))
+        .isFalse();
+    assertThat(loses(output("y", 1).with("z", Tensor.row(NaN)), output("y", 1))).isFalse();
+    assertThat(loses(output("y", 1, NaN), output("y", 1))).isFalse();
+  }
+
+  private static ScoredNode serving(IntFunction<float[]> stable, IntFunction<float[]> next) {
+    ScoredNode node = new ScoredNode(Map.of("1", stable, "2", next));
+    node.await(node.registry().release(ScoredNode.MODEL, "1"));
+    node.traffic();
+    return node;
+  }
+
+  @Test
+  @Tag("slow")
+  void a_version_of_nans_is_rolled_back_before_it_has_users_even_without_steps() {
+    try (ScoredNode node = serving(x -> new float[] {x}, x -> new float[] {NaN})) {
+      ReleaseOptions atOnce = ReleaseOptions.defaults().withSteps();
+
+      assertThat(node.failureOf(node.registry().release(ScoredNode.MODEL, "2", atOnce)))
+          .isInstanceOf(RolledBackException.class)
+          .hasMessageContaining("has NaN");
+      assertThat(node.answers).isNotEmpty().allMatch(answer -> answer.version().equals("1"));
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void the_stable_version_replaces_a_nan_that_begins_during_the_probation() {
+    boolean[] isBroken = {false};
+    try (ScoredNode node =
+        serving(x -> new float[] {x}, x -> new float[] {isBroken[0] ? NaN : x})) {
+      node.await(node.registry().release(ScoredNode.MODEL, "2"));
+      isBroken[0] = true;
+      node.sim.run(Duration.ofSeconds(10));
+
+      assertThat(node.registry().models().get(0).main()).contains("1");
+      assertThat(node.answers).noneMatch(answer -> Float.isNaN(answer.value()[0]));
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void masks_that_move_nans_of_the_input_and_a_repair_are_released() {
+    List<List<IntFunction<float[]>>> versions =
+        List.of(
+            List.of(
+                x -> new float[] {x, NEGATIVE_INFINITY}, x -> new float[] {NEGATIVE_INFINITY, x}),
+            List.of(
+                x -> new float[] {x % 9 == 0 ? NaN : 1}, x -> new float[] {x % 9 == 0 ? NaN : 2}),
+            List.of(x -> new float[] {NaN}, x -> new float[] {x}));
+    for (List<IntFunction<float[]>> pair : versions) {
+      try (ScoredNode node = serving(pair.get(0), pair.get(1))) {
+        node.await(node.registry().release(ScoredNode.MODEL, "2"));
+        node.sim.run(Duration.ofSeconds(10));
+
+        assertThat(node.answers.get(node.answers.size() - 1).version()).isEqualTo("2");
+      }
+    }
+  }
+}

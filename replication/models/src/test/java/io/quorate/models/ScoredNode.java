@@ -1,0 +1,73 @@
+package io.quorate.models;
+
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.cluster.ClusterOptions;
+import io.quorate.core.NodeId;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.Simulation;
+import io.quorate.core.sim.SimulationOptions;
+import io.quorate.replication.checkpoint.ShardSource;
+import io.quorate.resilience.Deadline;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.IntFunction;
+
+/** A simulated cluster of one node, with published versions that answer numbers. */
+final class ScoredNode implements AutoCloseable {
+  static final String MODEL = "ranker";
+
+  final Simulation sim = Simulation.of(SimulationOptions.seeded(1).withBuggify(false));
+  final List<ModelRegistry.Answer<float[]>> answers = new ArrayList<>();
+  private final SimNode<ModelRegistry<Integer, float[]>> node;
+  private int calls;
+
+  ScoredNode(Map<String, IntFunction<float[]>> versions) {
+    String self = "a=" + SimNode.addressOf(NodeId.of("a"));
+    ModelRegistry.Loader<Integer, float[]> loader =
+        files -> inputs -> inputs.stream().map(versions.get(files.version())::apply).toList();
+    node =
+        sim.node(
+            NodeId.of("a"),
+            environment ->
+                ModelRegistry.open(
+                    Cluster.open(environment, ClusterOptions.of(self, self)), loader));
+    await(registry().ready());
+    for (String version : new TreeSet<>(versions.keySet())) {
+      await(registry().publish(MODEL, version, Map.of("file", ShardSource.of(new byte[1]))));
+    }
+  }
+
+  ModelRegistry<Integer, float[]> registry() {
+    return node.service();
+  }
+
+  /** From now on, a new user calls every 20 ms. */
+  void traffic() {
+    sim.every(
+        Duration.ofMillis(20),
+        () -> {
+          Deadline end =
+              Deadline.after(Duration.ofSeconds(1), node.environment().clock()::monotonicNanos);
+          registry().answer(MODEL, "user " + ++calls, calls, end).thenAccept(answers::add);
+        });
+    sim.run(Duration.ofSeconds(2));
+  }
+
+  <R> R await(CompletableFuture<R> future) {
+    return sim.await(future, Duration.ofMinutes(20));
+  }
+
+  Throwable failureOf(CompletableFuture<?> future) {
+    return await(future.handle((result, failure) -> FailureInspector.cause(failure)));
+  }
+
+  @Override
+  public void close() {
+    sim.close();
+  }
+}
