@@ -9,7 +9,7 @@ check_nodes() {
   mixed MixedTables 3 "$newest" "$work"
   check_chains
 
-  # Each node is upgraded and put back under load.
+  # Under load, two nodes are upgraded and put back, and then all three are upgraded.
   upgrade "nodes-$name" "$work" "$newest" || { tail -40 "$work/nodes-$name.log"; fail "an upgrade under load"; }
   say "nodes: three of $name under load, one after the other"
   cat "$work/nodes-$name.log"

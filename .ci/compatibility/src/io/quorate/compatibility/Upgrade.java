@@ -12,14 +12,14 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
 /**
- * Upgrades a cluster of three released nodes under load, one after the other, and downgrades them
- * again: {@code DIRECTORY NEW OLD}, the last two as class paths. Before the upgrade, one node is
- * restarted without a change, to measure the failures that a restart causes. The exit code is 1 if
- * a guarantee is violated.
+ * Upgrades a cluster of three released nodes under load, one after the other. Two of them are also
+ * put back first, which is possible until the last one is upgraded: {@code DIRECTORY NEW OLD}, the
+ * last two as class paths. Before the upgrade, one node is restarted without a change, to measure
+ * the failures that a restart causes. The exit code is 1 if a guarantee is violated.
  */
 public final class Upgrade {
   private static final int REQUESTS = 250;
-  private static final int RESTARTS = 7;
+  private static final int RESTARTS = 8;
 
   private final List<Member> members = new ArrayList<>();
   private final Set<String> read = ConcurrentHashMap.newKeySet();
@@ -55,11 +55,14 @@ public final class Upgrade {
     load.failures();
 
     int allowed = restart("restarted as it is", members.get(0), released);
-    for (Member member : members) {
+    for (Member member : members.subList(0, 2)) {
       costsNoMore(allowed, restart("upgraded", member, now));
     }
+    for (Member member : members.subList(0, 2)) {
+      costsNoMore(allowed, restart("put back", member, released));
+    }
     for (int index : new int[] {2, 0, 1}) {
-      costsNoMore(allowed, restart("put back", members.get(index), released));
+      costsNoMore(allowed, restart("upgraded", members.get(index), now));
     }
     load.close();
     members.forEach(member -> member.tell("pace " + Training.STEPS));

@@ -154,6 +154,7 @@ public final class ReplicatedTopics extends TopicsBus {
     machine.serve(host.sessions());
     Scope scope = new Scope(environment.eventLoop("topics"), environment.clock(), "topics " + name);
     SessionExpiry expiry = new SessionExpiry(environment, node, broker);
+    LevelRecorder level = new LevelRecorder(node, broker, releases);
     repeat(
         scope,
         SessionExpiry.LOOK_NANOS,
@@ -163,6 +164,7 @@ public final class ReplicatedTopics extends TopicsBus {
           if (node.status().configuration().voters().contains(environment.self())) {
             releases.probe();
           }
+          level.look();
           host.sessions().expectReaders();
           return expiry.look();
         });

@@ -9,6 +9,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.future.FutureCombinators;
+import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
 import io.quorate.core.remote.PeerService;
 import io.quorate.core.remote.Protocol;
 import io.quorate.core.remote.Responder;
@@ -35,10 +36,13 @@ import java.util.function.Supplier;
  */
 final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Support>, AutoCloseable {
   /**
-   * The level of this release and of 0.3.0, which refuses to change, delete or restore topics until
-   * all members have answered with it. That use serves 0.3.0 alone.
+   * The level of this release. 0.3.0 refuses to change, delete or restore topics until all members
+   * have answered with at least its own level.
    */
-  private static final int LEVEL = 6;
+  private static final int LEVEL = BrokerCommand.Upgrade.LEVEL;
+
+  /** The level of 0.3.0, which reads snapshots that refer to files. */
+  private static final int FILES_LEVEL = 6;
 
   private static final Duration SHORT_TIMEOUT = Duration.ofSeconds(1);
 
@@ -117,7 +121,7 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
   CompletableFuture<Void> confirmFileSnapshots() {
     return members.get().voters().isEmpty()
         ? CompletableFuture.failedFuture(new RefusedException("the members are not known yet"))
-        : requireAll(LEVEL, "snapshots refer to files")
+        : requireAll(FILES_LEVEL, "snapshots refer to files")
             .thenRun(
                 () -> {
                   if (others().stream().anyMatch(inMemory::contains)) {

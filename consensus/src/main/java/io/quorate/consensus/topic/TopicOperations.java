@@ -10,6 +10,7 @@ import io.quorate.core.argument.ArgumentBounds;
 import io.quorate.core.argument.Text;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.pubsub.DeadLetterReason;
+import io.quorate.core.pubsub.DeadLetters;
 import io.quorate.core.pubsub.GroupStatus;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.StartPosition;
@@ -28,16 +29,16 @@ import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentSkipListSet;
+import java.util.function.Consumer;
+import java.util.function.Function;
 
 /** The report and the actions of replicated topics. Actions block their callback thread. */
 final class TopicOperations implements Operable {
-  /**
-   * The group whose position in a dead-letter topic marks the dead letters that were republished.
-   */
-  private static final String RESENT = "quorate-resent";
+  private static final String RESENT = DeadLetters.OPERATOR_GROUP;
 
   private static final String REASON_HEADERS = "quorate-dead-letter-";
   private static final int MAX_PEEK_BYTES = 1 << 20;
@@ -67,24 +68,26 @@ final class TopicOperations implements Operable {
   @Override
   public CompletableFuture<Report> act(String action, Report arguments) {
     if (action.equals("topics")) {
-      return adminClient
-          .node()
-          .read(machine -> describe(machine.core()), Read.LINEARIZABLE)
-          .thenApply(topics -> Report.of("topics", topics));
+      return adminClient.node().read(machine -> describe(machine.core()), Read.LINEARIZABLE);
     }
     return CompletableFuture.completedFuture(
         switch (action) {
           case "peek" -> peek(topic(arguments), arguments);
           case "rewind" -> rewind(topic(arguments), arguments);
-          case "resend" -> resendAlone(arguments);
+          case "resend" -> alone(arguments, letters -> resend(letters, arguments.flag("execute")));
+          case "discard" -> alone(arguments, letters -> discard(letters, arguments));
           default -> throw new RefusedException("topics have no action " + Text.quote(action));
         });
   }
 
-  private static List<Report> describe(BrokerCore core) {
+  private static Report describe(BrokerCore core) {
+    List<TopicStatus> all = core.topics(TopicPattern.of("**"));
+    Map<String, Long> letters = DeadLetters.waiting(all);
+    Set<String> unread = new TreeSet<>(core.unreadTopics());
+    Set<String> overdue = new TreeSet<>(core.overdueTopics());
     Map<String, Long> scheduled = core.scheduledMessages();
     List<Report> topics = new ArrayList<>();
-    for (TopicStatus topic : core.topics(TopicPattern.of("**"))) {
+    for (TopicStatus topic : all) {
       List<Report> groups = new ArrayList<>();
       topic.groups().forEach((name, group) -> groups.add(describe(name, group)));
       List<TopicStatus.Stored> stored = topic.partitions();
@@ -94,9 +97,13 @@ final class TopicOperations implements Operable {
               .with("messages", stored.stream().mapToLong(TopicStatus.Stored::messages).sum())
               .with("bytes", stored.stream().mapToLong(TopicStatus.Stored::bytes).sum())
               .with("scheduled", scheduled.getOrDefault(topic.topic(), 0L))
+              .with("deadLetters", letters.getOrDefault(topic.topic(), 0L))
+              .with("needsOperator", DeadLetters.isDefaultTopic(topic.topic()))
+              .with("unread", unread.contains(topic.topic()))
+              .with("overdue", overdue.contains(topic.topic()))
               .with("groups", groups));
     }
-    return topics;
+    return Report.of("topics", topics).with("awaitsUpgrade", !core.isUpgraded());
   }
 
   private static Report describe(String name, GroupStatus group) {
@@ -196,29 +203,58 @@ final class TopicOperations implements Operable {
         : core.startingAt(wish, OptionalLong.of(core.nowMillis() - age.toMillis()));
   }
 
-  private Report resendAlone(Report arguments) {
+  private Report alone(Report arguments, Function<TopicStatus, Report> action) {
     String name = topic(arguments).topic();
     if (!resending.add(name)) {
       throw new RefusedException("the letters of " + name + " are still being sent");
     }
     try {
       // An earlier run may have moved the position since the first look.
-      return resend(topic(arguments), arguments.flag("execute"));
+      return action.apply(topic(arguments));
     } finally {
       resending.remove(name);
     }
   }
 
-  /** Publishes the new letters of a dead-letter topic to their topics again. */
-  private Report resend(TopicStatus letters, boolean execute) {
+  /** Marks the oldest {@code limit} waiting letters as done, if {@code execute} is set. */
+  private Report discard(TopicStatus letters, Report arguments) {
+    long limit = arguments.number("limit");
+    ArgumentBounds.requireAtLeast("limit", limit, 1);
+    if (!DeadLetters.waiting(adminClient.status("**").join()).containsKey(letters.topic())) {
+      throw new RefusedException(letters.topic() + " is not a dead-letter topic");
+    }
+    List<Long> positions = positionsIn(letters);
+    long count = 0;
+    for (int partition = 0; partition < positions.size(); partition++) {
+      TopicStatus.Stored stored = letters.partitions().get(partition);
+      long from = Math.max(positions.get(partition), stored.fromSequence());
+      long more = Math.min(limit - count, stored.toSequence() - from);
+      positions.set(partition, from + more);
+      count += more;
+    }
+    if (arguments.flag("execute")) {
+      adminClient.submit(new BrokerCommand.Seek(letters.topic(), RESENT, positions)).join();
+    }
+    return Report.of("letters", count);
+  }
+
+  /** The first waiting letter of each partition. */
+  private static List<Long> positionsIn(TopicStatus letters) {
     List<Long> positions = new ArrayList<>();
     GroupStatus resent = letters.groups().get(RESENT);
     for (int partition = 0; partition < letters.partitions().size(); partition++) {
       positions.add(resent == null ? 0 : resent.positions().get(partition).sequence());
     }
+    return positions;
+  }
+
+  /** Returns the waiting letters of a dead-letter topic to their topics. */
+  private Report resend(TopicStatus letters, boolean execute) {
+    boolean upgraded =
+        adminClient.node().read(machine -> machine.core().isUpgraded(), Read.LOCAL).join();
     Map<String, Long> counts = new TreeMap<>();
     try {
-      resend(letters, execute, positions, counts);
+      resend(letters, execute, letter -> resend(letter, execute, upgraded, counts));
     } catch (CompletionException e) {
       if (!execute
           || counts.isEmpty()
@@ -230,11 +266,11 @@ final class TopicOperations implements Operable {
     }
     List<Report> targets = new ArrayList<>();
     counts.forEach((topic, count) -> targets.add(Report.of("topic", topic).with("letters", count)));
-    return Report.of("targets", targets);
+    return Report.of("targets", targets).with("onlyFailedGroups", upgraded);
   }
 
-  private void resend(
-      TopicStatus letters, boolean execute, List<Long> positions, Map<String, Long> counts) {
+  private void resend(TopicStatus letters, boolean execute, Consumer<Message> send) {
+    List<Long> positions = positionsIn(letters);
     Runnable record =
         () -> adminClient.submit(new BrokerCommand.Seek(letters.topic(), RESENT, positions)).join();
     for (int partition = 0; partition < positions.size(); partition++) {
@@ -251,7 +287,7 @@ final class TopicOperations implements Operable {
         }
         try {
           for (BrokerCore.Item item : page.stream().filter(it -> it.sequence() < end).toList()) {
-            resend(item.message(), execute, counts);
+            send.accept(item.message());
             positions.set(partition, item.sequence() + 1);
           }
           if (page.isEmpty() || page.get(page.size() - 1).sequence() >= end) {
@@ -266,10 +302,13 @@ final class TopicOperations implements Operable {
     }
   }
 
-  private void resend(Message letter, boolean execute, Map<String, Long> counts) {
+  private void resend(Message letter, boolean execute, boolean upgraded, Map<String, Long> counts) {
     Optional<DeadLetterReason> reason = DeadLetterReason.of(letter);
     reason.ifPresent(known -> counts.merge(known.topic(), 1L, Long::sum));
-    if (execute && reason.isPresent()) {
+    if (execute && reason.isPresent() && upgraded) {
+      adminClient.submit(new BrokerCommand.Requeue(letter)).join();
+    } else if (execute && reason.isPresent()) {
+      // Serves 0.3.0 alone, whose replicas deliver a message to all groups.
       Map<String, String> headers = new TreeMap<>(letter.headers());
       headers.keySet().removeIf(header -> header.startsWith(REASON_HEADERS));
       Message original = Message.received(letter.key().orElse(""), headers, letter.bytes());

@@ -7,6 +7,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
+import io.quorate.core.pubsub.Overflow;
 import io.quorate.core.pubsub.Retention;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.TopicKind;
@@ -23,7 +24,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** The topics of a cluster while a node closes, is cut off, or is down. */
 class TopicAvailabilityTest {
-  private static final TopicOptions DURABLE = TopicOptions.of(TopicKind.DURABLE);
+  private static final TopicOptions DURABLE =
+      TopicOptions.of(TopicKind.DURABLE).withOverflow(Overflow.DROP_OLDEST);
 
   private final Nodes nodes = new Nodes(1, "a", "b", "c");
   private final List<String> received = new ArrayList<>();

@@ -8,6 +8,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
+import io.quorate.core.pubsub.Overflow;
 import io.quorate.core.pubsub.Receipt;
 import io.quorate.core.pubsub.Retention;
 import io.quorate.core.pubsub.TopicKind;
@@ -93,6 +94,7 @@ class DistantTopicsTest {
                 .orElseThrow();
     TopicOptions options =
         TopicOptions.of(TopicKind.DURABLE)
+            .withOverflow(Overflow.DROP_OLDEST)
             .withPartitions(1)
             .withRetention(Retention.defaults().withMaxBytes(1 << 20));
     simulation.await(bus.create("t", options), LIMIT);

@@ -465,6 +465,8 @@ class ReplicatedTopicsTest {
     nodes.forEach(SimNode::crash);
     simulation.run(Duration.ofHours(8));
     nodes.forEach(SimNode::restart);
+    // A message in the leader's first millisecond would have the time of the last one before.
+    await(topics(0).ready());
     publish(topics(0), 2, 3);
     MessageBus outside = outside(ReplicatedTopics.busDefaults());
 

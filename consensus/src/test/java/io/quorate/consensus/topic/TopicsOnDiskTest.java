@@ -9,6 +9,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.pubsub.Inbox;
 import io.quorate.core.pubsub.Message;
+import io.quorate.core.pubsub.Overflow;
 import io.quorate.core.pubsub.Retention;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.SubscribeOptions;
@@ -48,7 +49,12 @@ class TopicsOnDiskTest {
             });
     Retention minute = Retention.defaults().withMaxAge(Duration.ofMinutes(1));
     simulation.await(
-        node.service().create("t", TopicOptions.of(TopicKind.DURABLE).withRetention(minute)),
+        node.service()
+            .create(
+                "t",
+                TopicOptions.of(TopicKind.DURABLE)
+                    .withOverflow(Overflow.DROP_OLDEST)
+                    .withRetention(minute)),
         LIMIT);
   }
 

@@ -27,7 +27,8 @@ final class WholeService {
     cluster.ready().join();
     Resolver<URI> listed = Resolver.of(() -> cluster.labels("http"), URI::create);
     peers = LoadBalancer.<URI>builder().resolver(listed).build();
-    cluster.topics().create("clicked", TopicOptions.of(TopicKind.DURABLE)).join();
+    TopicOptions recent = TopicOptions.of(TopicKind.DURABLE).withOverflow(Overflow.DROP_OLDEST);
+    cluster.topics().create("clicked", recent).join(); // never full, even without a subscriber
     cluster.coordination().daily("train", LocalTime.of(2, 0), ZoneOffset.UTC, run -> train());
   }
 

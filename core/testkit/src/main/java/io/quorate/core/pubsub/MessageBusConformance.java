@@ -484,6 +484,8 @@ public abstract class MessageBusConformance {
         .hasMessageContaining("t is full");
     assertThat(failureOf(bus(0).dropGroup("t", "slow"))).hasMessageContaining("1 members");
     await(slow.drain(Duration.ZERO));
+    await(bus(0).createGroup("t", "later", StartPosition.LATEST));
+    assertThat(failureOf(bus(0).publish("t", third))).hasMessageContaining("t is full");
     await(bus(0).dropGroup("t", "slow"));
 
     await(bus(0).publish("t", third));
@@ -589,7 +591,7 @@ public abstract class MessageBusConformance {
         .isInstanceOf(RefusedException.class)
         .hasMessageContaining("101 bytes");
     assertThat(failureOf(bus(0).dropGroup("t", "none"))).hasMessageContaining("none");
-    assertThat(failureOf(bus(1).create("t", acknowledgedTopic())))
+    assertThat(failureOf(bus(1).create("t", acknowledgedTopic().withPartitions(7))))
         .isInstanceOf(RefusedException.class)
         .hasMessageContaining("topic t");
 

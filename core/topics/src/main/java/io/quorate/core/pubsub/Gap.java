@@ -19,7 +19,10 @@ public record Gap(String topic, int partition, long fromSequence, long toSequenc
     UNCONFIRMED,
     /** They are larger than the transport to the subscriber's node carries. */
     TOO_LARGE,
-    /** They were given up, and there is no dead-letter topic. */
+    /**
+     * They have failed too often, and no dead letter was written: the subscriber may only read, they
+     * are dead letters already, or a member of the topics still runs 0.3.0.
+     */
     GIVEN_UP,
     /** The broker was restarted or replaced: what it held in memory, and from where, is unknown. */
     BROKER_LOST

@@ -41,9 +41,10 @@ public interface MessageBus extends Lifecycle {
   CompletableFuture<Void> ready();
 
   /**
-   * Creates {@code topic}, or finds it with the same options.
+   * Creates {@code topic}, unless it exists. An existing topic keeps its options, so every start of
+   * a program may call this, even after a {@link #change}. Differences are logged.
    *
-   * @return fails as refused if it exists with other options
+   * @return fails as refused if it exists with another kind, number of partitions or compaction
    * @throws IllegalArgumentException if the name is malformed
    */
   CompletableFuture<Void> create(String topic, TopicOptions options);
@@ -77,7 +78,9 @@ public interface MessageBus extends Lifecycle {
   CompletableFuture<Receipt> publish(String topic, Message message);
 
   /**
-   * Subscribes to all topics that match {@code pattern}, now and later.
+   * Subscribes to all topics that match {@code pattern}, now and later. A pattern matches a
+   * {@linkplain DeadLetters#defaultTopicOf default dead-letter topic} only if it begins with {@code
+   * quorate-failed}.
    *
    * @param pattern a {@link TopicPattern}; without wildcards it names a topic that must exist
    * @return fails as indeterminate if the broker's answer is lost. The subscription has then ended,

@@ -10,8 +10,9 @@ public enum Overflow {
 
   /**
    * It is refused while the oldest message is not settled by every group, so that none loses a
-   * message; the slowest group sets the pace. On a compacted topic it is refused while there is no
-   * tombstone to drop.
+   * message; the slowest group sets the pace. At least one subscriber must have settled that
+   * message, or begun after it. The same holds for expired messages. On a compacted topic it is
+   * refused while there is no tombstone that every group has settled.
    */
   REFUSE
 }

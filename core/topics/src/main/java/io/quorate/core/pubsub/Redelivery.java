@@ -13,7 +13,7 @@ import java.util.Optional;
  * @param maxUnsettled messages of one partition that one group may have handed out or held back; no
  *     more are handed out beyond it. At least 1
  * @param deadLetterTopic where messages go that are given up, with a {@link DeadLetterReason};
- *     created with the topic if need be. Without one they are dropped and reported as a {@link Gap}
+ *     created with the topic if need be. Empty for {@link DeadLetters#defaultTopicOf}
  */
 public record Redelivery(
     int maxDeliveries, Duration ackTimeout, int maxUnsettled, Optional<String> deadLetterTopic) {
@@ -33,7 +33,7 @@ public record Redelivery(
     deadLetterTopic.ifPresent(TopicPattern::requireTopic);
   }
 
-  /** 5 deliveries, 30 s to acknowledge each, 4,096 unsettled, no dead-letter topic. */
+  /** 5 deliveries, 30 s to acknowledge each, 4,096 unsettled, the default dead-letter topic. */
   public static Redelivery defaults() {
     return new Redelivery(5, Duration.ofSeconds(30), 4_096, Optional.empty());
   }

@@ -6,6 +6,9 @@ import java.util.Objects;
 /**
  * Limits for the messages that each partition of a topic keeps.
  *
+ * <p>With {@link Overflow#REFUSE}, unsettled messages do not expire. They may also exceed a limit
+ * that has its default value, up to 1,000,000 messages and 256 MiB, unless the topic is compacted.
+ *
  * @param maxMessages the most messages of a partition; at least 1
  * @param maxBytes the most bytes of keys, headers and payloads of a partition; at least 1
  * @param maxAge how long a message is kept at most, by the broker's time, in which a downtime of

@@ -15,11 +15,14 @@ import java.util.Optional;
  * @param credits deliveries that it may have and not have settled; no more come until it settles
  *     some. 1 to 65,536
  * @param acknowledgement selects automatic or manual acknowledgement
- * @param retryDelay after which a message comes again when the subscriber has thrown; 0 to 1 day
+ * @param retryDelay after which a message comes again when the subscriber has thrown; 0 to 1 day.
+ *     While the subscriber only fails, each further delay is ten times as long, up to ten minutes
  * @param handlingLimit how long {@link Subscriber#onDelivery} may take for one message before
  *     others of the group are given it, where the bus acknowledges and the topic's {@link
  *     Redelivery#ackTimeout} is shorter: the bus asks the broker for more time as long as the
  *     subscriber is at work. 0 to 365 days
+ * @param concurrency the most messages that the subscriber handles at once, never two of one key; 1
+ *     to 1,024, and no more than {@code credits} take effect
  */
 public record SubscribeOptions(
     Optional<String> group,
@@ -27,8 +30,12 @@ public record SubscribeOptions(
     int credits,
     Acknowledgement acknowledgement,
     Duration retryDelay,
-    Duration handlingLimit) {
+    Duration handlingLimit,
+    int concurrency) {
   private static final Duration HANDLING_LIMIT = Duration.ofHours(1);
+
+  /** Equal to {@link StartPosition#LATEST}; its identity shows that no start was chosen. */
+  private static final StartPosition UNCHOSEN = new StartPosition.Latest();
 
   /** Settlement of deliveries by the bus or by the subscriber. */
   public enum Acknowledgement {
@@ -48,6 +55,9 @@ public record SubscribeOptions(
       throw new IllegalArgumentException(
           "credits must be 1 to " + BrokerLimits.MAX_CREDITS + ", was " + credits);
     }
+    if (concurrency < 1 || concurrency > 1_024) {
+      throw new IllegalArgumentException("concurrency must be 1 to 1024, was " + concurrency);
+    }
     if (retryDelay.isNegative() || retryDelay.compareTo(Duration.ofDays(1)) > 0) {
       throw new IllegalArgumentException("retryDelay must be 0 to 1 day, was " + retryDelay);
     }
@@ -59,46 +69,70 @@ public record SubscribeOptions(
 
   /**
    * No group, from now on, 256 credits, acknowledged by the bus, again after 1 s, an hour to handle
-   * a message.
+   * a message, one message at a time.
    */
   public static SubscribeOptions defaults() {
     return new SubscribeOptions(
         Optional.empty(),
-        StartPosition.LATEST,
+        UNCHOSEN,
         256,
         Acknowledgement.AUTOMATIC,
-        Duration.ofSeconds(1), HANDLING_LIMIT);
+        Duration.ofSeconds(1),
+        HANDLING_LIMIT,
+        1);
   }
 
   /** As {@link #defaults}, as a member of {@code group}, which begins with all that is there. */
   public static SubscribeOptions group(String group) {
-    return defaults().withGroup(group).withStart(StartPosition.EARLIEST);
+    return defaults().withGroup(group);
   }
 
+  /** A new group begins with the oldest message, unless {@link #withStart} chooses another one. */
+  @SuppressWarnings("ReferenceEquality") // See UNCHOSEN.
   public SubscribeOptions withGroup(String group) {
     return new SubscribeOptions(
-        Optional.of(group), start, credits, acknowledgement, retryDelay, handlingLimit);
+        Optional.of(group),
+        start == UNCHOSEN ? StartPosition.EARLIEST : start,
+        credits,
+        acknowledgement,
+        retryDelay,
+        handlingLimit,
+        concurrency);
+  }
+
+  /**
+   * Lets the subscriber handle several messages at once, on as many threads.
+   *
+   * @since 0.4.0
+   */
+  public SubscribeOptions withConcurrency(int concurrency) {
+    return new SubscribeOptions(
+        group, start, credits, acknowledgement, retryDelay, handlingLimit, concurrency);
   }
 
   public SubscribeOptions withStart(StartPosition start) {
-    return new SubscribeOptions(group, start, credits, acknowledgement, retryDelay, handlingLimit);
+    return new SubscribeOptions(
+        group, start, credits, acknowledgement, retryDelay, handlingLimit, concurrency);
   }
 
   public SubscribeOptions withCredits(int credits) {
-    return new SubscribeOptions(group, start, credits, acknowledgement, retryDelay, handlingLimit);
+    return new SubscribeOptions(
+        group, start, credits, acknowledgement, retryDelay, handlingLimit, concurrency);
   }
 
   /** The subscriber settles each delivery itself. */
   public SubscribeOptions acknowledgedByHand() {
     return new SubscribeOptions(
-        group, start, credits, Acknowledgement.MANUAL, retryDelay, handlingLimit);
+        group, start, credits, Acknowledgement.MANUAL, retryDelay, handlingLimit, concurrency);
   }
 
   public SubscribeOptions withRetryDelay(Duration retryDelay) {
-    return new SubscribeOptions(group, start, credits, acknowledgement, retryDelay, handlingLimit);
+    return new SubscribeOptions(
+        group, start, credits, acknowledgement, retryDelay, handlingLimit, concurrency);
   }
 
   public SubscribeOptions withHandlingLimit(Duration handlingLimit) {
-    return new SubscribeOptions(group, start, credits, acknowledgement, retryDelay, handlingLimit);
+    return new SubscribeOptions(
+        group, start, credits, acknowledgement, retryDelay, handlingLimit, concurrency);
   }
 }

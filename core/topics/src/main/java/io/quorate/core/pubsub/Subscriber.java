@@ -4,7 +4,8 @@ import java.util.SortedSet;
 
 /**
  * Handles the messages of one subscription. Called by one thread at a time, in the order of each
- * key; it may block, which holds up this subscription and no other.
+ * key; it may block, which holds up this subscription and no other. With {@link
+ * SubscribeOptions#withConcurrency}, several threads call it at once, for different keys.
  */
 @FunctionalInterface
 public interface Subscriber {
@@ -18,8 +19,8 @@ public interface Subscriber {
   default void onGap(Gap gap) {}
 
   /**
-   * The partitions of {@code topic} that this member of a group has from now on. Deliveries of
-   * others that it still has cannot be settled any more.
+   * The partitions of {@code topic} that this member of a group has from now on. It can still
+   * finish the deliveries that it has begun, and may get messages without a key from any partition.
    */
   default void onAssignment(String topic, long generation, SortedSet<Integer> partitions) {}
 

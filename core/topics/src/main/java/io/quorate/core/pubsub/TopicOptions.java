@@ -7,8 +7,8 @@ import java.util.Objects;
  * Options of a topic.
  *
  * @param kind how often a message reaches each group
- * @param partitions over which keys are spread; messages of a key stay in order, and a group has at
- *     most this many members at work. 1 to 1,024
+ * @param partitions over which keys are spread; messages of a key stay in order, and at most this
+ *     many members of a group work on messages with keys. 1 to 1,024
  * @param retention what each partition keeps
  * @param overflow what happens when a partition is full
  * @param redelivery what happens to what is not acknowledged
@@ -41,7 +41,7 @@ public record TopicOptions(
   }
 
   /**
-   * 4 partitions of at most 10,000 messages, 1 MiB a message, 1,024 sequences of 256 producers;
+   * 4 partitions with {@link Retention#defaults}, 1 MiB a message, 1,024 sequences of 256 producers;
    * a full partition drops its oldest message if {@code kind} is {@link TopicKind#MEMORY}, and
    * refuses new ones otherwise, since those kinds promise that nothing is lost.
    */

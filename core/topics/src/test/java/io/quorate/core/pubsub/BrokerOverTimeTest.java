@@ -29,6 +29,7 @@ class BrokerOverTimeTest {
   private static final TopicOptions HALF_AN_HOUR =
       TopicOptions.of(TopicKind.DURABLE)
           .withPartitions(1)
+          .withOverflow(Overflow.DROP_OLDEST)
           .withRetention(Retention.defaults().withMaxAge(ofMinutes(30)).withMaxBytes(1L << 30));
 
   private final Simulation simulation =

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.pubsub.broker.SubscriberNote;
+import io.quorate.core.pubsub.broker.SubscriberNoteCodec;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Settlement;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Verdict;
@@ -29,9 +31,19 @@ class BrokerReplayTest {
 
   @Test
   void a_replica_restored_at_any_moment_does_what_the_others_do() {
+    compareWithRestored(false);
+  }
+
+  @Test
+  void so_does_a_replica_that_is_upgraded_on_the_way() {
+    compareWithRestored(true);
+  }
+
+  private static void compareWithRestored(boolean upgrades) {
     for (int seed = 0; seed < SEEDS; seed++) {
       Random random = new Random(seed);
       Script script = new Script(random);
+      script.upgrades = upgrades;
       BrokerCore original = new BrokerCore();
       BrokerCore replica = new BrokerCore();
       long now = 0;
@@ -182,6 +194,10 @@ class BrokerReplayTest {
 
     /** True if some messages are for later. */
     boolean later;
+
+    /** True if the broker is upgraded, and some messages have no key. */
+    boolean upgrades;
+
     private int messages;
     int deliveries;
 
@@ -199,6 +215,9 @@ class BrokerReplayTest {
     }
 
     BrokerCommand next() {
+      if (upgrades && random.nextInt(6) == 0) {
+        return upgraded();
+      }
       if (later && random.nextInt(4) == 0) {
         return later();
       }
@@ -225,6 +244,26 @@ class BrokerReplayTest {
         case 9, 10, 11 -> CoreBench.publishing(topic(), List.of(message(), message()));
         default -> settle();
       };
+    }
+
+    private BrokerCommand upgraded() {
+      if (open.isEmpty() || random.nextInt(10) == 0) {
+        return new BrokerCommand.Upgrade(BrokerCommand.Upgrade.LEVEL);
+      }
+      BrokerEffect.Deliver some = open.get(random.nextInt(open.size()));
+      if (random.nextInt(8) == 0) {
+        return new BrokerCommand.Requeue(
+            new DeadLetterReason(some.topic(), some.partition(), some.sequence(), "g", 1, "")
+                .onto(some.message()));
+      }
+      SubscriberNote note =
+          List.of(
+                  new SubscriberNote.Shares(),
+                  new SubscriberNote.Extends(some.tag()),
+                  new SubscriberNote.BacksOff(some.tag()))
+              .get(random.nextInt(3));
+      return new BrokerCommand.Settle(
+          some.session(), List.of(SubscriberNoteCodec.encode(some.subscription(), note)));
     }
 
     private BrokerCommand later() {
@@ -285,6 +324,9 @@ class BrokerReplayTest {
     }
 
     private Message message() {
+      if (upgrades && random.nextBoolean()) {
+        return Message.of("m" + messages++);
+      }
       Message message =
           Message.of("m" + messages + padding)
               .withKey("k" + random.nextInt(4))

@@ -32,7 +32,7 @@ class BusMutantTest {
   }
 
   private static Optional<String> failureOfTheCoresTests(MutantLab lab) {
-    return lab.firstFailureOf(BrokerCoreTest.class, PlacesTest.class);
+    return lab.firstFailureOf(BrokerCoreTest.class, PlacesTest.class, UpgradedBrokerTest.class);
   }
 
   private static Optional<String> failureOfTestsOnTheWay(MutantLab lab, int seeds) {
@@ -45,7 +45,7 @@ class BusMutantTest {
         bug(
             "no fence by owner and tag",
             "broker.Cursor",
-            "return current && owner == from ? message : null;",
+            "return current && message.holder == from ? message : null;",
             "return message;",
             "a_failed_message_rewinds_its_key_and_no_other"),
         bug(
@@ -93,7 +93,7 @@ class BusMutantTest {
         bug(
             "credits are not taken",
             "broker.Cursor",
-            "owner.credits--;",
+            "to.credits--;",
             "",
             "a_deleted_topic_gives_back_the_credits_that_its_messages_took"),
         bug(
@@ -105,8 +105,8 @@ class BusMutantTest {
         bug(
             "a failed message does not hold back its key",
             "broker.Cursor",
-            "if (!message.key.isEmpty()) {",
-            "if (false) {",
+            "boolean waits = false;\n    if (!message.key.isEmpty()) {",
+            "boolean waits = false;\n    if (false) {",
             "a_failed_message_rewinds_its_key_and_no_other"),
         bug(
             "a failed message holds back all keys",
@@ -186,6 +186,30 @@ class BusMutantTest {
             "        fenced.add(run.tag() + i);\n",
             "",
             "acknowledgements_said_as_one_settle_what_counts_and_name_what_does_not"),
+        bug(
+            "a new owner overtakes the former one",
+            "broker.Cursor",
+            "busyKeys.add(message.key);",
+            "",
+            "a_key_waits_for_the_former_owner_of_its_partition"),
+        bug(
+            "a returned message overtakes the running one of its key",
+            "broker.Cursor",
+            "waits = true;",
+            "",
+            "a_key_waits_for_the_former_owner_of_its_partition"),
+        bug(
+            "a requeued message reaches all groups",
+            "broker.DeadLetterRouter",
+            "headers.put(ADDRESSEE, reason.group());",
+            "",
+            "a_requeued_message_reaches_only_the_group_that_failed"),
+        bug(
+            "a topic forgets that it was read",
+            "broker.BrokerTopic",
+            "partition.readUpTo = Math.max(partition.readUpTo, cursor.floor());",
+            "",
+            "a_broadcast_outlives_its_listener"),
         bug(
             "a lease does not end",
             "broker.BrokerMachine",

@@ -102,16 +102,18 @@ class FailingWorkerTest {
   }
 
   @Test
-  void the_last_member_of_a_group_stays_and_its_lost_jobs_are_counted() {
+  void the_last_member_of_a_group_stays_and_its_dead_letters_are_counted() {
     sim.await(bus.create("jobs", TopicOptions.of(TopicKind.DURABLE)), LIMIT);
     Worker alone = subscribe(false, SubscribeOptions.group("workers"));
 
     publish(0, 3);
-    sim.runUntil(() -> gaps.size() == 3, Duration.ofSeconds(10));
+    sim.run(Duration.ofMinutes(13));
 
     assertThat(alone.partitions).hasSize(4);
     assertThat(((MetricsRegistry) environment.metrics()).readings().toString())
-        .contains("name=bus_messages_given_up_total, labels={bus=bus}, value=3");
+        .contains(
+            "name=topic_dead_letters, labels={broker=main, topic=quorate-failed.jobs}, value=3");
+    assertThat(gaps).isEmpty();
   }
 
   @Test

@@ -115,12 +115,14 @@ class LostWorkerTest {
     receipts.forEach(receipt -> sim.await(receipt, LIMIT));
 
     start(processes, workersOfEach, options);
-    sim.runUntil(() -> done.size() == 196 && gaps.stream().distinct().count() >= 4, LIMIT);
+    Inbox letters = new Inbox();
+    sim.await(publisher.subscribe("quorate-failed.*", SubscribeOptions.defaults(), letters), LIMIT);
+    sim.runUntil(() -> done.size() == 196 && letters.deliveries.size() >= 4, LIMIT);
     sim.run(Duration.ofMinutes(5));
 
     assertThat(begun.keySet()).hasSize(200);
-    assertThat(gaps).allMatch(gap -> gap.reason() == Gap.Reason.GIVEN_UP);
-    assertThat(gaps.stream().distinct()).hasSize(4);
+    assertThat(gaps).isEmpty();
+    assertThat(letters.texts()).hasSize(4).allMatch(job -> job.startsWith("deadly"));
     assertThat(IntStream.of(7, 57, 107, 157).map(i -> begun.get("deadly " + i)))
         // An attempt may count although its process dies before it starts. And a new process may
         // get the deliveries of the lost one before the broker has detected the loss.

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
+import io.quorate.core.codec.Codec;
 import io.quorate.core.wal.WalOptions;
 import io.quorate.core.wal.WriteAheadLog;
 import java.nio.file.Path;
@@ -15,6 +16,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLongArray;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -38,6 +40,41 @@ class RealBusTest {
     return Environment.real(
         EnvironmentOptions.of(NodeId.of(node), "test")
             .withDataDirectory(directory.resolve(node)));
+  }
+
+  @Test
+  void blocking_handlers_run_at_once_and_in_the_order_of_each_key() throws Exception {
+    CountDownLatch together = new CountDownLatch(4);
+    CountDownLatch all = new CountDownLatch(4_000);
+    AtomicLongArray latest = new AtomicLongArray(8);
+    AtomicInteger outOfOrder = new AtomicInteger();
+    try (Environment host = environment("host");
+        MessageBus bus =
+            MessageBus.open(host, Broker.openInMemory(host, "main"), BusOptions.defaults())) {
+      get(bus.create("t", TopicOptions.of(TopicKind.DURABLE)));
+      TypedTopic<Long> topic = TypedTopic.of(bus, "t", Codec.LONG);
+      get(
+          topic.subscribe(
+              SubscribeOptions.group("g").withConcurrency(4).withRetryDelay(Duration.ZERO),
+              (value, delivery) -> {
+                together.countDown();
+                together.await();
+                if (value % 101 == 0 && delivery.attempt() == 1) {
+                  throw new IllegalStateException("once");
+                }
+                if (latest.getAndIncrement((int) (value % 8)) != value / 8) {
+                  outOfOrder.incrementAndGet();
+                }
+                all.countDown();
+              }));
+
+      for (long value = 0; value < 4_000; value++) {
+        topic.publish("key " + value % 8, value);
+      }
+
+      assertThat(all.await(60, TimeUnit.SECONDS)).isTrue();
+      assertThat(outOfOrder).hasValue(0);
+    }
   }
 
   @Test

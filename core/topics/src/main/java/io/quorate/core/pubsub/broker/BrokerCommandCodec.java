@@ -45,6 +45,8 @@ import java.util.function.Function;
  * 24 Subscribe   as 10, for a read-only subscription
  * 25 Restrict    text session | varint subscription | bool readOnly
  * 26 ReadAhead   text session | varint subscription | varint bytes; unknown up to 0f55ed9e
+ * 27 Upgrade     varint level; unknown to 0.3.0, as is 28
+ * 28 Requeue     Message
  * </pre>
  *
  * <p>16 and 17 are unknown to 0.1, 18 and 19 to all releases up to 8c4e70f, and 20 to 22 to those
@@ -77,7 +79,7 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
    */
   public static boolean storesMessages(byte[] bytes) {
     int kind = bytes.length > 1 ? bytes[1] : 0;
-    return kind == 3 || kind == 4 || kind == 18 || kind == 21 || kind == 23;
+    return kind == 3 || kind == 4 || kind == 18 || kind == 21 || kind == 23 || kind == 28;
   }
 
   @Override
@@ -151,6 +153,10 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
       out.int8(16).text(delete.topic());
     } else if (command instanceof BrokerCommand.Change change) {
       Fields.write(out.int8(17).text(change.topic()), change.options());
+    } else if (command instanceof BrokerCommand.Upgrade upgrade) {
+      out.int8(27).varint(upgrade.level());
+    } else if (command instanceof BrokerCommand.Requeue requeue) {
+      messages.write(out.int8(28), requeue.letter());
     } else if (command instanceof BrokerCommand.Trim trim) {
       out.int8(20).text(trim.topic());
     } else if (command instanceof BrokerCommand.ReadAhead ahead) {
@@ -232,6 +238,8 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
           new BrokerCommand.Seek(Fields.name(in), Fields.name(in), list(in, ByteReader::varint));
       case 24 -> subscribe(in).withReadOnly(true);
       case 25 -> new BrokerCommand.Restrict(Fields.name(in), in.varint(), in.bool());
+      case 27 -> new BrokerCommand.Upgrade(Fields.number(in));
+      case 28 -> new BrokerCommand.Requeue(messages.read(in));
       default -> throw in.malformed("no broker command " + kind);
     };
   }

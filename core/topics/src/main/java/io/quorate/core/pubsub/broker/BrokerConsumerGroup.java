@@ -30,6 +30,9 @@ final class BrokerConsumerGroup {
   /** True if a {@linkplain BrokerSubscription#isWorker worker} has been a member. */
   boolean hasConsumers;
 
+  /** False if no unsettled message {@linkplain Cursor.Unsettled#backsOff backs off}. */
+  boolean backsOff;
+
   BrokerConsumerGroup(String key, BrokerTopic topic) {
     this.key = key;
     this.topic = topic;
@@ -86,6 +89,11 @@ final class BrokerConsumerGroup {
       BrokerSubscription former = cursor.owner;
       if (owner != former) {
         cursor.assign(owner, generation, formerFailed && former != null);
+      }
+      if (topic.turn.upgraded) {
+        cursor.handOver(formerFailed);
+      }
+      if (owner != former) {
         ReadOnlySubscriberRules.followOwner(cursor);
         if (former != null && members.contains(former)) {
           told.add(former);
@@ -149,6 +157,39 @@ final class BrokerConsumerGroup {
       }
     }
     return idlest;
+  }
+
+  /** A member has handled a message, so the outage is over. */
+  void endBackoff() {
+    if (backsOff) {
+      backsOff = false;
+      cursors.forEach(Cursor::endBackoff);
+    }
+  }
+
+  /**
+   * The member for the next message without a key of a partition of {@code owner}: the one with the
+   * fewest deliveries. Null if no member has room.
+   */
+  BrokerSubscription leastBusy(BrokerSubscription owner) {
+    BrokerSubscription best = owner.hasRoomInWindow() ? owner : null;
+    if (!owner.shares) {
+      // A bus of 0.3.0 returns a running delivery to renew it, and must get it back.
+      return best;
+    }
+    for (BrokerSubscription each : members) {
+      if (best != null && best.outstanding.isEmpty()) {
+        break;
+      }
+      if (each.shares
+          && !each.readOnly
+          && !each.stalled
+          && each.hasRoomInWindow()
+          && (best == null || each.outstanding.size() < best.outstanding.size())) {
+        best = each;
+      }
+    }
+    return best;
   }
 
   /** Notifies each member of its partitions. */

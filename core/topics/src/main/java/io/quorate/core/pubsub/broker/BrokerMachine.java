@@ -45,7 +45,6 @@ public final class BrokerMachine {
   private final LongSupplier heapBytes;
   private Turn turn;
   private SortedMap<String, BrokerSession> sessions = new TreeMap<>();
-  private PatternIndex patterns = new PatternIndex();
 
   /** The blocks of the latest snapshot. */
   private List<BrokerHistory.Pinned> pinned = List.of();
@@ -82,6 +81,24 @@ public final class BrokerMachine {
 
   public int level() {
     return turn.level;
+  }
+
+  public boolean isUpgraded() {
+    return turn.upgraded;
+  }
+
+  public List<String> unreadTopics() {
+    return turn.topics.values().stream()
+        .filter(BrokerTopic::isUnread)
+        .map(topic -> topic.name)
+        .toList();
+  }
+
+  public List<String> overdueTopics() {
+    return turn.topics.values().stream()
+        .filter(topic -> topic.partitions.stream().anyMatch(partition -> partition.overdue))
+        .map(topic -> topic.name)
+        .toList();
   }
 
   public long wallMillis() {
@@ -221,8 +238,7 @@ public final class BrokerMachine {
     turn.memory.close();
     turn = restored.turn();
     sessions = restored.sessions();
-    patterns = new PatternIndex();
-    sessions.values().forEach(each -> each.subscriptions.values().forEach(patterns::add));
+    sessions.values().forEach(each -> each.subscriptions.values().forEach(turn.patterns::add));
   }
 
   private void timePassed(Timed due) {
@@ -342,6 +358,12 @@ public final class BrokerMachine {
           .forEach(turn.agenda::update);
       return Outcome.DONE;
     }
+    if (command instanceof BrokerCommand.Upgrade) {
+      return upgrade();
+    }
+    if (command instanceof BrokerCommand.Requeue requeue) {
+      return new DeadLetterRouter(turn).requeue(requeue.letter());
+    }
     if (command instanceof BrokerCommand.Tick) {
       return Outcome.DONE;
     }
@@ -362,7 +384,7 @@ public final class BrokerMachine {
         create.options(),
         1,
         () -> {
-          add(create.topic(), create.options());
+          turn.addTopic(create.topic(), create.options());
           return Outcome.DONE;
         });
   }
@@ -386,17 +408,21 @@ public final class BrokerMachine {
       int bytes = options.maxMessageBytes() + headerRoom;
       Retention retention =
           Retention.defaults().withMaxBytes(Math.max(bytes, Retention.defaults().maxBytes()));
-      add(deadLetters, letters.withRetention(retention).withMaxMessageBytes(bytes));
+      turn.addTopic(deadLetters, letters.withRetention(retention).withMaxMessageBytes(bytes));
     }
     return outcome;
   }
 
-  private void add(String name, TopicOptions options) {
-    BrokerTopic topic = BrokerTopic.create(name, options, turn);
-    turn.topics.put(name, topic);
-    for (BrokerSubscription subscription : patterns.subscribersOf(name)) {
-      topic.join(subscription, StartPosition.EARLIEST);
+  private Outcome upgrade() {
+    if (!turn.upgraded) {
+      turn.upgraded = true;
+      // A bus answers an assignment with the offer to share work, which has had no effect so far.
+      turn.topics.values().stream()
+          .flatMap(topic -> topic.groups.values().stream())
+          .filter(BrokerConsumerGroup::isNamed)
+          .forEach(BrokerConsumerGroup::tellMembers);
     }
+    return Outcome.DONE;
   }
 
   private Outcome dropGroup(BrokerCommand.DropGroup drop) {
@@ -426,7 +452,7 @@ public final class BrokerMachine {
 
   private void remove(BrokerConsumerGroup group) {
     group.cursors.forEach(turn.agenda::forget);
-    group.topic.groups.remove(group.key);
+    group.topic.remove(group);
   }
 
   private List<Outcome> publish(BrokerCommand.Publish publish) {
@@ -531,7 +557,7 @@ public final class BrokerMachine {
   }
 
   private void end(BrokerSubscription subscription, boolean failed) {
-    patterns.remove(subscription);
+    turn.patterns.remove(subscription);
     if (failed) {
       subscription.lostSinceMillis = subscription.session.heardMillis();
     }
@@ -562,7 +588,10 @@ public final class BrokerMachine {
       return noTopic(wish.pattern().value());
     }
     BrokerSubscription subscription = new BrokerSubscription(session, wish, turn);
-    List<BrokerTopic> matching = PatternIndex.matching(turn.topics, wish.pattern());
+    List<BrokerTopic> matching =
+        PatternIndex.matching(turn.topics, wish.pattern()).stream()
+            .filter(topic -> !topic.isHiddenFrom(wish.pattern()))
+            .toList();
     for (BrokerTopic topic : matching) {
       if (topic.groups.size() >= MAX_GROUPS && !topic.groups.containsKey(subscription.groupKey())) {
         return Outcome.refused(
@@ -570,7 +599,7 @@ public final class BrokerMachine {
       }
     }
     session.subscriptions.put(wish.subscription(), subscription);
-    patterns.add(subscription);
+    turn.patterns.add(subscription);
     matching.forEach(topic -> topic.join(subscription, wish.start()));
     return new Outcome.Subscribed(subscription.places());
   }

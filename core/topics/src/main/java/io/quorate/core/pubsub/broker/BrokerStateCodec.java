@@ -197,8 +197,7 @@ final class BrokerStateCodec {
     BrokerTopic topic = new BrokerTopic(Fields.name(in), Fields.options(in), in.varint(), turn);
     topic.roundRobin = in.varint(topic.options.partitions() - 1, "partition");
     for (int i = 0; i < topic.options.partitions(); i++) {
-      BrokerTopic.Partition partition =
-          new BrokerTopic.Partition(in.varint(), topic.options.retention(), turn.memory);
+      BrokerTopic.Partition partition = topic.new Partition(in.varint());
       partition.log.reset(in.varint(), in.varint());
       topic.partitions.add(partition);
     }

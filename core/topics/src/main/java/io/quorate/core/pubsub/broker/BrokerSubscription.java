@@ -13,6 +13,7 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.BiConsumer;
 
 /** A subscription as the broker sees it: who it is, its credits, and what it has. */
 final class BrokerSubscription implements Comparable<BrokerSubscription> {
@@ -38,18 +39,35 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
   int credits;
   long nextTag = 1;
 
+  /**
+   * True if it takes messages without a key from all partitions; see {@link SubscriberNote.Shares}.
+   */
+  boolean shares;
+
+  /**
+   * The number of deliveries from which on it gets no shared message. Falls to the present number
+   * when it returns such a message, and grows with each message that it finishes.
+   */
+  int window = BrokerLimits.MAX_CREDITS;
+
   /** True if it lets deliveries time out, so that others are to have its partitions. */
   boolean stalled;
 
-  /** True if the subscriber may only read; see {@link ReadOnlySubscriberRules}. Never set in {@link #wish}. */
+  /**
+   * True if the subscriber may only read; see {@link ReadOnlySubscriberRules}. Never set in {@link
+   * #wish}.
+   */
   boolean readOnly;
 
-  /** Counts up to {@link ReadOnlySubscriberRules#SIGNS_OF_A_WORKER}, while this subscriber may consume. */
+  /**
+   * Counts up to {@link ReadOnlySubscriberRules#SIGNS_OF_A_WORKER}, while this subscriber may
+   * consume.
+   */
   int signsOfWork;
 
   /**
-   * Tags of the deliveries that the bus has reported as begun in {@link SubscriberNote}s. Like the next two
-   * fields, not part of the captured state.
+   * Tags of the deliveries that the bus has reported as begun in {@link SubscriberNote}s. Like the
+   * next two fields, not part of the captured state.
    */
   final SortedSet<Long> begun = new TreeSet<>();
 
@@ -98,11 +116,12 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
   }
 
   /**
-   * Notes that this subscriber has joined or renewed its session. {@code createGroup} joins too, but
-   * has one credit and leaves at once.
+   * Notes that this subscriber has joined or renewed its session. {@code createGroup} joins too,
+   * but has one credit and leaves at once.
    */
   void noteAlive() {
-    noteSignsOfWork(wish.credits() > 1 ? ReadOnlySubscriberRules.SIGNS_OF_A_WORKER : signsOfWork + 1);
+    noteSignsOfWork(
+        wish.credits() > 1 ? ReadOnlySubscriberRules.SIGNS_OF_A_WORKER : signsOfWork + 1);
   }
 
   private void noteSignsOfWork(int signs) {
@@ -115,7 +134,9 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
 
   /** The name of its group in each topic; its own alone if it wishes for none. */
   String groupKey() {
-    return wish.group().map(BrokerConsumerGroup::namedKey).orElse(BrokerConsumerGroup.privateKey(session.name, number));
+    return wish.group()
+        .map(BrokerConsumerGroup::namedKey)
+        .orElse(BrokerConsumerGroup.privateKey(session.name, number));
   }
 
   /**
@@ -123,7 +144,20 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
    * only from which tag on deliveries count is of interest then.
    */
   Outcome settle(BrokerCommand.Settlement settlement) {
-    SubscriberNoteCodec.decode(settlement).ifPresent(this::heed);
+    SubscriberNote note = SubscriberNoteCodec.decode(settlement).orElse(null);
+    if (turn.upgraded) {
+      if (note instanceof SubscriberNote.Extends extension) {
+        return withDelivery(extension.tag(), Cursor::extend);
+      } else if (note instanceof SubscriberNote.BacksOff backoff) {
+        return withDelivery(backoff.tag(), Cursor::backOff);
+      } else if (note instanceof SubscriberNote.Shares) {
+        shares = true;
+        window = BrokerLimits.MAX_CREDITS;
+        turn.offer(this);
+        return Outcome.DONE;
+      }
+    }
+    heed(note);
     if (settlement.count() > 1) {
       return acknowledge(settlement);
     }
@@ -132,6 +166,51 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
     return released ? new Outcome.PutBack(nextTag) : outcome;
   }
 
+  private Outcome withDelivery(long tag, BiConsumer<Cursor, Cursor.Unsettled> action) {
+    Outstanding delivery = outstanding.get(tag);
+    Cursor.Unsettled message =
+        delivery == null ? null : delivery.cursor().inFlight(this, delivery.sequence(), tag);
+    if (message == null) {
+      return Outcome.refused(Refusal.Code.FENCED, "delivery " + tag + " does not count any more");
+    }
+    action.accept(delivery.cursor(), message);
+    return Outcome.DONE;
+  }
+
+  boolean hasCredit() {
+    return credits > 0 && (extra == null || !extra.isPaused(this));
+  }
+
+  boolean hasRoomInWindow() {
+    return outstanding.size() < window && hasCredit();
+  }
+
+  /** Gives a turn to the cursors whose messages this member may take, each first at times. */
+  void wakeSharedCursors() {
+    if (wish.group().isEmpty() || !hasRoomInWindow()) {
+      return;
+    }
+    for (String topic : topics) {
+      List<Cursor> cursors = turn.topics.get(topic).groups.get(groupKey()).cursors;
+      for (int i = 0; i < cursors.size(); i++) {
+        Cursor cursor = cursors.get((int) ((nextTag + i) % cursors.size()));
+        if (cursor.isShared() && cursor.hasWork()) {
+          turn.markDirty(cursor);
+        }
+      }
+    }
+  }
+
+  private void adjustWindow(
+      Cursor cursor, Cursor.Unsettled message, BrokerCommand.Verdict verdict) {
+    if (verdict != BrokerCommand.Verdict.RELEASE) {
+      window = Math.min(window + 1, BrokerLimits.MAX_CREDITS);
+    } else if (shares && cursor.isShared() && message.key.isEmpty()) {
+      window = Math.max(1, outstanding.size());
+    }
+  }
+
+  /** Handles the notes that are not part of the state. */
   private void heed(SubscriberNote note) {
     if (note instanceof SubscriberNote.Lost) {
       lostSinceMillis = session.heardBeforeMillis();
@@ -141,8 +220,6 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
       if (outstanding.get(begins.tag()) != null) {
         begun.add(begins.tag());
       }
-    } else {
-      throw new AssertionError(note);
     }
   }
 
@@ -191,11 +268,15 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
               + " was delivered again, in generation "
               + cursor.generation);
     }
+    adjustWindow(cursor, message, settlement.verdict());
     switch (settlement.verdict()) {
       case ACK -> cursor.settle(message);
       case NACK -> cursor.fail(message, settlement.delayMillis(), settlement.reason());
       case REJECT -> cursor.giveUp(message, settlement.reason());
       case RELEASE -> cursor.putBack(message, 0);
+    }
+    if (settlement.verdict() == BrokerCommand.Verdict.ACK) {
+      cursor.group.endBackoff();
     }
     boolean done =
         settlement.verdict() == BrokerCommand.Verdict.ACK
@@ -219,6 +300,9 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
 
   private void giveCredit() {
     credits++;
+    if (turn.upgraded) {
+      turn.offer(this);
+    }
     wakeStarving();
   }
 

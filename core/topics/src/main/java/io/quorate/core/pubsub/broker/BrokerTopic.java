@@ -1,5 +1,6 @@
 package io.quorate.core.pubsub.broker;
 
+import io.quorate.core.pubsub.DeadLetters;
 import io.quorate.core.pubsub.GroupStatus;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.Overflow;
@@ -9,6 +10,7 @@ import io.quorate.core.pubsub.Retention;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
+import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
 import io.quorate.core.pubsub.broker.protocol.Outcome;
 import io.quorate.core.pubsub.broker.protocol.ProducerSequence;
@@ -23,21 +25,40 @@ import java.util.TreeMap;
 final class BrokerTopic {
   private static final long NO_FLOOR = Long.MAX_VALUE;
 
+  /** The limits of a partition for unsettled messages, where its retention has the defaults. */
+  private static final int BACKLOG_MESSAGES = 1_000_000;
+
+  private static final long BACKLOG_BYTES = 256L << 20;
+  private static final Retention DEFAULTS = Retention.defaults();
+
   /** One partition; due when its oldest message is too old. */
-  static final class Partition extends Timed {
+  final class Partition extends Timed {
     final PartitionLog log;
     private long maxAgeMillis;
     private final boolean compacted;
 
-    Partition(long serial, Retention retention, MessageMemory memory) {
+    private final int index = partitions.size();
+
+    /** The highest floor of the groups and subscribers that are gone. */
+    long readUpTo;
+
+    /** True while the oldest message has expired, and waits for a subscriber. */
+    boolean overdue;
+
+    /** Creates the next partition of the topic. */
+    Partition(long serial) {
       super(serial);
-      this.log = new PartitionLog(retention.compacted(), memory);
+      Retention retention = options.retention();
+      this.log = new PartitionLog(retention.compacted(), turn.memory);
       this.maxAgeMillis = retention.maxAge().toMillis();
       this.compacted = retention.compacted();
     }
 
     @Override
     long dueMillis() {
+      if (overdue) {
+        return NEVER;
+      }
       if (compacted) {
         PartitionEntry oldest = log.oldestTombstone();
         return oldest == null ? NEVER : oldest.timestampMillis() + maxAgeMillis;
@@ -48,11 +69,26 @@ final class BrokerTopic {
     /** Drops expired messages. */
     void timePassed(long nowMillis) {
       while (dueMillis() <= nowMillis) {
-        if (compacted) {
+        if (compacted ? !mayDropTombstone(log, index) : !mayExpire()) {
+          overdue = true;
+        } else if (compacted) {
           log.dropTombstone();
         } else {
           log.dropOldest();
         }
+      }
+    }
+
+    private boolean mayExpire() {
+      return !keepsUnsettled() || isOldestSettled(log, index);
+    }
+
+    /** Drops the expired messages that subscribers have settled since they expired. */
+    void expireReleased() {
+      if (overdue) {
+        overdue = false;
+        timePassed(turn.nowMillis);
+        turn.agenda.update(this);
       }
     }
   }
@@ -94,6 +130,7 @@ final class BrokerTopic {
     dedup.resize(wish.dedupWindow(), wish.maxProducers());
     for (Partition each : partitions) {
       each.maxAgeMillis = wish.retention().maxAge().toMillis();
+      each.overdue = false;
       turn.agenda.update(each);
     }
   }
@@ -102,7 +139,7 @@ final class BrokerTopic {
   static BrokerTopic create(String name, TopicOptions options, Turn turn) {
     BrokerTopic topic = new BrokerTopic(name, options, turn.nowMillis, turn);
     for (int i = 0; i < options.partitions(); i++) {
-      topic.partitions.add(new Partition(turn.serial(), options.retention(), turn.memory));
+      topic.partitions.add(topic.new Partition(turn.serial()));
     }
     return topic;
   }
@@ -120,6 +157,34 @@ final class BrokerTopic {
     }
     groups.put(key, group);
     return group;
+  }
+
+  /** Removes {@code group}; the messages that it has settled still count as read. */
+  void remove(BrokerConsumerGroup group) {
+    groups.remove(group.key);
+    if (turn.upgraded) {
+      for (Cursor cursor : group.cursors) {
+        Partition partition = partitions.get(cursor.partition);
+        partition.readUpTo = Math.max(partition.readUpTo, cursor.floor());
+        partition.expireReleased();
+      }
+    }
+  }
+
+  /** Returns whether subscriptions to {@code pattern} skip this topic although its name matches. */
+  boolean isHiddenFrom(TopicPattern pattern) {
+    return turn.upgraded
+        && DeadLetters.isDefaultTopic(name)
+        && !DeadLetters.isDefaultTopic(pattern.value());
+  }
+
+  /** Returns whether this topic keeps messages for its first subscriber. */
+  boolean isUnread() {
+    return options.overflow() == Overflow.REFUSE
+        && !options.retention().compacted()
+        && groups.isEmpty()
+        && partitions.stream()
+            .anyMatch(each -> !each.log.isEmpty() && each.readUpTo < each.log.end());
   }
 
   /** Adds {@code member} to its group, which begins at {@code start} if it is new. */
@@ -217,25 +282,28 @@ final class BrokerTopic {
     }
     Receipt receipt = put(message, replyTo);
     if (receipt == null) {
-      int index = partitionOf(message);
-      Partition partition = partitions.get(index);
-      return Outcome.refused(
-          Refusal.Code.FULL,
-          "partition "
-              + index
-              + " of topic "
-              + name
-              + " is full: "
-              + partition.log.count()
-              + " messages of "
-              + partition.log.bytes()
-              + " bytes"
-              + laggard(index));
+      return full(partitionOf(message));
     }
     if (recognise) {
       dedup.remember(id, receipt);
     }
     return new Outcome.Stored(receipt);
+  }
+
+  private Outcome full(int index) {
+    PartitionLog log = partitions.get(index).log;
+    return Outcome.refused(
+        Refusal.Code.FULL,
+        "partition "
+            + index
+            + " of topic "
+            + name
+            + " is full: "
+            + log.count()
+            + " messages of "
+            + log.bytes()
+            + " bytes"
+            + laggard(index));
   }
 
   /** Appends {@code message} to its partition; null if that is full. */
@@ -314,7 +382,8 @@ final class BrokerTopic {
   }
 
   private Outcome objection(Message message) {
-    if (message.sizeBytes() > options.maxMessageBytes()) {
+    if (message.sizeBytes() > options.maxMessageBytes()
+        && DeadLetterRouter.asPublished(turn, message).sizeBytes() > options.maxMessageBytes()) {
       return Outcome.refused(
           Refusal.Code.TOO_LARGE,
           "message of "
@@ -360,7 +429,7 @@ final class BrokerTopic {
         return true;
       }
       PartitionEntry tombstone = log.oldestTombstone();
-      if (tombstone != null && tombstone != replaced) {
+      if (tombstone != null && tombstone != replaced && mayDropTombstone(log, index)) {
         log.dropTombstone();
       } else if (options.overflow() == Overflow.DROP_OLDEST) {
         if (replaced != null && log.oldestSequence() == replaced.sequence()) {
@@ -372,10 +441,34 @@ final class BrokerTopic {
       } else if (isOldestSettled(log, index)) {
         log.dropOldest();
       } else {
-        return false;
+        return fitsBacklog(log, message);
       }
     }
     return true;
+  }
+
+  /**
+   * Returns whether a partition that is full of unsettled messages still takes {@code message}. The
+   * default limits stay low for settled messages, which would otherwise fill the memory.
+   */
+  private boolean fitsBacklog(PartitionLog log, Message message) {
+    Retention limits = options.retention();
+    int messages =
+        limits.maxMessages() == DEFAULTS.maxMessages() ? BACKLOG_MESSAGES : limits.maxMessages();
+    long bytes = limits.maxBytes() == DEFAULTS.maxBytes() ? BACKLOG_BYTES : limits.maxBytes();
+    return turn.upgraded
+        && !limits.compacted()
+        && log.count() < messages
+        && log.bytes() + message.sizeBytes() <= bytes;
+  }
+
+  private boolean keepsUnsettled() {
+    return turn.upgraded && options.overflow() == Overflow.REFUSE;
+  }
+
+  /** A subscriber that begins later needs no tombstone, since the value is gone. */
+  private boolean mayDropTombstone(PartitionLog log, int index) {
+    return !keepsUnsettled() || log.oldestTombstone().sequence() < groupsFloor(index);
   }
 
   private boolean isOldestSettled(PartitionLog log, int index) {
@@ -390,7 +483,7 @@ final class BrokerTopic {
     for (int index = 0; index < partitions.size(); index++) {
       PartitionLog log = partitions.get(index).log;
       while (log.count() > retention.maxMessages() || log.bytes() > retention.maxBytes()) {
-        if (log.oldestTombstone() != null) {
+        if (log.oldestTombstone() != null && mayDropTombstone(log, index)) {
           log.dropTombstone();
         } else if (options.overflow() == Overflow.DROP_OLDEST || isOldestSettled(log, index)) {
           log.dropOldest();
@@ -404,6 +497,9 @@ final class BrokerTopic {
 
   /** Names the group for which the oldest messages of a full partition are kept. */
   private String laggard(int partition) {
+    if (keepsUnsettled()) {
+      return remedy(partition);
+    }
     if (options.retention().compacted()) {
       return "";
     }
@@ -421,8 +517,42 @@ final class BrokerTopic {
         .orElse("");
   }
 
-  /** The sequence below which every group that holds back messages has settled them all. */
+  private String remedy(int partition) {
+    PartitionLog log = partitions.get(partition).log;
+    if (log.isCompacted() && (log.oldestTombstone() == null || mayDropTombstone(log, partition))) {
+      return "; delete keys, or raise its retention";
+    }
+    return groups.values().stream()
+        .filter(ReadOnlySubscriberRules::holdsMessages)
+        .min(
+            Comparator.comparingLong(
+                group -> ReadOnlySubscriberRules.workersFloor(group.cursors.get(partition))))
+        .map(
+            group ->
+                group.isNamed()
+                    ? "; group "
+                        + group.publicName()
+                        + " is the last to settle them, drop it if it is not needed any more"
+                    : "; a subscriber without a group is the last to settle them, in session "
+                        + group.members.first().session.name)
+        .orElse("; no subscriber has read them. A topic without subscribers needs DROP_OLDEST");
+  }
+
+  /** The sequence below which every group and at least one subscriber need no more messages. */
   private long floor(int partition) {
+    long floor = groupsFloor(partition);
+    if (floor != NO_FLOOR || !turn.upgraded) {
+      return floor;
+    }
+    long readUpTo = partitions.get(partition).readUpTo;
+    for (BrokerConsumerGroup readers : groups.values()) {
+      readUpTo = Math.max(readUpTo, readers.cursors.get(partition).floor());
+    }
+    return readUpTo;
+  }
+
+  /** The sequence below which every group that holds back messages has settled them all. */
+  private long groupsFloor(int partition) {
     long floor = NO_FLOOR;
     for (BrokerConsumerGroup group : groups.values()) {
       if (ReadOnlySubscriberRules.holdsMessages(group)) {

@@ -9,7 +9,9 @@ import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
+import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
@@ -23,12 +25,13 @@ import java.util.TreeSet;
  * not ordered.
  *
  * <p>Fence: a delivery can be settled only while its tag is the message's latest and the partition
- * still belongs to the subscription that it was given to.
+ * still belongs to the subscription that it was given to. In an upgraded broker, a working member
+ * keeps its deliveries when the partition moves, and later messages of their keys are held back.
  */
 final class Cursor extends Timed {
   /** Where an unsettled message is. */
   enum State {
-    /** With the owner. */
+    /** With its holder. */
     IN_FLIGHT,
     /** To be handed out as soon as there is a credit. */
     READY,
@@ -51,6 +54,12 @@ final class Cursor extends Timed {
 
     /** Of the latest delivery. */
     long tag;
+
+    /** The subscription with the latest delivery; null unless the message is in flight. */
+    BrokerSubscription holder;
+
+    /** True if its present or imminent delay ends when the group handles a message. */
+    boolean backsOff;
 
     /** Its neighbours in {@link Deadlines}; null while it is not there. */
     Unsettled sooner;
@@ -104,6 +113,10 @@ final class Cursor extends Timed {
   private final TreeMap<Long, Long> givenUp = new TreeMap<>();
 
   private final TreeSet<Long> ready = new TreeSet<>();
+
+  /** The part of {@link #ready} that has no key. */
+  private final TreeSet<Long> readyWithoutKey = new TreeSet<>();
+
   private final Deadlines deadlines = new Deadlines();
 
   /** Failed messages and those held behind them, by key; sorted, since snapshots hold them. */
@@ -147,35 +160,94 @@ final class Cursor extends Timed {
 
   /** Hands out messages until there are none, or no credits. */
   void pump() {
+    if (owner != null && isShared()) {
+      pumpShared();
+      return;
+    }
     while (owner != null) {
       if (lostFrom < lostTo) {
         missed(lostFrom, lostTo, Gap.Reason.UNCONFIRMED);
         lostFrom = NEVER;
         lostTo = 0;
       }
-      if (owner.credits == 0 || owner.extra != null && owner.extra.isPaused(owner)) {
+      if (!owner.hasCredit()) {
         // Gaps wait for a credit as well: a reader that is overtaken for ever hears of one.
-        if (!ready.isEmpty() || next < log.end()) {
+        if (hasWork()) {
           owner.starving.add(this);
         }
         return;
       }
-      if (!skipWhatIsGone()) {
+      if (ready.isEmpty() && !skipWhatIsGone()) {
         owner.wakeStarving();
         return;
       }
-      PartitionEntry entry = take();
-      if (entry != null) {
-        handOut(entry);
+      if (ready.isEmpty()) {
+        handOut(takeNext(), owner);
+      } else {
+        handOutReady(ready.first(), owner);
       }
     }
   }
 
-  /** Passes over what cannot be handed out; whether something can. */
-  private boolean skipWhatIsGone() {
-    if (!ready.isEmpty()) {
+  boolean hasWork() {
+    return !ready.isEmpty() || next < log.end();
+  }
+
+  /** Returns whether messages without a key may go to any member of the group. */
+  boolean isShared() {
+    return turn.upgraded
+        && topic.partitions.size() > 1
+        && group.isNamed()
+        && !settledWhenHandedOut();
+  }
+
+  private void pumpShared() {
+    boolean advanced = true;
+    while (advanced) {
+      advanced = advanceShared(group.leastBusy(owner));
+    }
+    if (owner.hasCredit()) {
+      owner.wakeStarving();
+    } else if (hasWork()) {
+      owner.starving.add(this);
+    }
+  }
+
+  /**
+   * Hands out or passes over one message; false if that is not possible.
+   *
+   * @param taker the member for a message without a key; null if none has room
+   */
+  private boolean advanceShared(BrokerSubscription taker) {
+    if (taker != null && !readyWithoutKey.isEmpty()) {
+      handOutReady(readyWithoutKey.first(), taker);
       return true;
     }
+    if (owner.hasCredit() && ready.size() > readyWithoutKey.size()) {
+      handOutReady(
+          ready.stream().filter(each -> !readyWithoutKey.contains(each)).findFirst().orElseThrow(),
+          owner);
+      return true;
+    }
+    if ((taker == null && !owner.hasCredit()) || !skipWhatIsGone()) {
+      return false;
+    }
+    boolean hasKey = !log.atOrAfter(next).key().isEmpty();
+    if (hasKey ? owner.hasCredit() : taker != null) {
+      handOut(takeNext(), hasKey ? owner : taker);
+      return true;
+    }
+    if (hasKey && taker.outstanding.isEmpty()) {
+      // Messages for the idle member may follow.
+      PartitionEntry entry = takeNext();
+      restore(new Unsettled(entry.sequence(), entry.key(), State.READY));
+      return true;
+    }
+    return false;
+  }
+
+  /** Passes over what cannot be handed out; whether something can. */
+  private boolean skipWhatIsGone() {
     while (unsettled.size() < topic.options.redelivery().maxUnsettled()) {
       if (next < log.start()) {
         missed(next, log.start(), Gap.Reason.RETENTION);
@@ -184,6 +256,10 @@ final class Cursor extends Timed {
       PartitionEntry entry = log.atOrAfter(next);
       if (entry == null) {
         return false;
+      }
+      if (DeadLetterRouter.isForOthers(this, entry.message())) {
+        next = entry.sequence() + 1;
+        continue;
       }
       TreeSet<Long> behind = held.isEmpty() ? null : held.get(entry.key());
       if (behind == null) {
@@ -198,32 +274,32 @@ final class Cursor extends Timed {
     return false;
   }
 
-  /** The entry to hand out; null if it is gone, which has been reported then. */
-  private PartitionEntry take() {
-    if (ready.isEmpty()) {
-      PartitionEntry entry = log.atOrAfter(next);
-      next = entry.sequence() + 1;
-      return entry;
-    }
-    long sequence = ready.first();
+  private PartitionEntry takeNext() {
+    PartitionEntry entry = log.atOrAfter(next);
+    next = entry.sequence() + 1;
+    return entry;
+  }
+
+  /** Hands out a message that is ready, or reports that it is gone. */
+  private void handOutReady(long sequence, BrokerSubscription to) {
     PartitionEntry entry = log.get(sequence);
     if (entry == null) {
       if (!topic.options.retention().compacted() || sequence < log.start()) {
         missed(sequence, sequence + 1, Gap.Reason.RETENTION);
       }
       settle(unsettled.get(sequence));
+    } else {
+      handOut(entry, to);
     }
-    return entry;
   }
 
-  private void handOut(PartitionEntry entry) {
-    owner.credits--;
-    long tag = owner.nextTag++;
-    owner.outstanding.put(tag, new BrokerSubscription.Outstanding(this, entry.sequence()));
-    if (owner.extra != null) {
-      owner.extra.handedOut(owner, tag, entry.message().sizeBytes());
+  private void handOut(PartitionEntry entry, BrokerSubscription to) {
+    to.credits--;
+    long tag = to.nextTag++;
+    to.outstanding.put(tag, new BrokerSubscription.Outstanding(this, entry.sequence()));
+    if (to.extra != null) {
+      to.extra.handedOut(to, tag, entry.message().sizeBytes());
     }
-    int failures = 0;
     if (!settledWhenHandedOut()) {
       long sequence = entry.sequence();
       Unsettled handed = unsettled.get(sequence);
@@ -235,17 +311,19 @@ final class Cursor extends Timed {
       }
       handed.attempts++;
       handed.tag = tag;
-      failures = handed.failures;
+      handed.holder = to;
       move(handed, State.IN_FLIGHT, turn.nowMillis + topic.ackTimeoutMillis);
     }
     long heldFrom = passedOver.isEmpty() ? next : passedOver.first();
-    turn.emit(delivery(entry, tag, failures, heldFrom));
+    turn.emit(delivery(to, entry, tag, heldFrom));
   }
 
-  private BrokerEffect.Deliver delivery(PartitionEntry entry, long tag, int failures, long heldFrom) {
+  private BrokerEffect.Deliver delivery(
+      BrokerSubscription to, PartitionEntry entry, long tag, long heldFrom) {
+    Unsettled message = unsettled.get(entry.sequence());
     return new BrokerEffect.Deliver(
-        owner.session.name,
-        owner.number,
+        to.session.name,
+        to.number,
         tag,
         topic.options.kind(),
         topic.name,
@@ -253,11 +331,13 @@ final class Cursor extends Timed {
         partition,
         entry.sequence(),
         generation,
-        failures + 1,
+        message == null ? 1 : message.failures + 1,
         entry.timestampMillis(),
-        entry.message(),
+        DeadLetterRouter.asPublished(turn, entry.message()),
         Optional.ofNullable(
-            entry.replyTo() != null && ReadOnlySubscriberRules.mayReply(this) ? entry.replyTo() : null),
+            entry.replyTo() != null && ReadOnlySubscriberRules.mayReply(this)
+                ? entry.replyTo()
+                : null),
         heldFrom);
   }
 
@@ -279,7 +359,7 @@ final class Cursor extends Timed {
   Unsettled inFlight(BrokerSubscription from, long sequence, long tag) {
     Unsettled message = unsettled.get(sequence);
     boolean current = message != null && message.state == State.IN_FLIGHT && message.tag == tag;
-    return current && owner == from ? message : null;
+    return current && message.holder == from ? message : null;
   }
 
   /**
@@ -290,13 +370,43 @@ final class Cursor extends Timed {
     boolean counts = settledWhenHandedOut() ? owner == from : inFlight(from, sequence, tag) != null;
     PartitionEntry entry = counts ? log.get(sequence) : null;
     if (entry != null) {
-      Unsettled message = unsettled.get(sequence);
       // The subscriber may not have received the deliveries with later tags yet.
-      turn.emit(delivery(entry, tag, message == null ? 0 : message.failures, floor()));
+      turn.emit(delivery(from, entry, tag, floor()));
     } else if (counts && settledWhenHandedOut()) {
       missed(sequence, sequence + 1, Gap.Reason.UNCONFIRMED);
     }
     return entry != null;
+  }
+
+  /** Restarts the time limit of {@code message}, which is in flight. */
+  void extend(Unsettled message) {
+    move(message, State.IN_FLIGHT, turn.nowMillis + topic.ackTimeoutMillis);
+  }
+
+  /** See {@link SubscriberNote.BacksOff}. */
+  void backOff(Unsettled message) {
+    message.backsOff = true;
+    group.backsOff = true;
+  }
+
+  /** Ends the delays that were meant for an outage. */
+  void endBackoff() {
+    for (Unsettled message : unsettled.values()) {
+      if (message.backsOff && message.state == State.DELAYED) {
+        move(message, State.READY, NEVER);
+        turn.markDirty(this);
+      }
+      message.backsOff = false;
+    }
+  }
+
+  /** Makes a settled message ready again, unless it is gone. */
+  void deliverAgain(long sequence) {
+    PartitionEntry entry = log.get(sequence);
+    if (entry != null && sequence < next && unsettled.get(sequence) == null) {
+      restore(new Unsettled(sequence, entry.key(), State.READY));
+      turn.markDirty(this);
+    }
   }
 
   /** {@code message} is done with; those behind it are free. */
@@ -335,6 +445,7 @@ final class Cursor extends Timed {
 
   /** {@code message} comes again after a delay, and those of its key after it. */
   void putBack(Unsettled message, long delayMillis) {
+    boolean waits = false;
     if (!message.key.isEmpty()) {
       TreeSet<Long> behind = held.computeIfAbsent(message.key, key -> new TreeSet<>());
       behind.add(message.sequence);
@@ -342,10 +453,14 @@ final class Cursor extends Timed {
         if (later.sequence > message.sequence && later.key.equals(message.key)) {
           behind.add(later.sequence);
           move(later, State.HELD, NEVER);
+        } else if (later != message && isWithFormerOwner(later) && later.key.equals(message.key)) {
+          waits = true;
         }
       }
     }
-    if (delayMillis > 0) {
+    if (waits) {
+      move(message, State.HELD, NEVER);
+    } else if (delayMillis > 0) {
       move(message, State.DELAYED, turn.nowMillis + delayMillis);
     } else {
       move(message, State.READY, NEVER);
@@ -356,8 +471,9 @@ final class Cursor extends Timed {
   /** {@code message} goes to the dead-letter topic, or is dropped and reported. */
   void giveUp(Unsettled message, String reason) {
     PartitionEntry entry = log.get(message.sequence);
-    String target = topic.options.redelivery().deadLetterTopic().orElse("");
-    if (entry != null && !target.isEmpty() && !ReadOnlySubscriberRules.onlyWatches(this)) {
+    DeadLetterRouter router = new DeadLetterRouter(turn);
+    Optional<String> target = router.targetOf(this);
+    if (entry != null && target.isPresent()) {
       Message letter =
           new DeadLetterReason(
                   topic.name,
@@ -366,8 +482,12 @@ final class Cursor extends Timed {
                   group.publicName(),
                   message.attempts,
                   reason)
-              .onto(turn.messages.asStored(entry.message()));
-      if (!turn.storeDeadLetter(target, letter)) {
+              .onto(DeadLetterRouter.asPublished(turn, entry.message()));
+      if (!router.store(target.get(), letter)) {
+        if (turn.upgraded) {
+          // An attempt beyond the last one tells the bus to log the remedy.
+          message.failures = Math.max(message.failures, topic.options.redelivery().maxDeliveries());
+        }
         // No room there now; it must not be lost, so it waits here, behind nothing but its key.
         putBack(message, topic.ackTimeoutMillis);
         return;
@@ -384,27 +504,30 @@ final class Cursor extends Timed {
     settle(message);
   }
 
-  /** Returns whether a delivery will have taken too long by then. */
-  boolean letsTimeOutBy(long millis) {
+  /** The sessions that have promised to extend deliveries which will have timed out by then. */
+  List<BrokerSession> silentBy(long millis) {
     return unsettled.values().stream()
-        .anyMatch(message -> message.state == State.IN_FLIGHT && message.atMillis <= millis);
+        .filter(message -> message.state == State.IN_FLIGHT && message.atMillis <= millis)
+        .map(message -> message.holder)
+        // A bus of 0.3.0 renews nothing in a partition that it has lost.
+        .filter(holder -> holder.renews && (holder == owner || holder.shares))
+        .map(holder -> holder.session)
+        .toList();
   }
 
   /** Deliveries that took too long fail; delays that are over end. */
   void timePassed() {
-    boolean stalled = false;
+    SortedSet<BrokerSubscription> stalled = new TreeSet<>();
     for (Unsettled message : deadlines.takeDue(turn.nowMillis)) {
       if (message.state == State.DELAYED) {
         move(message, State.READY, NEVER);
         turn.markDirty(this);
       } else if (message.state == State.IN_FLIGHT) {
-        stalled = true;
+        stalled.add(message.holder);
         fail(message, 0, "not settled in time");
       }
     }
-    if (stalled && owner != null) {
-      owner.stall();
-    }
+    stalled.forEach(BrokerSubscription::stall);
   }
 
   /** Gives the partition to {@code to}, or to nobody; what the former owner has comes again. */
@@ -412,6 +535,8 @@ final class Cursor extends Timed {
     List<Unsettled> back = new ArrayList<>();
     if (owner != null) {
       owner.starving.remove(this);
+    }
+    if (owner != null && !turn.upgraded) {
       unsettled.values().stream().filter(m -> m.state == State.IN_FLIGHT).forEach(back::add);
       back.forEach(message -> move(message, State.READY, NEVER));
     }
@@ -435,6 +560,46 @@ final class Cursor extends Timed {
     turn.markDirty(this);
   }
 
+  private boolean isWithFormerOwner(Unsettled message) {
+    return message.holder != null && message.holder != owner;
+  }
+
+  /**
+   * After a rebalance of an upgraded broker: takes back the deliveries of members that cannot
+   * finish them, and holds back the keys that a former owner is still working on.
+   *
+   * @param leaverFailed whether a member that has left was lost
+   */
+  void handOver(boolean leaverFailed) {
+    List<Unsettled> lost = new ArrayList<>();
+    Set<String> busyKeys = new TreeSet<>();
+    for (Unsettled message : unsettled.values()) {
+      if (isWithFormerOwner(message)) {
+        BrokerSubscription holder = message.holder;
+        boolean hasLeft = !group.members.contains(holder);
+        if (hasLeft && leaverFailed) {
+          lost.add(message);
+        }
+        if (hasLeft || holder.stalled || holder.readOnly) {
+          move(message, State.READY, NEVER);
+          turn.markDirty(this);
+        } else if (!message.key.isEmpty()) {
+          busyKeys.add(message.key);
+        }
+      }
+      if (busyKeys.contains(message.key)) {
+        held.computeIfAbsent(message.key, key -> new TreeSet<>()).add(message.sequence);
+        if (message.state != State.IN_FLIGHT) {
+          move(message, State.HELD, NEVER);
+        }
+      }
+    }
+    // From the last to the first, so that each key is rewound to its first failure.
+    for (int i = lost.size() - 1; i >= 0; i--) {
+      fail(lost.get(i), 0, "its subscriber was lost");
+    }
+  }
+
   /** Continues at {@code sequence}, and forgets all open deliveries. */
   void seek(long sequence) {
     held.clear();
@@ -451,12 +616,20 @@ final class Cursor extends Timed {
     }
     if (message.state == State.READY) {
       ready.remove(message.sequence);
+      readyWithoutKey.remove(message.sequence);
     }
     message.state = state;
     message.atMillis = atMillis;
     if (state == State.READY) {
       ready.add(message.sequence);
+      if (message.key.isEmpty()) {
+        readyWithoutKey.add(message.sequence);
+      }
     }
+    if (state != State.IN_FLIGHT) {
+      message.holder = null;
+    }
+    message.backsOff &= state == State.DELAYED;
     if (atMillis != NEVER) {
       deadlines.add(message);
       turn.agenda.update(this);
@@ -466,6 +639,7 @@ final class Cursor extends Timed {
   /** Puts {@code message} where it was when the state was captured. */
   void restore(Unsettled message) {
     unsettled.put(message.sequence, message);
+    message.holder = owner;
     if (message.attempts == 0) {
       passedOver.add(message.sequence);
     }

@@ -30,8 +30,7 @@ final class ExpiringSessionDetector {
     SortedMap<String, BrokerSession> lost = new TreeMap<>();
     long firstMillis = Long.MAX_VALUE;
     for (Timed due : turn.agenda.dueBy(nowMillis + aheadMillis)) {
-      BrokerSession session = lostWith(due, nowMillis, aheadMillis);
-      if (session != null) {
+      for (BrokerSession session : lostWith(due, nowMillis, aheadMillis)) {
         lost.put(session.name, session);
         firstMillis = Math.min(firstMillis, due.dueMillis());
       }
@@ -54,18 +53,18 @@ final class ExpiringSessionDetector {
     return new Farewell(Math.max(turn.nowMillis, firstMillis - 1), commands);
   }
 
-  /** The session that is lost when {@code due} becomes due; null if none is. */
-  private static BrokerSession lostWith(Timed due, long nowMillis, long aheadMillis) {
+  /** The sessions that are lost when {@code due} becomes due. */
+  private static List<BrokerSession> lostWith(Timed due, long nowMillis, long aheadMillis) {
     if (due instanceof BrokerSession session) {
       long early = Math.min(aheadMillis, session.leaseMillis / PARTS);
-      return session.endsAtMillis - early <= nowMillis ? session : null;
+      return session.endsAtMillis - early <= nowMillis ? List.of(session) : List.of();
     }
-    if (due instanceof Cursor cursor && cursor.owner != null && cursor.owner.renews) {
+    if (due instanceof Cursor cursor) {
       // A live bus would have renewed the delivery by now.
       long early = Math.min(aheadMillis, cursor.topic.ackTimeoutMillis / PARTS);
-      return cursor.letsTimeOutBy(nowMillis + early) ? cursor.owner.session : null;
+      return cursor.silentBy(nowMillis + early);
     }
-    return null;
+    return List.of();
   }
 
   /**
@@ -108,7 +107,8 @@ final class ExpiringSessionDetector {
     Redelivery redelivery = cursor.topic.options.redelivery();
     return message.failures + 1 < redelivery.maxDeliveries()
         || (begun
-            && (redelivery.deadLetterTopic().isPresent()
+            && (cursor.topic.turn.upgraded
+                || redelivery.deadLetterTopic().isPresent()
                 || cursor.group.members.stream()
                     .anyMatch(member -> !lost.containsKey(member.session.name))));
   }

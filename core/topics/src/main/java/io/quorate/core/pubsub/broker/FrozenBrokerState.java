@@ -34,10 +34,12 @@ import java.util.zip.CRC32C;
  * <p>Version 2 is used once messages with a later delivery time have been published; releases up to
  * 8c4e70f cannot read it. Once a subscription has been read-only, the first block begins with
  * {@code int8 3} and a block of {@link ReadOnlySubscriberRules}, which releases up to 0f55ed9e
- * refuse.
+ * refuse. Once the broker is upgraded, {@code int8 5} and a block of {@link UpgradedStateCodec}
+ * follow those, which 0.3.0 refuses.
  */
 public final class FrozenBrokerState {
   private static final int WITH_READERS = 3;
+  private static final int UPGRADED = 5;
   private static final int BLOCK_BYTES = 64 << 10;
   private static final int HEADER_BYTES = 8;
   private static final int READ_STEP = 1 << 20;
@@ -61,6 +63,9 @@ public final class FrozenBrokerState {
     ExtraCredits.write(out, sessions.values());
     if (turn.hasHadReaders) {
       out.int8(WITH_READERS).block(ReadOnlySubscriberRules.encode(turn, sessions.values()));
+    }
+    if (turn.upgraded) {
+      out.int8(UPGRADED).block(UpgradedStateCodec.encode(turn, sessions));
     }
     out.int8(turn.level);
     BrokerStateCodec.write(out, turn, sessions);
@@ -147,12 +152,19 @@ public final class FrozenBrokerState {
       readers = Optional.of(new ByteReader(state.block()));
       version = state.uint8();
     }
+    Optional<ByteReader> upgraded = Optional.empty();
+    if (version == UPGRADED) {
+      upgraded = Optional.of(new ByteReader(state.block()));
+      version = state.uint8();
+    }
     if (version < 1 || version > Turn.MAX_LEVEL) {
       throw state.malformed(
           "broker snapshot of version " + version + ", this release reads 1 to " + Turn.MAX_LEVEL);
     }
     Restored restored = BrokerStateCodec.read(state, version, messages, memory);
     ExtraCredits.restore(extra, restored.sessions(), state);
+    upgraded.ifPresent(
+        its -> UpgradedStateCodec.restore(its, restored.turn(), restored.sessions()));
     readers.ifPresent(
         its -> ReadOnlySubscriberRules.restore(its, restored.turn(), restored.sessions().values()));
     for (BrokerTopic topic : restored.turn().topics.values()) {

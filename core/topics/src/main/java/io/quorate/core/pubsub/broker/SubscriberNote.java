@@ -7,6 +7,10 @@ import io.quorate.core.pubsub.broker.protocol.Farewell;
  * process dies, only the deliveries that it was working on then count as failed. Notes are not part
  * of the broker's state, so a restored broker has none. {@link SubscriberNoteCodec} defines their
  * format.
+ *
+ * <p>{@link Extends}, {@link Shares} and {@link BacksOff} do change the state of an upgraded
+ * broker. Any other broker ignores them and answers with {@code PutBack}, so a bus need not know
+ * the level of its broker.
  */
 public sealed interface SubscriberNote {
   /** The subscriber is about to start the delivery with {@code tag}, which has failed before. */
@@ -14,6 +18,18 @@ public sealed interface SubscriberNote {
 
   /** While {@code enabled}, no delivery of the subscription times out unless the bus is lost. */
   record Renews(boolean enabled) implements SubscriberNote {}
+
+  /** Restarts the time limit of the delivery with {@code tag}. */
+  record Extends(long tag) implements SubscriberNote {}
+
+  /** The member has room for messages without a key, even from partitions of other members. */
+  record Shares() implements SubscriberNote {}
+
+  /**
+   * The delivery with {@code tag} is about to be refused with a delay for an outage. That delay
+   * ends as soon as the group has handled a message.
+   */
+  record BacksOff(long tag) implements SubscriberNote {}
 
   /** The bus is lost; sent by the broker's driver, in a {@link Farewell}. */
   record Lost() implements SubscriberNote {}

@@ -16,6 +16,9 @@ import java.util.regex.Pattern;
  * RENEWS 0           Renews(true)
  * RENEWS_NO_MORE 0   Renews(false)
  * LOST 0             Lost
+ * EXTENDS tag        Extends
+ * SHARES 0           Shares
+ * BACKS_OFF tag      BacksOff
  * </pre>
  */
 public final class SubscriberNoteCodec {
@@ -23,6 +26,9 @@ public final class SubscriberNoteCodec {
   private static final String RENEWS = "RENEWS";
   private static final String RENEWS_NO_MORE = "RENEWS_NO_MORE";
   private static final String LOST = "LOST";
+  private static final String BACKS_OFF = "BACKS_OFF";
+  private static final String EXTENDS = "EXTENDS";
+  private static final String SHARES = "SHARES";
   private static final Pattern FORMAT = Pattern.compile("([A-Z_]+) (\\d{1,18})");
 
   private SubscriberNoteCodec() {}
@@ -39,6 +45,12 @@ public final class SubscriberNoteCodec {
       return (renews.enabled() ? RENEWS : RENEWS_NO_MORE) + " 0";
     } else if (note instanceof SubscriberNote.Lost) {
       return LOST + " 0";
+    } else if (note instanceof SubscriberNote.Extends extension) {
+      return EXTENDS + " " + extension.tag();
+    } else if (note instanceof SubscriberNote.Shares) {
+      return SHARES + " 0";
+    } else if (note instanceof SubscriberNote.BacksOff backoff) {
+      return BACKS_OFF + " " + backoff.tag();
     }
     throw new AssertionError(note);
   }
@@ -57,6 +69,9 @@ public final class SubscriberNoteCodec {
       case RENEWS -> Optional.of(new SubscriberNote.Renews(true));
       case RENEWS_NO_MORE -> Optional.of(new SubscriberNote.Renews(false));
       case LOST -> Optional.of(new SubscriberNote.Lost());
+      case EXTENDS -> Optional.of(new SubscriberNote.Extends(Long.parseLong(words.group(2))));
+      case SHARES -> Optional.of(new SubscriberNote.Shares());
+      case BACKS_OFF -> Optional.of(new SubscriberNote.BacksOff(Long.parseLong(words.group(2))));
       default -> Optional.empty();
     };
   }

@@ -1,11 +1,13 @@
 package io.quorate.core.pubsub.broker;
 
-import io.quorate.core.pubsub.Message;
+import io.quorate.core.pubsub.StartPosition;
+import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.broker.protocol.BrokerCore;
 import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
-import io.quorate.core.pubsub.broker.protocol.Outcome;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
@@ -18,6 +20,11 @@ final class Turn {
   final MessageMemory memory;
   final SortedMap<String, BrokerTopic> topics = new TreeMap<>();
   final Agenda agenda = new Agenda();
+  final PatternIndex patterns = new PatternIndex();
+
+  /** Subscriptions that may have room for messages of partitions that they do not own. */
+  private final Set<BrokerSubscription> offering = new LinkedHashSet<>();
+
   private final List<Cursor> dirty = new ArrayList<>();
   private List<BrokerEffect> effects = new ArrayList<>();
 
@@ -32,6 +39,9 @@ final class Turn {
    * ReadOnlySubscriberRules}.
    */
   boolean hasHadReaders;
+
+  /** True once the rules of 0.4.0 apply; snapshots then contain {@link UpgradedStateCodec}. */
+  boolean upgraded;
 
   /** Wall time minus the broker's time. */
   long clockOffsetMillis;
@@ -76,17 +86,31 @@ final class Turn {
 
   /** Hands out what can be handed out; cursors take turns when credits are short. */
   void pump() {
+    offering.forEach(BrokerSubscription::wakeSharedCursors);
+    offering.clear();
     while (!dirty.isEmpty()) {
       List<Cursor> round = List.copyOf(dirty);
       dirty.clear();
       round.forEach(cursor -> cursor.dirty = false);
       round.forEach(Cursor::pump);
+      round.forEach(cursor -> cursor.topic.partitions.get(cursor.partition).expireReleased());
     }
   }
 
-  /** Stores a message that was given up; whether there was room. */
-  boolean storeDeadLetter(String topic, Message message) {
-    BrokerTopic target = topics.get(topic);
-    return target != null && target.store(message, null, null) instanceof Outcome.Stored;
+  /** Notes that {@code member} may have room for messages without a key. */
+  void offer(BrokerSubscription member) {
+    offering.add(member);
+  }
+
+  /** Creates a topic, and adds the subscriptions whose patterns match it. */
+  BrokerTopic addTopic(String name, TopicOptions options) {
+    BrokerTopic topic = BrokerTopic.create(name, options, this);
+    topics.put(name, topic);
+    for (BrokerSubscription subscription : patterns.subscribersOf(name)) {
+      if (!topic.isHiddenFrom(subscription.wish.pattern())) {
+        topic.join(subscription, StartPosition.EARLIEST);
+      }
+    }
+    return topic;
   }
 }

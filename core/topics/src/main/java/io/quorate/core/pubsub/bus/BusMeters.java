@@ -44,7 +44,7 @@ final class BusMeters implements Registration {
     metrics.describe(PENDING, "Published messages that the broker has not acknowledged yet.");
     metrics.describe(LOST, "Sessions that a bus has lost at its broker.");
     metrics.describe(FAILURES, "Exceptions thrown by subscribers.");
-    metrics.describe(GIVEN_UP, "Messages dropped after their last attempt.");
+    metrics.describe(GIVEN_UP, "Messages skipped without a dead letter.");
     synchronized (buses) {
       Set<BusMeters> same =
           buses.byName.computeIfAbsent(name, first -> ConcurrentHashMap.newKeySet());

@@ -3,14 +3,18 @@ package io.quorate.core.pubsub.bus;
 import io.quorate.core.EventLoop;
 import io.quorate.core.callback.CallbackObserver;
 import io.quorate.core.callback.ReplyFuture;
+import io.quorate.core.pubsub.AsyncSubscriber;
 import io.quorate.core.pubsub.Gap;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.ReplyTo;
+import io.quorate.core.pubsub.RetryBackoff;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.Subscriber;
 import io.quorate.core.pubsub.Subscription;
 import io.quorate.core.pubsub.TopicPattern;
+import io.quorate.core.pubsub.broker.SubscriberNote;
+import io.quorate.core.pubsub.broker.SubscriberNoteCodec;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Settlement;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Verdict;
@@ -22,10 +26,12 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.IntFunction;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -38,6 +44,7 @@ final class BusSubscription implements Subscription {
   private static final Logger log = LoggerFactory.getLogger(BusSubscription.class);
 
   private static final int TURN = 64;
+  private static final long WARNING_INTERVAL_NANOS = Duration.ofMinutes(1).toNanos();
   private static final StartPosition FIRST = new StartPosition.FromSequence(0);
 
   /** The number of the subscription at the broker; changes when it leaves its group for a while. */
@@ -58,6 +65,14 @@ final class BusSubscription implements Subscription {
 
   private final KeyRewindTracker rewinds;
   private final FailingSubscriberMonitor failing;
+  private final WorkSharer sharer;
+  private final RetryBackoff backoff;
+
+  /** Null if the subscription's own thread handles one delivery after the other. */
+  private final HandlerSlots slots;
+
+  /** Further failures are logged as warnings from this time on. */
+  private volatile long warnAgainNanos;
 
   /** The newest assignment of each topic of which the subscriber has not been notified. */
   private final SortedMap<String, BrokerEffect.Assign> assignments = new TreeMap<>();
@@ -81,8 +96,8 @@ final class BusSubscription implements Subscription {
 
   private final SubscriberInvoker invoker = new SubscriberInvoker();
 
-  /** The last admitted delivery that had failed before; owned by the calling thread. */
-  private HeldDelivery admitted;
+  /** The last admitted delivery that had failed before. */
+  private volatile HeldDelivery admitted;
 
   /** The tag of the latest delivery; owned by the bus's loop. */
   private long lastTag;
@@ -99,17 +114,24 @@ final class BusSubscription implements Subscription {
       TopicPattern pattern,
       SubscribeOptions options,
       Subscriber subscriber,
-      Executor executor,
+      IntFunction<Executor> executors,
       EventLoop loop) {
     this.bus = bus;
     this.number = number;
     this.pattern = pattern;
     this.options = options;
     this.subscriber = subscriber;
-    this.executor = executor;
+    this.executor = executors.apply(0);
+    this.slots =
+        options.concurrency() > 1 || subscriber instanceof AsyncSubscriber
+            ? new HandlerSlots(options.concurrency(), slot -> executors.apply(slot + 1))
+            : null;
+    this.sharer = new WorkSharer(bus, this, loop);
+    this.backoff = new RetryBackoff(options, bus.nowNanos());
     this.rewinds = new KeyRewindTracker(bus, this);
     this.renewals = new DeliveryRenewal(bus, this, loop, options);
     this.failing = new FailingSubscriberMonitor(bus, this, loop);
+    this.warnAgainNanos = bus.nowNanos();
     this.observer = bus.observer();
     this.title = pattern.toString();
     observer.supplied(CallbackObserver.Kind.SUBSCRIBER, title);
@@ -135,6 +157,7 @@ final class BusSubscription implements Subscription {
   }
 
   private void dropDeliveries(String reason) {
+    sharer.over();
     renewals.over(reason);
     queue.takeBack(delivery -> true, HeldDelivery::forget);
     rewinds.clear();
@@ -206,6 +229,7 @@ final class BusSubscription implements Subscription {
     }
     rewinds.heard(new HeldDelivery(this, effect, renewals.attemptOf(effect), now));
     renewals.watch(effect);
+    sharer.watch();
   }
 
   /** On the loop. */
@@ -224,7 +248,11 @@ final class BusSubscription implements Subscription {
         delivery ->
             delivery.topic().equals(assign.topic())
                 && !assign.partitions().contains(delivery.partition());
-    if (!renewals.assigned(assign) || options.group().isEmpty()) {
+    boolean isNew = renewals.assigned(assign);
+    if (options.group().isPresent() && !failing.isAway()) {
+      sharer.assigned(assign);
+    }
+    if (!isNew || options.group().isEmpty()) {
       return;
     }
     failing.assigned(assign);
@@ -291,6 +319,9 @@ final class BusSubscription implements Subscription {
       places.settled(effect);
       renewals.settled(effect);
     }
+    if (settlement.verdict() == Verdict.ACK) {
+      backoff.succeeded(bus.nowNanos());
+    }
     boolean isRewind =
         (settlement.verdict() == Verdict.NACK || settlement.verdict() == Verdict.RELEASE)
             && delivery.comesAgain()
@@ -321,7 +352,7 @@ final class BusSubscription implements Subscription {
 
   /** Any thread: schedules calls for the queued items, unless the subscriber is working. */
   void schedule() {
-    if (mayGoOn(queue.peek()) && running.compareAndSet(false, true)) {
+    if (!running.get() && next() != null && running.compareAndSet(false, true)) {
       try {
         executor.execute(this::run);
       } catch (RejectedExecutionException e) {
@@ -331,16 +362,30 @@ final class BusSubscription implements Subscription {
     }
   }
 
-  /** Returns whether the subscriber may receive {@code item}, the first in the queue, now. */
-  private boolean mayGoOn(Object item) {
+  /** The queued item that the subscriber may receive now; null if there is none. */
+  private Object next() {
     boolean full = open && inHand.get() >= options.credits();
-    return item != null && !(full && item instanceof HeldDelivery next && next.isWaiting());
+    if (slots == null) {
+      Object item = queue.peek();
+      return full && item instanceof HeldDelivery next && next.isWaiting() ? null : item;
+    }
+    HeldDelivery first = admitted;
+    if (first != null && first.isWaiting() && queue.first(first::equals) != null) {
+      // Other deliveries may wait for its end, so it must not be overtaken.
+      return first;
+    }
+    return slots.first(
+        queue,
+        item ->
+            item instanceof HeldDelivery next
+                ? !open || !next.isWaiting() || (!full && slots.hasRoomFor(next))
+                : !(item instanceof Closed && slots.isBusy()));
   }
 
   private void run() {
     for (int i = 0; i < TURN; i++) {
-      Object item = queue.peek();
-      if (!mayGoOn(item)) {
+      Object item = next();
+      if (item == null) {
         break;
       }
       if (open
@@ -354,7 +399,7 @@ final class BusSubscription implements Subscription {
       bring(item);
       invoker.end();
       // Not earlier, so that the delivery is always found in one of the two places.
-      queue.removeFirst();
+      queue.remove(item);
       if (Thread.currentThread().isInterrupted()) {
         // Users' code may have left the thread interrupted; the next task starts without the flag.
         break;
@@ -380,6 +425,10 @@ final class BusSubscription implements Subscription {
       // The subscription was closed after this delivery was queued.
       if (item instanceof HeldDelivery delivery) {
         forgetSuspicion(delivery);
+        if (sharer.isShared(delivery) && inHand.get() > 0) {
+          // Other members need not wait until this one is drained.
+          delivery.release();
+        }
       }
     } else if (item instanceof HeldDelivery delivery && failing.isAway() && delivery.comesAgain()) {
       forgetSuspicion(delivery);
@@ -388,11 +437,11 @@ final class BusSubscription implements Subscription {
       if (delivery.take(bus.nowNanos())) {
         inHand.incrementAndGet();
         renewals.tried(delivery);
-        bring(delivery);
+        start(delivery);
       } else {
         forgetSuspicion(delivery);
+        renewals.end(delivery);
       }
-      renewals.end();
     } else if (item instanceof Gap gap) {
       guard("onGap", () -> subscriber.onGap(gap));
     } else if (item instanceof Assigned assigned) {
@@ -408,22 +457,69 @@ final class BusSubscription implements Subscription {
     }
   }
 
-  private void bring(HeldDelivery delivery) {
-    String failure = SubscriberInvoker.failureOf(() -> subscriber.onDelivery(delivery));
+  private void start(HeldDelivery delivery) {
+    if (slots == null) {
+      finish(delivery, SubscriberInvoker.failureOf(() -> subscriber.onDelivery(delivery)));
+      return;
+    }
+    try {
+      slots.start(
+          delivery,
+          free ->
+              SubscriberInvoker.whenEnded(
+                  () -> call(delivery),
+                  failure -> {
+                    // A failure returns the later deliveries of the key before it is free.
+                    finish(delivery, failure);
+                    free.run();
+                    schedule();
+                  }));
+    } catch (RejectedExecutionException e) {
+      log.debug("environment closed, the broker repeats the delivery={}", delivery, e);
+    }
+  }
+
+  private CompletionStage<?> call(HeldDelivery delivery) throws Exception {
+    if (subscriber instanceof AsyncSubscriber async) {
+      return async.start(delivery);
+    }
+    subscriber.onDelivery(delivery);
+    return CompletableFuture.allOf();
+  }
+
+  /** Settles {@code delivery} after its handler has ended; {@code failure} is null on success. */
+  private void finish(HeldDelivery delivery, String failure) {
     if (failure != null) {
       bus.meters().countFailure();
-      log.debug(
-          "subscriber threw topic={} sequence={} failure={}",
-          delivery.topic(),
-          delivery.sequence(),
-          failure);
-      delivery.settleIfOpen(Verdict.NACK, options.retryDelay().toMillis(), failure);
+      long delayMillis = backoff.delayAfter(delivery.attempt(), bus.nowNanos()).toMillis();
+      logFailure(delivery, failure);
+      if (delayMillis > options.retryDelay().toMillis()) {
+        BrokerEffect.Deliver effect = delivery.effect();
+        Settlement note =
+            SubscriberNoteCodec.encode(
+                effect.subscription(), new SubscriberNote.BacksOff(effect.tag()));
+        bus.settler().settle(effect.session(), note, null, tag -> {});
+      }
+      delivery.settleIfOpen(Verdict.NACK, delayMillis, failure);
       observer.threw(CallbackObserver.Kind.SUBSCRIBER, title, failure);
     } else {
       observer.returned(CallbackObserver.Kind.SUBSCRIBER, title);
     }
     if (options.acknowledgement() == SubscribeOptions.Acknowledgement.AUTOMATIC) {
       delivery.settleIfOpen(Verdict.ACK, 0, "");
+    } else {
+      sharer.hasRoom();
+    }
+    renewals.end(delivery);
+  }
+
+  private void logFailure(HeldDelivery delivery, String failure) {
+    long now = bus.nowNanos();
+    if (now - warnAgainNanos >= 0) {
+      warnAgainNanos = now + WARNING_INTERVAL_NANOS;
+      log.warn("subscriber threw delivery={} failure={}", delivery, failure);
+    } else {
+      log.debug("subscriber threw delivery={} failure={}", delivery, failure);
     }
   }
 
@@ -437,12 +533,17 @@ final class BusSubscription implements Subscription {
 
   /** Any thread: whether the subscriber is being called, or about to be. */
   boolean isCalled() {
-    return invoker.isUnderWay();
+    return invoker.isUnderWay() || (slots != null && slots.isBusy());
+  }
+
+  /** On the loop: whether a handler is running, and has not exceeded its time limit. */
+  boolean isWorking() {
+    return renewals.isWorking();
   }
 
   /** Returns whether the calling thread is the subscriber's. */
   boolean isCalledHere() {
-    return invoker.isHere();
+    return invoker.isHere() || (slots != null && slots.isHere());
   }
 
   /** Any thread: prevents further calls of the subscriber, except the final one. */

@@ -21,6 +21,7 @@ import java.util.TreeSet;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntFunction;
 
 /**
  * The subscriptions of a bus: creates them, moves them to each new session, and ends them. Each has
@@ -187,11 +188,13 @@ final class BusSubscriptionRegistry {
             });
   }
 
-  private Executor threadFor(long number) {
+  /** The threads of a subscription: 0 is its own, and the others run concurrent handlers. */
+  private IntFunction<Executor> threadFor(long number) {
     int thread = freeThreads.isEmpty() ? threadCount++ : freeThreads.first();
     freeThreads.remove(thread);
     threads.put(number, thread);
-    return environment.blockingExecutor("subscriber-" + busName + "-" + thread);
+    String name = "subscriber-" + busName + "-" + thread;
+    return slot -> environment.blockingExecutor(slot == 0 ? name : name + "-" + slot);
   }
 
   /** Releases the thread of a subscription after the last call of its subscriber. */

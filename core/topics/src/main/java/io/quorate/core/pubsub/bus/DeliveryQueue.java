@@ -24,8 +24,13 @@ final class DeliveryQueue {
     return items.peek();
   }
 
-  void removeFirst() {
-    items.poll();
+  /** The first item that {@code which} selects; null if there is none. */
+  Object first(Predicate<Object> which) {
+    return items.stream().filter(which).findFirst().orElse(null);
+  }
+
+  void remove(Object item) {
+    items.remove(item);
   }
 
   boolean isEmpty() {

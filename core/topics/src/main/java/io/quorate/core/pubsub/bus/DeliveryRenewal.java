@@ -27,10 +27,14 @@ import java.util.function.Predicate;
  *
  * <p>For a broker, the time limit begins when it sends a delivery. Before half of the time has
  * passed, the bus returns the queued deliveries, which does not count as a failure, and receives
- * them again. A delivery that the subscriber is working on is <em>renewed</em>: it is returned as
- * well, and continues under its new tag when the broker repeats it. Settlements made meanwhile are
- * kept until then. Queued deliveries are returned after the renewed one, so that the latter has the
- * lowest tag: only that delivery counts as failed if this process dies.
+ * them again. A delivery that the subscriber is working on is <em>extended</em> by a note to the
+ * broker.
+ *
+ * <p>The following serves 0.3.0 alone. A broker that is not upgraded ignores the note. The delivery
+ * is then <em>renewed</em>: it is returned as well, and continues under its new tag when the broker
+ * repeats it. Settlements made meanwhile are kept until then. Queued deliveries are returned after
+ * the renewed one, so that the latter has the lowest tag: only that delivery counts as failed if
+ * this process dies.
  *
  * <p>Owned by the bus's loop, unless stated otherwise.
  */
@@ -97,8 +101,11 @@ final class DeliveryRenewal {
 
   private Runnable whenQuiet;
 
-  /** The delivery that the subscriber's thread is working on; written by that thread. */
-  private volatile HeldDelivery current;
+  /** The deliveries whose handlers are running; written by the subscriber's threads. */
+  private final Queue<HeldDelivery> current = new ConcurrentLinkedQueue<>();
+
+  /** The deliveries whose extension the broker has not answered yet. */
+  private final Set<HeldDelivery> extending = new LinkedHashSet<>();
 
   /** Deliveries that the subscriber keeps after its call, and that will time out soon; locked. */
   private final Set<HeldDelivery> kept = new LinkedHashSet<>();
@@ -120,13 +127,12 @@ final class DeliveryRenewal {
 
   /** The subscriber's thread: is about to start {@code delivery}. */
   void begin(HeldDelivery delivery) {
-    current = delivery;
+    current.add(delivery);
   }
 
   /** The subscriber's thread: the call has returned. */
-  void end() {
-    HeldDelivery done = current;
-    current = null;
+  void end(HeldDelivery done) {
+    current.remove(done);
     if (limitNanos == 0 && done.isTaken() && waitedLong(done)) {
       keep(done);
     }
@@ -216,7 +222,7 @@ final class DeliveryRenewal {
     if (mayBeDeadly(delivery) && delivery.isTaken()) {
       bus.poisonGate().tellBegun(delivery, () -> {});
     }
-    if (delivery == current) {
+    if (current.contains(delivery)) {
       subscription.queue().giveBack(each -> true);
     }
     tellIfQuiet();
@@ -285,12 +291,11 @@ final class DeliveryRenewal {
         .forEach(renewal -> renewal.delivery().renewalIsLate());
     promise(!isStuckBy(now + leastAckNanos / 4));
     boolean renews = false;
-    HeldDelivery working = current;
-    if (working != null) {
-      renews = renewIfShort(working, limitNanos, now);
+    for (HeldDelivery working : current) {
+      renews |= extendIfShort(working, limitNanos, now);
     }
     for (HeldDelivery each : kept()) {
-      renewIfShort(each, 0, now);
+      extendIfShort(each, 0, now);
       if (!each.isTaken() || now - each.takenNanos() >= timeOf(each, 0)) {
         synchronized (kept) {
           kept.remove(each);
@@ -300,7 +305,7 @@ final class DeliveryRenewal {
     if (!renews) {
       subscription.queue().giveBack(each -> isHalfOver(each, now));
     }
-    if (working != null
+    if (!current.isEmpty()
         || !subscription.queue().isEmpty()
         || !renewing.isEmpty()
         || !kept().isEmpty()) {
@@ -347,10 +352,11 @@ final class DeliveryRenewal {
     return now - delivery.takenNanos() < time;
   }
 
-  /** Renews {@code delivery} if the broker's limit ends too early; returns whether it does. */
-  private boolean renewIfShort(HeldDelivery delivery, long limitNanos, long now) {
+  /** Extends {@code delivery} if the broker's limit ends too early; returns whether it does. */
+  private boolean extendIfShort(HeldDelivery delivery, long limitNanos, long now) {
     long ackNanos = ackNanos(delivery);
-    if (!isHalfOver(delivery, now) || !delivery.isTaken() || !isOurs(delivery.effect())) {
+    BrokerEffect.Deliver effect = delivery.effect();
+    if (!isHalfOver(delivery, now) || !delivery.isTaken() || !subscription.isCurrent(effect)) {
       return false;
     }
     long untilNanos = delivery.takenNanos() + timeOf(delivery, limitNanos);
@@ -358,13 +364,35 @@ final class DeliveryRenewal {
     if (untilNanos - now <= 0 || missingNanos <= ackNanos / LOOKS) {
       return false;
     }
-    Place place = Place.of(delivery.effect());
-    renewing.put(place, new Renewal(delivery, now));
-    if (!subscription.renew(delivery)) {
-      renewing.remove(place);
+    if (renewing.containsKey(Place.of(effect)) || !extending.add(delivery)) {
       return false;
     }
+    bus.settler()
+        .settle(
+            effect.session(),
+            SubscriberNoteCodec.encode(
+                effect.subscription(), new SubscriberNote.Extends(effect.tag())),
+            null,
+            answer -> {
+              extending.remove(delivery);
+              if (answer == 0) {
+                delivery.extended(now);
+                subscription.queue().giveBack(each -> isHalfOver(each, now));
+              } else if (answer > 0) {
+                renew(delivery);
+              }
+            });
     return true;
+  }
+
+  /** Serves 0.3.0 alone. A pending renewal is left alone, however long its repetition takes. */
+  private void renew(HeldDelivery delivery) {
+    Place place = Place.of(delivery.effect());
+    if (isOurs(delivery.effect())
+        && renewing.putIfAbsent(place, new Renewal(delivery, bus.nowNanos())) == null
+        && !subscription.renew(delivery)) {
+      renewing.remove(place);
+    }
   }
 
   /** Returns whether a delivery is still valid, as far as known here. */
@@ -429,8 +457,12 @@ final class DeliveryRenewal {
   }
 
   private boolean isStuckBy(long nanos) {
-    HeldDelivery working = current;
-    return working != null && nanos - working.takenNanos() >= timeOf(working, limitNanos);
+    return current.stream().anyMatch(each -> nanos - each.takenNanos() >= timeOf(each, limitNanos));
+  }
+
+  /** Returns whether a handler is running, and none has exceeded its time limit. */
+  boolean isWorking() {
+    return !current.isEmpty() && !isStuck();
   }
 
   void withhold(HeldDelivery delivery) {

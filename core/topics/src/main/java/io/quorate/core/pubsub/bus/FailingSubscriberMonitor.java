@@ -23,6 +23,7 @@ final class FailingSubscriberMonitor {
   private static final Logger log = LoggerFactory.getLogger(FailingSubscriberMonitor.class);
   private static final long MIN_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
   private static final long MAX_PAUSE_NANOS = TimeUnit.MINUTES.toNanos(1);
+  private static final long DRAIN_LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
   /** The interval between two queries for the other members. */
   private static final long LOOK_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -95,7 +96,7 @@ final class FailingSubscriberMonitor {
             subscription.group().orElse(""),
             TimeUnit.NANOSECONDS.toMillis(pauseNanos),
             settlement.reason());
-        bus.onLoop(() -> leave(pauseNanos));
+        bus.onLoop(() -> leave(pauseNanos, bus.nowNanos() + bus.timeoutNanos()));
       } else {
         askForOthers(delivery.topic());
       }
@@ -145,9 +146,11 @@ final class FailingSubscriberMonitor {
                     .orElse(0));
   }
 
-  /** On the loop. */
-  private void leave(long pauseNanos) {
-    if (bus.subscriptions().leaveGroup(subscription)) {
+  /** On the loop: leaves once the running handlers have ended, as a closing member does. */
+  private void leave(long pauseNanos, long latestNanos) {
+    if (away && subscription.inHand() > 0 && bus.nowNanos() - latestNanos < 0) {
+      bus.scope().later(DRAIN_LOOK_NANOS, () -> leave(pauseNanos, latestNanos));
+    } else if (bus.subscriptions().leaveGroup(subscription)) {
       long number = subscription.number;
       loop.schedule(pauseNanos, () -> bus.subscriptions().rejoin(subscription, number));
       returnIfLast(number);
@@ -208,7 +211,7 @@ final class FailingSubscriberMonitor {
   void givenUp(Gap gap) {
     bus.meters().countGivenUp();
     log.warn(
-        "message dropped after its last attempt; a dead-letter topic keeps such messages"
+        "message skipped after its last attempt, without a dead letter"
             + " topic={} partition={} sequence={} group={}",
         gap.topic(),
         gap.partition(),

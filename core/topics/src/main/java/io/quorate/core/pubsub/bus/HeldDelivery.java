@@ -64,6 +64,7 @@ final class HeldDelivery implements Delivery {
     this.effect = effect;
     this.attempt = attempt;
     this.handedNanos = nowNanos;
+    this.takenNanos = nowNanos;
   }
 
   BrokerEffect.Deliver effect() {
@@ -150,6 +151,11 @@ final class HeldDelivery implements Delivery {
     }
     sayReleased();
     return true;
+  }
+
+  /** Records that the broker's time limit has started again, at {@code nowNanos} or later. */
+  void extended(long nowNanos) {
+    handedNanos = nowNanos;
   }
 
   /** Handles the repeated delivery from the broker. */

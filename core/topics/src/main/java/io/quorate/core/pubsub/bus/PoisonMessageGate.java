@@ -1,6 +1,8 @@
 package io.quorate.core.pubsub.bus;
 
 import io.quorate.core.EventLoop;
+import io.quorate.core.pubsub.DeadLetters;
+import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.broker.SubscriberNote;
 import io.quorate.core.pubsub.broker.SubscriberNoteCodec;
 import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
@@ -9,6 +11,9 @@ import java.util.Deque;
 import java.util.LinkedHashSet;
 import java.util.Set;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Controls the start of deliveries that may crash their process: those that have failed before, or
@@ -18,6 +23,9 @@ import java.util.concurrent.RejectedExecutionException;
  * others for up to their time limits. Owned by the bus's loop.
  */
 final class PoisonMessageGate {
+  private static final Logger log = LoggerFactory.getLogger(PoisonMessageGate.class);
+  private static final long WARNING_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(1);
+
   /** A delivery that is to start, with the action that starts it. */
   private record Waiting(HeldDelivery delivery, boolean alone, Runnable begin) {}
 
@@ -31,9 +39,12 @@ final class PoisonMessageGate {
   /** The started delivery that excludes all others; null if there is none. */
   private HeldDelivery alone;
 
+  private long warnAgainNanos;
+
   PoisonMessageGate(BrokerBus bus, EventLoop loop) {
     this.bus = bus;
     this.loop = loop;
+    this.warnAgainNanos = bus.nowNanos();
   }
 
   /** Runs {@code begin} once the subscriber may start {@code delivery}. */
@@ -43,6 +54,9 @@ final class PoisonMessageGate {
             delivery.topic(),
             options -> {
               int most = options.map(each -> each.redelivery().maxDeliveries()).orElse(1);
+              if (options.isPresent() && delivery.attempt() > most) {
+                warnOfMissingRoom(delivery, options.get());
+              }
               if (delivery.attempt() == 1 && most > 1) {
                 begin.run();
                 return;
@@ -54,6 +68,23 @@ final class PoisonMessageGate {
               admitNext();
               scheduleEndOfTimeout(next);
             });
+  }
+
+  /** A message outlives its last attempt only if its dead letter could not be stored. */
+  private void warnOfMissingRoom(HeldDelivery delivery, TopicOptions options) {
+    long now = bus.nowNanos();
+    if (now - warnAgainNanos >= 0) {
+      warnAgainNanos = now + WARNING_INTERVAL_NANOS;
+      log.warn(
+          "a message stays in its topic because its dead letter was not stored; resend or discard"
+              + " the dead letters, or raise the limits of their topic delivery={}"
+              + " deadLetterTopic={}",
+          delivery,
+          options
+              .redelivery()
+              .deadLetterTopic()
+              .orElse(DeadLetters.defaultTopicOf(delivery.topic())));
+    }
   }
 
   private void scheduleEndOfTimeout(Waiting next) {

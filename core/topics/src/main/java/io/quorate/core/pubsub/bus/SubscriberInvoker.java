@@ -1,6 +1,10 @@
 package io.quorate.core.pubsub.bus;
 
 import io.quorate.core.future.FailureInspector;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 
 /**
  * Calls users' code, one call at a time. An exception affects only that subscriber. Thread-safe.
@@ -32,6 +36,23 @@ final class SubscriberInvoker {
   /** Returns whether the calling thread is the subscriber's. */
   boolean isHere() {
     return caller == Thread.currentThread();
+  }
+
+  /** Runs {@code call}, and passes its failure as text to {@code ended} once; null on success. */
+  static void whenEnded(Callable<CompletionStage<?>> call, Consumer<String> ended) {
+    String thrown =
+        failureOf(
+            () ->
+                Objects.requireNonNull(call.call(), "the subscriber returned null")
+                    .whenComplete(
+                        (result, failure) ->
+                            ended.accept(
+                                failure == null
+                                    ? null
+                                    : FailureInspector.text(FailureInspector.cause(failure)))));
+    if (thrown != null) {
+      ended.accept(thrown);
+    }
   }
 
   /** Runs {@code call}; returns a description of any exception or error, or null. */

@@ -13,6 +13,7 @@ import io.quorate.core.pubsub.TopicStatus;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
 import io.quorate.core.pubsub.broker.protocol.BrokerConnection;
 import io.quorate.core.pubsub.broker.protocol.Outcome;
+import io.quorate.core.pubsub.broker.protocol.Refusal;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -95,10 +96,41 @@ final class TopicCatalog {
                 kinds.put(topic, topicOptions.kind());
                 know(topic, topicOptions);
                 checkDeadLetters(topic, topicOptions);
+              } else if (failure == null
+                  && outcomes.get(0) instanceof Outcome.Refused refused
+                  && refused.refusal().code() == Refusal.Code.OTHER_OPTIONS) {
+                acceptChanged(topic, topicOptions, refused, future);
+                return;
               }
               BrokerBus.finish(future, outcomes, failure);
             });
     return future;
+  }
+
+  /** Accepts an existing topic that differs from {@code wish} only in options that can change. */
+  private void acceptChanged(
+      String topic, TopicOptions wish, Outcome.Refused refusal, ReplyFuture<Void> future) {
+    bus.submit(new BrokerCommand.Describe(topic))
+        .whenComplete(
+            (outcomes, failure) -> {
+              if (failure != null || !(outcomes.get(0) instanceof Outcome.Described found)) {
+                BrokerBus.finish(future, outcomes, failure);
+              } else if (found.options().kind() != wish.kind()
+                  || found.options().partitions() != wish.partitions()
+                  || found.options().retention().compacted() != wish.retention().compacted()) {
+                future.settle(null, refusal.refusal().toException());
+              } else {
+                log.warn(
+                    "the topic exists and keeps its options; call change to apply others topic={}"
+                        + " options={} requested={}",
+                    topic,
+                    found.options(),
+                    wish);
+                kinds.put(topic, wish.kind());
+                know(topic, found.options());
+                future.settle(null, null);
+              }
+            });
   }
 
   CompletableFuture<Void> change(String topic, TopicOptions wish) {

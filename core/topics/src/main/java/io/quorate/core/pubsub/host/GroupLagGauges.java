@@ -2,6 +2,7 @@ package io.quorate.core.pubsub.host;
 
 import io.quorate.core.Metrics;
 import io.quorate.core.Registration;
+import io.quorate.core.pubsub.DeadLetters;
 import io.quorate.core.pubsub.GroupStatus;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
@@ -14,8 +15,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Reports the backlog of a broker's topics as gauges: {@code topic_group_lag} for each group, and
- * {@code topic_scheduled_messages} for each topic that has had messages for later. Thread-safe.
+ * Reports the backlog of a broker's topics as gauges: {@code topic_group_lag} for each group,
+ * {@code topic_dead_letters} for each dead-letter topic, and {@code topic_scheduled_messages} for
+ * each topic that has had messages for later. Thread-safe.
  */
 public final class GroupLagGauges implements Registration {
   /** The interval at which the owner of a broker should report. */
@@ -25,6 +27,7 @@ public final class GroupLagGauges implements Registration {
   public static final TopicPattern ALL = TopicPattern.of("**");
 
   private static final String LAG = "topic_group_lag";
+  private static final String DEAD = "topic_dead_letters";
   private static final String SCHEDULED = "topic_scheduled_messages";
 
   private final Metrics metrics;
@@ -42,6 +45,7 @@ public final class GroupLagGauges implements Registration {
     this.metrics = metrics;
     this.broker = broker;
     metrics.describe(LAG, "Messages that a group of subscribers has not settled yet.");
+    metrics.describe(DEAD, "Dead letters that wait for an operator.");
     metrics.describe(SCHEDULED, "Messages that wait for their delivery time.");
   }
 
@@ -66,6 +70,8 @@ public final class GroupLagGauges implements Registration {
         gone.remove(set(LAG, group.getValue().lag(), labels));
       }
     }
+    DeadLetters.waiting(topics)
+        .forEach((topic, count) -> gone.remove(set(DEAD, count, "broker", broker, "topic", topic)));
     scheduled.forEach(
         (topic, count) -> gone.remove(set(SCHEDULED, count, "broker", broker, "topic", topic)));
     gone.keySet().forEach(this::remove);

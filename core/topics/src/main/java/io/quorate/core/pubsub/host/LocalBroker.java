@@ -162,6 +162,9 @@ public final class LocalBroker implements BrokerConnection, ClientSessionAuthori
               return over;
             });
     over.thenRun(registration::close);
+    if (!core.isUpgraded()) {
+      submitNow(new BrokerCommand.Upgrade(BrokerCommand.Upgrade.LEVEL));
+    }
   }
 
   private long startMillis(long journalMillis, long wallMillis) {

@@ -15,6 +15,9 @@ class SubscriberNoteCodecTest {
           new SubscriberNote.Begins(42), "BEGINS 42",
           new SubscriberNote.Renews(true), "RENEWS 0",
           new SubscriberNote.Renews(false), "RENEWS_NO_MORE 0",
+          new SubscriberNote.Extends(42), "EXTENDS 42",
+          new SubscriberNote.BacksOff(42), "BACKS_OFF 42",
+          new SubscriberNote.Shares(), "SHARES 0",
           new SubscriberNote.Lost(), "LOST 0");
 
   @Test

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.pubsub.CoreBench;
+import io.quorate.core.pubsub.DeadLetterReason;
 import io.quorate.core.pubsub.Gap;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.Receipt;
@@ -22,6 +23,7 @@ import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import io.quorate.core.pubsub.broker.protocol.Outcome;
 import io.quorate.core.pubsub.broker.protocol.ProducerSequence;
 import io.quorate.core.pubsub.broker.protocol.Refusal;
+import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.HexFormat;
 import java.util.List;
@@ -103,6 +105,10 @@ class FormatTest {
             "s", List.of(new Settlement(3, 4, 1, Verdict.NACK, 1_000, "why"))));
     all.put("restrict", new BrokerCommand.Restrict("s", 3, true));
     all.put("tick", new BrokerCommand.Tick());
+    all.put("upgrade", new BrokerCommand.Upgrade(7));
+    all.put(
+        "requeue",
+        new BrokerCommand.Requeue(new DeadLetterReason("t", 0, 0, "g", 1, "").onto(Message.of(""))));
     return all;
   }
 
@@ -143,7 +149,19 @@ class FormatTest {
                 Map.entry("settle", "010f01730103040101e80703776879"),
                 Map.entry("subscribe", "010a01730303612e2a01670501017407010001028002"),
                 Map.entry("tick", "010d"),
+                Map.entry("upgrade", "011b07"),
+                Map.entry("requeue", "011c0006" + letterHeaders() + "0000"),
                 Map.entry("unsubscribe", "010b017303")));
+  }
+
+  private static String letterHeaders() {
+    String name = hex("quorate-dead-letter-".getBytes(StandardCharsets.UTF_8));
+    return ("1e" + name + "64656c69766572696573" + "0131")
+        + ("19" + name + "67726f7570" + "0167")
+        + ("1d" + name + "706172746974696f6e" + "0130")
+        + ("1a" + name + "726561736f6e" + "00")
+        + ("1c" + name + "73657175656e6365" + "0130")
+        + ("19" + name + "746f706963" + "0174");
   }
 
   @Test

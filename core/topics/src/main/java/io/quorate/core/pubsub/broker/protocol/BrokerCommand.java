@@ -3,6 +3,7 @@ package io.quorate.core.pubsub.broker.protocol;
 import io.quorate.core.argument.Text;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.pubsub.Broker;
+import io.quorate.core.pubsub.DeadLetterReason;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.Overflow;
 import io.quorate.core.pubsub.ReplyTo;
@@ -393,6 +394,44 @@ public sealed interface BrokerCommand {
     public Settle {
       Objects.requireNonNull(session, "session");
       settlements = List.copyOf(settlements);
+    }
+  }
+
+  /**
+   * Records that every replica supports {@code level}, whose rules apply to all later commands; may
+   * be repeated. Replicas of 0.3.0 stop at this command.
+   *
+   * @hidden
+   * @since 0.4.0
+   */
+  record Upgrade(int level) implements BrokerCommand {
+    /** The level of 0.4.0, with its rules for dead letters, retention and shared work. */
+    public static final int LEVEL = 7;
+
+    public Upgrade {
+      if (level != LEVEL) {
+        throw new IllegalArgumentException("level must be " + LEVEL + ", was " + level);
+      }
+    }
+  }
+
+  /**
+   * Returns a dead letter to its topic, for the group that has failed to handle it. Only after an
+   * {@link Upgrade}.
+   *
+   * @hidden
+   * @since 0.4.0
+   */
+  record Requeue(Message letter) implements BrokerCommand {
+    public Requeue {
+      if (DeadLetterReason.of(letter).isEmpty()) {
+        throw new IllegalArgumentException("letter must be a dead letter, was " + letter);
+      }
+    }
+
+    @Override
+    public List<Message> messages() {
+      return List.of(letter);
     }
   }
 

@@ -31,6 +31,9 @@ import java.util.function.Supplier;
  * credit, so that a subscriber which does nothing holds no more than its credits; its partitions go
  * to others of the group until it moves again.
  *
+ * <p>After a {@link BrokerCommand.Upgrade}, a delivery also counts after its partition has moved,
+ * and its key waits for it. A message without a key may then go to any member of the group.
+ *
  * <p>Limits of one broker: 10,000 topics, 10,000 sessions, 10,000 subscriptions of a session,
  * 10,000 groups of a topic. What is beyond is refused.
  *
@@ -81,6 +84,21 @@ public final class BrokerCore {
    */
   public int level() {
     return machine.level();
+  }
+
+  /** Returns whether a {@link BrokerCommand.Upgrade} was carried out. */
+  public boolean isUpgraded() {
+    return machine.isUpgraded();
+  }
+
+  /** The topics that refuse new messages once they are full, because they have no subscriber. */
+  public List<String> unreadTopics() {
+    return machine.unreadTopics();
+  }
+
+  /** The topics that keep expired messages, because a subscriber still needs them. */
+  public List<String> overdueTopics() {
+    return machine.overdueTopics();
   }
 
   /** The wall time of the latest step, as the latest {@link BrokerCommand.Clock} has set it. */

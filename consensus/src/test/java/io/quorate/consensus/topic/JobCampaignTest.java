@@ -1,0 +1,242 @@
+package io.quorate.consensus.topic;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.consensus.raft.Raft;
+import io.quorate.consensus.raft.RaftOptions;
+import io.quorate.consensus.raft.Read;
+import io.quorate.core.EventLoop;
+import io.quorate.core.NodeId;
+import io.quorate.core.pubsub.AsyncSubscriber;
+import io.quorate.core.pubsub.Inbox;
+import io.quorate.core.pubsub.Message;
+import io.quorate.core.pubsub.SubscribeOptions;
+import io.quorate.core.pubsub.TopicKind;
+import io.quorate.core.pubsub.TopicOptions;
+import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.Simulation;
+import io.quorate.core.sim.SimulationOptions;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/**
+ * Runs jobs of 1 ms to 10 minutes on replicated topics, through outages of the workers' database,
+ * crashes and joins. While one member has never started, the others keep the rules of 0.3.0.
+ */
+@Tag("campaign")
+class JobCampaignTest {
+  private static final int SEEDS = 4;
+  private static final int JOBS = 80;
+  private static final Duration LIMIT = Duration.ofMinutes(5);
+  private static final List<NodeId> MEMBERS = Stream.of("a", "b", "c").map(NodeId::of).toList();
+  private static final List<Duration> LENGTHS =
+      LongStream.of(1, 1, 1, 50, 50, 2_000, 2_000, 20_000, 60_000, 600_000)
+          .mapToObj(Duration::ofMillis)
+          .toList();
+
+  /** One cluster with its jobs. */
+  private static final class Run implements AutoCloseable {
+    final Simulation sim;
+    final Random random;
+    final List<SimNode<ReplicatedTopics>> nodes = new ArrayList<>();
+    final Set<String> accepted = new TreeSet<>();
+    final Set<String> handled = new TreeSet<>();
+    final List<String> runs = new ArrayList<>();
+    final Set<String> busyKeys = new TreeSet<>();
+    final List<String> overlaps = new ArrayList<>();
+    boolean databaseIsDown;
+
+    Run(long seed) {
+      sim =
+          Simulation.of(
+              SimulationOptions.seeded(seed).withBuggify(false).withMaxEvents(Long.MAX_VALUE));
+      random = new Random(seed);
+      startMember();
+      startMember();
+      sim.run(Duration.ofSeconds(5));
+      sim.await(bus(0).create("jobs", TopicOptions.of(TopicKind.DURABLE)), LIMIT);
+    }
+
+    void startMember() {
+      nodes.add(
+          sim.node(
+              MEMBERS.get(nodes.size()),
+              environment -> {
+                MEMBERS.stream()
+                    .filter(peer -> !peer.equals(environment.self()))
+                    .forEach(
+                        peer -> environment.transport().setPeer(peer, SimNode.addressOf(peer)));
+                return ReplicatedTopics.open(
+                    Raft.open(environment, RaftOptions.defaults()), "topics", MEMBERS);
+              }));
+    }
+
+    ReplicatedTopics bus(int member) {
+      return nodes.get(member).service();
+    }
+
+    boolean isUpgraded() {
+      return sim.await(
+          bus(0).node().read(each -> ((TopicMachine) each).core().isUpgraded(), Read.LINEARIZABLE),
+          LIMIT);
+    }
+
+    void startWorker(int member) {
+      EventLoop loop = nodes.get(member).environment().eventLoop("work");
+      AsyncSubscriber worker = AsyncSubscriber.of(job -> work(job.message(), loop));
+      SubscribeOptions options =
+          SubscribeOptions.group("workers").withConcurrency(1 + random.nextInt(2));
+      sim.await(bus(member).ready(), LIMIT);
+      sim.await(bus(member).subscribe("jobs", options, worker), LIMIT);
+    }
+
+    CompletableFuture<Void> work(Message job, EventLoop loop) {
+      if (databaseIsDown || job.headers().containsKey("bad")) {
+        return CompletableFuture.failedFuture(new IllegalStateException("cannot be handled"));
+      }
+      runs.add(job.text());
+      job.key().filter(key -> !busyKeys.add(key)).ifPresent(overlaps::add);
+      CompletableFuture<Void> done = new CompletableFuture<>();
+      loop.schedule(
+          Duration.parse(job.headers().get("length")).toNanos(),
+          () -> {
+            job.key().ifPresent(busyKeys::remove);
+            handled.add(job.text());
+            done.complete(null);
+          });
+      return done;
+    }
+
+    /** Publishes the jobs and starts workers, and then waits until the group has no lag. */
+    void play(boolean faults) {
+      startWorker(0);
+      for (int i = 0; i < JOBS; i++) {
+        publish(i, faults && i % 40 == 20);
+        if (i % 16 == 8) {
+          startWorker(random.nextInt(nodes.size()));
+        }
+        if (faults && i % 20 == 10) {
+          int victim = random.nextInt(nodes.size());
+          nodes.get(victim).crash();
+          sim.run(Duration.ofSeconds(1 + random.nextInt(30)));
+          nodes.get(victim).restart();
+          sim.run(Duration.ofSeconds(10));
+          startWorker(victim);
+        }
+        databaseIsDown = faults && i >= 30 && i < 45;
+        sim.run(Duration.ofMillis(1 + random.nextInt(10_000)));
+      }
+      for (int minutes = 0; lag() > 0; minutes++) {
+        assertThat(minutes).as("minutes until all jobs are settled").isLessThan(180);
+        sim.run(Duration.ofMinutes(1));
+      }
+    }
+
+    void publish(int number, boolean bad) {
+      Message job =
+          Message.of("job " + number)
+              .withHeader("length", LENGTHS.get(random.nextInt(LENGTHS.size())).toString());
+      job = random.nextBoolean() ? job : job.withKey("key " + random.nextInt(8));
+      sim.await(bus(0).publish("jobs", bad ? job.withHeader("bad", "") : job), LIMIT);
+      accepted.add(job.text());
+    }
+
+    long lag() {
+      return sim.await(bus(0).topics("jobs"), LIMIT).get(0).groups().get("workers").lag();
+    }
+
+    /** The accepted jobs that are neither handled nor dead letters. */
+    Set<String> lost() {
+      Inbox letters = new Inbox();
+      sim.await(
+          bus(0).subscribe("quorate-failed.*", SubscribeOptions.group("audit"), letters), LIMIT);
+      sim.run(Duration.ofSeconds(5));
+      Set<String> lost = new TreeSet<>(accepted);
+      lost.removeAll(handled);
+      letters.texts().forEach(lost::remove);
+      return lost;
+    }
+
+    @Override
+    public void close() {
+      sim.close();
+    }
+  }
+
+  private static Run upgraded(long seed) {
+    Run run = new Run(seed);
+    assertThat(run.isUpgraded()).isFalse();
+    run.startMember();
+    run.sim.run(Duration.ofSeconds(15));
+    assertThat(run.isUpgraded()).isTrue();
+    return run;
+  }
+
+  static LongStream seeds() {
+    return LongStream.rangeClosed(1, Long.getLong("seeds", SEEDS));
+  }
+
+  @ParameterizedTest
+  @MethodSource("seeds")
+  void each_accepted_job_is_handled_or_becomes_a_dead_letter(long seed) {
+    try (Run run = upgraded(seed)) {
+      run.play(true);
+
+      assertThat(run.lost()).isEmpty();
+      assertThat(run.handled).hasSize(JOBS - 2);
+    }
+  }
+
+  @ParameterizedTest
+  @MethodSource("seeds")
+  void without_faults_each_job_runs_once_and_alone_in_its_key(long seed) {
+    try (Run run = upgraded(seed)) {
+      run.play(false);
+
+      assertThat(run.runs).containsExactlyInAnyOrderElementsOf(run.accepted);
+      assertThat(run.overlaps).isEmpty();
+    }
+  }
+
+  @ParameterizedTest
+  @MethodSource("seeds")
+  void an_upgrade_among_running_jobs_loses_none(long seed) {
+    try (Run run = new Run(seed)) {
+      run.sim.at(Duration.ofSeconds(100 + run.random.nextInt(200)), run::startMember);
+      run.play(false);
+
+      assertThat(run.isUpgraded()).isTrue();
+      assertThat(run.handled).isEqualTo(run.accepted);
+    }
+  }
+
+  @Test
+  void control_the_former_rules_lose_the_jobs_that_always_fail() {
+    try (Run run = new Run(1)) {
+      run.play(true);
+
+      assertThat(run.lost()).containsExactly("job 20", "job 60");
+    }
+  }
+
+  @Test
+  void control_the_former_rules_repeat_jobs_when_workers_join() {
+    try (Run run = new Run(1)) {
+      run.play(false);
+
+      assertThat(run.runs).hasSizeGreaterThan(JOBS);
+      assertThat(run.overlaps).isNotEmpty();
+    }
+  }
+}
