@@ -1,14 +1,12 @@
 package io.quorate.kafka;
 
-import io.quorate.core.RefusedException;
 import io.quorate.core.argument.Text;
 import io.quorate.core.pubsub.DeadLetterReason;
+import io.quorate.core.pubsub.DeadLetters;
 import io.quorate.core.pubsub.Gap;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
-import org.apache.kafka.common.InvalidRecordException;
-import org.apache.kafka.common.errors.RecordBatchTooLargeException;
-import org.apache.kafka.common.errors.RecordTooLargeException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -35,15 +33,17 @@ final class DeadLetterWriter {
     this.group = group;
   }
 
-  /** Stores the message of {@code turn}, or reports it as a gap if it can never be stored. */
+  /** Stores the message of {@code turn}, which stays in its topic until that has succeeded. */
   void store(UnsettledMessageBuffer.Turn turn, String reason) {
     UnsettledMessageBuffer.Item item = turn.item();
     UnsettledMessageBuffer.Part part = item.part;
-    Optional<String> letters = part.redelivery.deadLetterTopic();
-    if (letters.isEmpty()) {
-      drop(item);
+    Optional<String> named = part.redelivery.deadLetterTopic();
+    if (named.isEmpty() && DeadLetters.isDefaultTopic(part.topic)) {
+      // The message is a dead letter already, and does not expire.
+      skip(item);
       return;
     }
+    String letters = named.orElse(DeadLetters.defaultTopicOf(part.topic));
     DeadLetterReason why =
         new DeadLetterReason(
             part.topic,
@@ -53,46 +53,37 @@ final class DeadLetterWriter {
             turn.attempt(),
             Text.excerpt(reason, MAX_REASON));
     // Kafka alone decides if a dead letter fits: the limits of the bus are for publishers.
-    bus.outbox()
-        .send(
-            letters.get(),
-            item.bytes,
-            (name, options) -> KafkaRecordMapper.deadLetter(name, turn.record(), why))
-        .whenComplete((receipt, failure) -> stored(item, letters.get(), failure));
+    CompletableFuture<Void> exists =
+        named.isPresent() ? CompletableFuture.allOf() : bus.createDeadLetters(part.topic);
+    exists
+        .thenCompose(
+            created ->
+                bus.outbox()
+                    .send(
+                        letters,
+                        item.bytes,
+                        (name, options) -> KafkaRecordMapper.deadLetter(name, turn.record(), why)))
+        .whenComplete((receipt, failure) -> stored(item, letters, failure));
   }
 
   private void stored(UnsettledMessageBuffer.Item item, String letters, Throwable failure) {
     if (failure == null) {
       failing.set(false);
       buffer.gone(item);
-    } else if (neverFits(failure)) {
-      log.warn(
-          "dead letter is too large or invalid, and is dropped; check the producer's"
-              + " max.request.size and the topic's max.message.bytes topic={} source={}"
-              + " partition={} offset={}",
-          letters,
-          item.part.topic,
-          item.part.where.partition(),
-          item.offset,
-          failure);
-      drop(item);
     } else {
       if (failing.compareAndSet(false, true)) {
-        log.warn("dead letters not stored, will retry topic={}", letters, failure);
+        log.warn(
+            "a message stays in its topic because its dead letter was not stored; check the rights"
+                + " to create and write the dead-letter topic, its max.message.bytes, and the"
+                + " producer's max.request.size deadLetterTopic={}",
+            letters,
+            failure);
       }
       buffer.stays(item, bus.nowNanos() + item.part.redelivery.ackTimeout().toNanos());
     }
   }
 
-  private static boolean neverFits(Throwable failure) {
-    Throwable cause = KafkaExceptionMapper.cause(failure);
-    Throwable why = cause instanceof RefusedException ? cause.getCause() : cause;
-    return why instanceof RecordTooLargeException
-        || why instanceof RecordBatchTooLargeException
-        || why instanceof InvalidRecordException;
-  }
-
-  private void drop(UnsettledMessageBuffer.Item item) {
+  private void skip(UnsettledMessageBuffer.Item item) {
     Gap gap =
         new Gap(
             item.part.topic,

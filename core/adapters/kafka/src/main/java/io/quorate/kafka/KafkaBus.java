@@ -273,6 +273,15 @@ public final class KafkaBus implements MessageBus {
         });
   }
 
+  /** Creates the default dead-letter topic of {@code source} if it is missing. */
+  CompletableFuture<Void> createDeadLetters(String source) {
+    return onAdmin(
+        () -> {
+          topics.createDeadLetters(source);
+          return null;
+        });
+  }
+
   @Override
   public CompletableFuture<Void> change(String topic, TopicOptions wish) {
     return CompletableFuture.failedFuture(new RefusedException("this bus cannot change topics"));

@@ -2,7 +2,9 @@ package io.quorate.kafka;
 
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
+import io.quorate.core.pubsub.DeadLetters;
 import io.quorate.core.pubsub.Overflow;
+import io.quorate.core.pubsub.Retention;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicPattern;
@@ -173,9 +175,14 @@ final class KafkaTopicCatalog implements AutoCloseable {
   private Set<String> list(TopicPattern pattern) {
     Set<String> found = new HashSet<>();
     for (String name : get(clients.admin().listTopics().names())) {
-      names.inside(name).filter(pattern::matches).ifPresent(found::add);
+      names
+          .inside(name)
+          .filter(each -> TopicNameMapper.matches(pattern, each))
+          .ifPresent(found::add);
     }
-    known.keySet().removeIf(name -> pattern.matches(name) && !found.contains(name));
+    known
+        .keySet()
+        .removeIf(name -> TopicNameMapper.matches(pattern, name) && !found.contains(name));
     return found;
   }
 
@@ -385,6 +392,18 @@ final class KafkaTopicCatalog implements AutoCloseable {
     if (!letters.isEmpty() && find(letters).isEmpty()) {
       int room = Math.min(1 << 30, wish.maxMessageBytes() + LETTER_BYTES);
       create(letters, KafkaBus.topicOptions().withPartitions(1).withMaxMessageBytes(room));
+    }
+  }
+
+  /** Creates the default dead-letter topic of {@code source} if it is missing. */
+  synchronized void createDeadLetters(String source) {
+    String letters = DeadLetters.defaultTopicOf(source);
+    if (find(letters).isEmpty()) {
+      TopicOptions wish = KafkaBus.topicOptions().withPartitions(1);
+      int room = Math.min(1 << 30, require(source).maxMessageBytes() + LETTER_BYTES);
+      Retention unlimited = wish.retention().withMaxAge(TopicConfigMapper.LONGEST);
+      createInKafka(toKafka(letters, wish.withRetention(unlimited).withMaxMessageBytes(room)));
+      ask(letters);
     }
   }
 

@@ -2,6 +2,7 @@ package io.quorate.kafka;
 
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.pubsub.Message;
+import io.quorate.core.pubsub.RetryBackoff;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.Subscriber;
 import java.time.Duration;
@@ -25,6 +26,7 @@ final class SubscriberDispatcher {
   private final SubscribeOptions options;
   private final Subscriber subscriber;
   private final Executor thread;
+  private final RetryBackoff backoff;
   private final AtomicBoolean serving = new AtomicBoolean();
 
   /**
@@ -47,6 +49,7 @@ final class SubscriberDispatcher {
     this.reader = reader;
     this.buffer = buffer;
     this.options = options;
+    this.backoff = new RetryBackoff(options, reader.nowNanos());
     this.subscriber = subscriber;
     this.thread = thread;
   }
@@ -121,11 +124,12 @@ final class SubscriberDispatcher {
     KafkaDelivery delivery = new KafkaDelivery(reader, turn, message);
     try {
       subscriber.onDelivery(delivery);
+      backoff.succeeded(reader.nowNanos());
     } catch (Throwable e) {
       // An exception affects only this subscriber.
       String failure = FailureInspector.text(e);
       log.debug("subscriber threw delivery={} failure={}", delivery, failure);
-      delivery.failIfOpen(options.retryDelay(), failure);
+      delivery.failIfOpen(backoff.delayAfter(turn.attempt(), reader.nowNanos()), failure);
     }
     if (options.acknowledgement() == SubscribeOptions.Acknowledgement.AUTOMATIC) {
       delivery.ackIfOpen();

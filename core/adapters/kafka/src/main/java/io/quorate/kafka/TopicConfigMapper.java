@@ -8,7 +8,7 @@ import org.apache.kafka.common.config.TopicConfig;
 
 /** Translates between options of topics and Kafka's settings, which Kafka's tools can change. */
 final class TopicConfigMapper {
-  private static final Duration LONGEST = Duration.ofDays(36_500);
+  static final Duration LONGEST = Duration.ofDays(36_500);
 
   /** Kafka's default. Its limit applies to a whole batch; the bus checks each message itself. */
   private static final long MIN_BATCH_BYTES = (1 << 20) + 12;

@@ -1,5 +1,6 @@
 package io.quorate.kafka;
 
+import io.quorate.core.pubsub.DeadLetters;
 import io.quorate.core.pubsub.TopicPattern;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -30,7 +31,8 @@ final class TopicNameMapper {
   /** The name on the bus of Kafka's {@code name}; empty if the bus does not show it. */
   Optional<String> inside(String name) {
     if (!name.startsWith(prefix)
-        || name.startsWith(OWN, prefix.length())
+        || (name.startsWith(OWN, prefix.length())
+            && !DeadLetters.isDefaultTopic(name.substring(prefix.length())))
         || name.startsWith(KAFKA)) {
       return Optional.empty();
     }
@@ -49,14 +51,21 @@ final class TopicNameMapper {
     return inside(where.topic()).orElse(where.topic());
   }
 
+  /** Only a pattern for default dead-letter topics matches such a topic. */
+  static boolean matches(TopicPattern pattern, String topic) {
+    return pattern.matches(topic)
+        && (!DeadLetters.isDefaultTopic(topic) || DeadLetters.isDefaultTopic(pattern.value()));
+  }
+
   /**
-   * Matches exactly the names in Kafka for which {@link #inside} returns a topic that matches
-   * {@code pattern}.
+   * Matches exactly the names in Kafka for which {@link #inside} returns a topic that {@link
+   * #matches} {@code pattern}.
    */
   Pattern outside(TopicPattern pattern) {
     StringBuilder names = new StringBuilder("(?!" + KAFKA + ")");
     names.append(Pattern.quote(prefix));
-    names.append("(?!" + OWN + "|\\.)(?=.{1," + MAX_LENGTH + "}$)");
+    names.append(DeadLetters.isDefaultTopic(pattern.value()) ? "" : "(?!" + OWN + ")");
+    names.append("(?!\\.)(?=.{1," + MAX_LENGTH + "}$)");
     for (String segment : pattern.value().split("\\.")) {
       String each = segment.startsWith("*") ? "[a-zA-Z0-9_-]+" : Pattern.quote(segment);
       // Between segments stands one dot, and none before the first, which follows the prefix.

@@ -9,9 +9,9 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.lifecycle.ClosingStage;
 import io.quorate.core.pubsub.DeadLetterReason;
+import io.quorate.core.pubsub.DeadLetters;
 import io.quorate.core.pubsub.Delivery;
 import io.quorate.core.pubsub.FencedException;
-import io.quorate.core.pubsub.Gap;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.Receipt;
 import io.quorate.core.pubsub.Redelivery;
@@ -20,6 +20,7 @@ import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.Subscriber;
 import io.quorate.core.pubsub.Subscription;
 import io.quorate.core.pubsub.TopicOptions;
+import io.quorate.core.pubsub.TopicStatus;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
@@ -283,35 +284,43 @@ class KafkaOperationsTest {
   }
 
   @Test
-  void a_dead_letter_that_never_fits_is_reported_as_a_gap() throws Exception {
+  void a_message_whose_dead_letter_does_not_fit_stays_in_its_topic() throws Exception {
     KafkaBus bus = bus();
     Map<String, String> small = Map.of("max.message.bytes", "1000");
     admin
         .createTopics(List.of(new NewTopic(prefix + ".letters", 1, (short) 1).configs(small)))
         .all()
         .get();
-    Redelivery once = Redelivery.defaults().withMaxDeliveries(1).withDeadLetterTopic("letters");
+    Redelivery once =
+        Redelivery.defaults()
+            .withMaxDeliveries(1)
+            .withAckTimeout(Duration.ofSeconds(2))
+            .withDeadLetterTopic("letters");
     get(bus.create("scans", KafkaBus.topicOptions().withRedelivery(once)));
-    BlockingQueue<Gap> gaps = new LinkedBlockingQueue<>();
-    get(
-        bus.subscribe(
-            "scans",
-            SubscribeOptions.group("readers"),
-            new Subscriber() {
-              @Override
-              public void onDelivery(Delivery delivery) {
-                delivery.reject("not a picture");
-              }
-
-              @Override
-              public void onGap(Gap gap) {
-                gaps.add(gap);
-              }
-            }));
-
+    BlockingQueue<Delivery> scans = new LinkedBlockingQueue<>();
+    get(bus.subscribe("scans", SubscribeOptions.group("readers").acknowledgedByHand(), scans::add));
     get(bus.publish("scans", Message.of(new byte[2_000])));
 
-    assertThat(gaps.take().reason()).isEqualTo(Gap.Reason.GIVEN_UP);
+    get(scans.take().reject("not a picture"));
+
+    assertThat(scans.take().message().bytes()).hasSize(2_000);
+  }
+
+  @Test
+  void a_failed_message_becomes_a_dead_letter_without_a_setting() throws Exception {
+    KafkaBus bus = bus();
+    get(bus.create("scans", KafkaBus.topicOptions()));
+    get(bus.subscribe("scans", SubscribeOptions.group("readers"), scan -> scan.reject("blurred")));
+    BlockingQueue<Delivery> letters = new LinkedBlockingQueue<>();
+    SubscribeOptions all = SubscribeOptions.defaults().withStart(StartPosition.EARLIEST);
+    get(bus.subscribe("quorate-failed.**", all, letters::add));
+
+    get(bus.publish("scans", Message.of("scan")));
+
+    Delivery letter = letters.take();
+    assertThat(letter.topic()).isEqualTo(DeadLetters.defaultTopicOf("scans"));
+    assertThat(letter.message().text()).isEqualTo("scan");
+    assertThat(get(bus.topics("**"))).extracting(TopicStatus::topic).containsExactly("scans");
   }
 
   @Test
