@@ -38,6 +38,8 @@ final class DoctorCommand extends CliCommand {
     List<HealthFinding> findings = new ArrayList<>(assessment.problems());
     findings.addAll(ModelCommands.findings(before, now));
     findings.addAll(returned(now));
+    TopicFindings topics = TopicFindings.of(session(), now, INTERVAL);
+    findings.addAll(topics.problems());
     if (now.group(ComponentKinds.COORDINATION_GROUP.name())
             .flatMap(ReportedRaftGroup::leader)
             .isPresent()
@@ -60,6 +62,7 @@ final class DoctorCommand extends CliCommand {
       out.line("");
     }
     assessment.warnings().forEach(warning -> out.say("Warning: " + warning));
+    topics.warnings().forEach(warning -> out.say("Warning: " + warning));
     out.say(
         (findings.isEmpty() ? "No problems" : UnitFormat.count(findings.size(), "problem"))
             + " on "

@@ -124,6 +124,7 @@ public final class Main {
         new TopicCommands.Peek(context),
         new TopicCommands.Rewind(context),
         new TopicCommands.Resend(context),
+        new TopicCommands.Discard(context),
         new ModelCommands.Models(context),
         new PublishCommand(context),
         new ModelCommands.Rollback(context),

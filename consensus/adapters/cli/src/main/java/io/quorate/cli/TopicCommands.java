@@ -175,7 +175,39 @@ final class TopicCommands {
     }
   }
 
-  @Command(name = "resend", description = "Publish new dead letters to their topics again.")
+  @Command(name = "discard", description = "Mark dead letters as done, without delivering them.")
+  static final class Discard extends CliCommand.Planned {
+    @Mixin private final Bus bus = new Bus();
+
+    @Parameters(paramLabel = "TOPIC", description = "The dead-letter topic.")
+    private String topic;
+
+    @Option(names = "--limit", paramLabel = "COUNT", description = "The oldest ones; default all.")
+    private long limit = Long.MAX_VALUE;
+
+    Discard(CommandContext context) {
+      super(context);
+    }
+
+    @Override
+    public Integer call() {
+      ReportedComponent part = bus.find(session());
+      long count = discard(part, limit, false);
+      if (count == 0) {
+        out.say(topic + " has no waiting dead letters.");
+      } else if (confirm("Discard " + UnitFormat.count(count, "letter") + " of " + topic + ".")) {
+        out.say("Done: " + UnitFormat.count(discard(part, count, true), "letter") + ".");
+      }
+      return Main.DONE;
+    }
+
+    private long discard(ReportedComponent part, long most, boolean execute) {
+      Report arguments = Report.of("topic", topic).with("limit", most).with("execute", execute);
+      return session().act(part, "discard", arguments).number("letters");
+    }
+  }
+
+  @Command(name = "resend", description = "Return dead letters to the groups that failed.")
   static final class Resend extends CliCommand.Planned {
     @Mixin private final Bus bus = new Bus();
 
@@ -189,23 +221,27 @@ final class TopicCommands {
     @Override
     public Integer call() {
       ReportedComponent part = bus.find(session());
-      List<Report> targets = resend(part, false);
+      Report plan = resend(part, false);
+      List<Report> targets = plan.reports("targets");
+      String receivers =
+          plan.flag("onlyFailedGroups")
+              ? "Only the groups that failed receive them."
+              : "All groups of these topics receive them, since a member may run 0.3.0.";
       if (targets.isEmpty()) {
         out.say(topic + " has no dead letters that have not been sent again.");
-      } else if (confirm(
-          "Publish " + text(targets) + " again. All groups of these topics receive them.")) {
-        out.say("Done: " + text(resend(part, true)) + ".");
+      } else if (confirm("Publish " + text(targets) + " again. " + receivers)) {
+        out.say("Done: " + text(resend(part, true).reports("targets")) + ".");
       }
       return Main.DONE;
     }
 
-    private List<Report> resend(ReportedComponent part, boolean execute) {
+    private Report resend(ReportedComponent part, boolean execute) {
       Report arguments = Report.of("topic", topic).with("execute", execute);
       var sent = session().begin(part, "resend", arguments, RESEND_TIMEOUT);
       while (!session().awaitFor(sent, Duration.ofSeconds(5))) {
         out.progress(execute ? "publishing" : "counting");
       }
-      return session().await(sent).reports("targets");
+      return session().await(sent);
     }
 
     private static String text(List<Report> targets) {

@@ -269,7 +269,7 @@ class CommandsTest {
             .map(line -> line.strip().split(" ", 2)[0])
             .toList();
 
-    assertThat(commands).hasSize(32);
+    assertThat(commands).hasSize(33);
     for (String command : commands) {
       Output own = Output.of(options -> null, command, "--help");
       assertThat(own.text()).startsWith("Usage: quorate " + command);

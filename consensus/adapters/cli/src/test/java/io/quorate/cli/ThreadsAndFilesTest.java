@@ -72,7 +72,7 @@ class ThreadsAndFilesTest {
       assertThat(cluster.quorate("resend", "failed", "--execute").text()).contains("has no dead");
 
       for (int i = 0; i < 50; i++) {
-        bus.publish("failed", new DeadLetterReason("orders", 0, 0, "", 1, "").onto(first)).join();
+        bus.publish("failed", letterOf("orders", first)).join();
       }
       resendTwiceAtOnce(cluster.first().cluster());
       bus.publish("orders", second).join();
@@ -81,13 +81,59 @@ class ThreadsAndFilesTest {
       assertThat(cluster.quorate("rewind", "orders", "shipping", "2999-01-01T00:00Z").text(2))
           .contains("TIME must not be in the future");
 
-      bus.publish("failed", new DeadLetterReason("orders", 0, 0, "", 1, "").onto(first)).join();
-      bus.publish("failed", new DeadLetterReason("gone", 0, 0, "", 1, "").onto(first)).join();
+      bus.publish("failed", letterOf("orders", first)).join();
+      bus.publish("failed", letterOf("gone", first)).join();
       assertThat(cluster.quorate("resend", "failed", "--execute").text(Main.UNKNOWN))
           .contains("there is no topic gone");
       assertThat(cluster.quorate("resend", "failed").text()).startsWith("Publish 1 letter to gone");
       assertThat(cluster.quorate("rewind", "orders", "other", "1h").text(Main.FAILED))
           .contains("there is no group \"other\"; the topic has [shipping]");
+    }
+  }
+
+  private static Message letterOf(String topic, Message message) {
+    return new DeadLetterReason(topic, 0, 0, "shipping", 1, "").onto(message);
+  }
+
+  @Test
+  void doctor_names_dead_letters_until_they_are_discarded_or_resent() throws Exception {
+    try (Running cluster = new Running(directory, 1, 2).start(UnaryOperator.identity())) {
+      MessageBus bus = cluster.first().cluster().topics();
+      bus.create("orders", TopicOptions.of(TopicKind.DURABLE).withPartitions(1)).join();
+      bus.create("clicks", TopicOptions.of(TopicKind.DURABLE)).join();
+      bus.publish("clicks", Message.of("click")).join();
+      AtomicBoolean broken = new AtomicBoolean(true);
+      List<String> billed = new CopyOnWriteArrayList<>();
+      bus.subscribe(
+              "orders",
+              SubscribeOptions.group("billing"),
+              order -> {
+                if (broken.get()) {
+                  order.reject("no price");
+                } else {
+                  billed.add(order.message().text());
+                }
+              })
+          .join();
+      bus.publish("orders", Message.of("junk")).join();
+      bus.publish("orders", Message.of("mug")).join();
+      String letters = "quorate-failed.orders";
+      Running.await(() -> cluster.quorate("topics").text().contains("quorate-resent (lag 2,"));
+
+      assertThat(cluster.quorate("doctor").text(Main.NO))
+          .contains("Topic quorate-failed.orders holds 2 dead letters.")
+          .contains("Topic clicks has no subscriber");
+      assertThat(cluster.quorate("discard", "orders", "--execute").text(Main.FAILED))
+          .contains("orders is not a dead-letter topic");
+      assertThat(cluster.quorate("discard", letters, "--limit", "1", "--execute").text())
+          .contains("Done: 1 letter.");
+      broken.set(false);
+      assertThat(cluster.quorate("resend", letters, "--execute").text())
+          .contains("Only the groups that failed");
+
+      Running.await(() -> !billed.isEmpty());
+      assertThat(billed).containsExactly("mug");
+      assertThat(cluster.quorate("doctor").text()).doesNotContain("dead letter");
     }
   }
 
