@@ -62,8 +62,8 @@ class LifeMutantsTest {
               new Mutant(
                   "some messages are acknowledged without a delivery",
                   "io.quorate.core.pubsub.bus.BusSubscription",
-                  "void bring(HeldDelivery delivery) {",
-                  "void bring(HeldDelivery delivery) { if (delivery.sequence() % 8 == 7) {"
+                  "void start(HeldDelivery delivery) {",
+                  "void start(HeldDelivery delivery) { if (delivery.sequence() % 8 == 7) {"
                       + " delivery.settleIfOpen(Verdict.ACK, 0, \"\"); return; }"),
               "work: the consumer of orders lacks");
       case HONESTY ->

@@ -5,6 +5,7 @@ import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
+import io.quorate.core.pubsub.Overflow;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.replication.quorum.QuorumStore;
@@ -43,10 +44,9 @@ enum Kind {
       }
       case TOPICS -> {
         MessageBus bus = cluster.topics();
+        TopicOptions unread = TopicOptions.of(TopicKind.DURABLE).withOverflow(Overflow.DROP_OLDEST);
         CompletableFuture<?> created =
-            cluster
-                .ready()
-                .thenCompose(ready -> bus.create("events", TopicOptions.of(TopicKind.DURABLE)));
+            cluster.ready().thenCompose(ready -> bus.create("events", unread));
         yield new Calls(
             (key, value) -> created.thenCompose(topic -> bus.publish("events", Message.of(value))),
             key -> {
