@@ -87,6 +87,7 @@ public final class ModelRegistry<I, O> implements Lifecycle {
   private final ModelServer<I, O> server;
   private final PredictionRouter<I, O> predictions;
   private final RegistryReplica replica;
+  private final ReleaseGateRunner<I, O> gates;
 
   private final List<Registration> registrations = new CopyOnWriteArrayList<>();
   private final AtomicBoolean closed = new AtomicBoolean();
@@ -123,6 +124,7 @@ public final class ModelRegistry<I, O> implements Lifecycle {
                 serving.loadTimeout()),
             scope::nowNanos,
             context.timer());
+    this.gates = new ReleaseGateRunner<>(context, files, loader);
     this.predictions = new PredictionRouter<>(server, check, context);
     this.replica =
         new RegistryReplica(
@@ -342,6 +344,54 @@ public final class ModelRegistry<I, O> implements Lifecycle {
   }
 
   /**
+   * As {@link #release(String, String, ReleaseOptions)}, after this node has scored the version and
+   * the main one. The release does not begin if this node dies meanwhile.
+   *
+   * @return also fails with a {@link RolledBackException} that has both scores if the version is
+   *     worse. Is refused if the gate throws or times out, or if the main version changes meanwhile
+   * @since 0.4.0
+   */
+  public CompletableFuture<Void> release(
+      String name, String version, ReleaseOptions plan, ReleaseGate<I, O> gate) {
+    return releaseGated(name, version, plan, gate, false);
+  }
+
+  /**
+   * As {@link #releaseOnce(String, String, ReleaseOptions)}, with a gate. A worse score is an
+   * outcome too, so the version is not scored again.
+   *
+   * @since 0.4.0
+   */
+  public CompletableFuture<Void> releaseOnce(
+      String name, String version, ReleaseOptions plan, ReleaseGate<I, O> gate) {
+    return releaseGated(name, version, plan, gate, true);
+  }
+
+  private CompletableFuture<Void> releaseGated(
+      String name, String version, ReleaseOptions plan, ReleaseGate<I, O> gate, boolean isOnce) {
+    ModelNameValidator.check(name, version);
+    Objects.requireNonNull(plan, "plan");
+    Objects.requireNonNull(gate, "gate");
+    Function<ModelEntry, CompletableFuture<ModelEntry>> begin =
+        entry -> {
+          if (isOnce && entry.hasOutcome(version)) {
+            return CompletableFuture.completedFuture(entry);
+          } else if (entry.isMain(version)) {
+            return member()
+                .update(
+                    name, now -> now.isMain(version) ? now.releasing(version, plan, false) : now);
+          }
+          return gates.new Attempt(member(), version, plan, gate).begin(entry);
+        };
+    return reply(
+        () ->
+            member()
+                .update(name, UnaryOperator.identity())
+                .thenComposeAsync(begin, scope)
+                .thenComposeAsync(begun -> whenReached(begun, version, false), scope));
+  }
+
+  /**
    * As {@link #release(String, String, ReleaseOptions)}, for code that runs at each start of a
    * node. If one of the model's last 20 events has released the version or rolled it back, this
    * call only reports that outcome. So a restart undoes neither a rollback nor a later release. A
@@ -389,14 +439,15 @@ public final class ModelRegistry<I, O> implements Lifecycle {
         () ->
             member()
                 .update(name, begin)
-                .thenComposeAsync(
-                    begun ->
-                        replica.when(
-                            () ->
-                                ReleaseGoal.isReached(
-                                        replica.entry(name), begun.releases(), version, stays)
-                                    && replica.hasTriedMain(name)),
-                    scope));
+                .thenComposeAsync(begun -> whenReached(begun, version, stays), scope));
+  }
+
+  private CompletableFuture<Void> whenReached(ModelEntry begun, String version, boolean stays) {
+    String name = begun.name();
+    return replica.when(
+        () ->
+            ReleaseGoal.isReached(replica.entry(name), begun.releases(), version, stays)
+                && replica.hasTriedMain(name));
   }
 
   CompletableFuture<ModelEntry> begin(

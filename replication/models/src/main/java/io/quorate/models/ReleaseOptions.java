@@ -73,7 +73,7 @@ public record ReleaseOptions(
     }
   }
 
-  private static void requireSpan(String name, Duration span) {
+  static void requireSpan(String name, Duration span) {
     if (span.isNegative() || span.isZero() || span.compareTo(LONGEST) > 0) {
       throw new IllegalArgumentException(
           name + " must be positive and at most a year, was " + span);

@@ -209,7 +209,11 @@ final class VersionCheckpointStore {
 
   /** Fetches or repairs the checkpoint of {@code NAME/VERSION}, and makes the copy for a loader. */
   CompletableFuture<ModelVersionManifest> extract(String files, CheckpointId id) {
-    String folder = LocalModelFileStore.folderOf(files);
+    return extract(files, id, LocalModelFileStore.folderOf(files));
+  }
+
+  /** The same into another folder. */
+  CompletableFuture<ModelVersionManifest> extract(String files, CheckpointId id, String folder) {
     return checkpoints
         .fetch(id)
         .thenCompose(

@@ -312,6 +312,13 @@ public record ModelEntry(
     return mainReplacedBy(previous, reason, wallMillis);
   }
 
+  /** Records that a version other than the main one has failed its gate, and ends its trial. */
+  public ModelEntry refused(String version, String reason, long wallMillis) {
+    return candidate().equals(Optional.of(version))
+        ? rolledBack(version, reason, wallMillis)
+        : noting(rollback(version, reason, wallMillis));
+  }
+
   private ModelEntry mainReplacedBy(Optional<String> next, String reason, long wallMillis) {
     // The evidence of a running release is a comparison with the version that leaves.
     ModelEntry settled =

@@ -1,0 +1,59 @@
+package io.quorate.models;
+
+import io.quorate.resilience.serving.Model;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.Optional;
+
+/**
+ * A comparison on held-out data that a version must pass before any user gets it.
+ *
+ * @param scorer scores the new version, and then the main one
+ * @param tolerance the fraction of the main version's score that the new one may lose; at least 0
+ * @param timeout the time for loading and scoring both versions; at most a year
+ * @since 0.4.0
+ */
+public record ReleaseGate<I, O>(Scorer<I, O> scorer, double tolerance, Duration timeout) {
+  /** Scores a loaded model. Higher is better, so negate a loss. May block and throw. */
+  @FunctionalInterface
+  public interface Scorer<I, O> {
+    /** The model serves no user, and is closed after this call. */
+    double score(Model<I, O> model) throws Exception;
+  }
+
+  public ReleaseGate {
+    Objects.requireNonNull(scorer, "scorer");
+    if (!(tolerance >= 0 && Double.isFinite(tolerance))) {
+      throw new IllegalArgumentException("tolerance must be at least 0, was " + tolerance);
+    }
+    ReleaseOptions.requireSpan("timeout", Objects.requireNonNull(timeout, "timeout"));
+  }
+
+  /** Creates a gate with a tolerance of 1 % and a timeout of an hour. */
+  public static <I, O> ReleaseGate<I, O> of(Scorer<I, O> scorer) {
+    return new ReleaseGate<>(scorer, 0.01, Duration.ofHours(1));
+  }
+
+  public ReleaseGate<I, O> withTolerance(double tolerance) {
+    return new ReleaseGate<>(scorer, tolerance, timeout);
+  }
+
+  public ReleaseGate<I, O> withTimeout(Duration timeout) {
+    return new ReleaseGate<>(scorer, tolerance, timeout);
+  }
+
+  /**
+   * The reason to refuse a version. A main version without a finite score sets no standard.
+   *
+   * @param main the name of the main version
+   */
+  Optional<String> objection(double score, String main, double mainScore) {
+    String own = "the gate scores it " + (float) score;
+    if (!Double.isFinite(score)) {
+      return Optional.of(own);
+    }
+    return Double.isFinite(mainScore) && score < mainScore - tolerance * Math.abs(mainScore)
+        ? Optional.of(own + ", against " + (float) mainScore + " of version " + main)
+        : Optional.empty();
+  }
+}
