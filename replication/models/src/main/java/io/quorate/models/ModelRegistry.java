@@ -71,14 +71,27 @@ public final class ModelRegistry<I, O> implements Lifecycle {
   /** Covers the period of a {@link ReplicaResolver}, and a few seconds for its balancer. */
   private static final long DRAIN_NANOS = 5_000_000_000L;
 
+  /** Keeps the sums of outcomes and their squares finite. */
+  private static final double MAX_OUTCOME = 1e15;
+
   /** Loads a version from its files. May block and throw; a failed load is repeated. */
   @FunctionalInterface
   public interface Loader<I, O> {
     Model<I, O> load(ModelFiles files) throws Exception;
   }
 
-  /** An answer, and the version that has computed it. */
-  public record Answer<O>(String version, O value) {}
+  /**
+   * An answer, and the version that has computed it.
+   *
+   * @param receipt a short text to keep for {@link #reportOutcome}; empty unless a release, a split
+   *     or a probation is comparing two versions
+   */
+  public record Answer<O>(String version, O value, String receipt) {
+    /** Creates an answer without a receipt. */
+    public Answer(String version, O value) {
+      this(version, value, "");
+    }
+  }
 
   private final Environment environment;
   private final RegistryOptions options;
@@ -419,7 +432,8 @@ public final class ModelRegistry<I, O> implements Lifecycle {
 
   /**
    * Gives a version a share of the users that stays until {@link #release} or {@link #rollback}, as
-   * for an A/B test. A version that fails or is slow is still rolled back.
+   * for an A/B test. A version that fails, is slow or has clearly lower outcomes is still rolled
+   * back.
    *
    * @param percent 0.01 to 100
    * @return completes when the version has its share; fails as a release does
@@ -551,6 +565,33 @@ public final class ModelRegistry<I, O> implements Lifecycle {
             status
                 .flatMap(ModelStatus::problem)
                 .orElse("node " + environment.self() + " does not serve " + Text.quote(name))));
+  }
+
+  /**
+   * Reports how an answer turned out, such as 1 for a click and 0 for none. Higher is better. A
+   * version whose outcomes are clearly lower than the stable version's is rolled back. Call this on
+   * any replica that serves the model, at any later time. Needs no other node.
+   *
+   * @param receipt the {@link Answer#receipt} of the answer
+   * @param outcome -1e15 to 1e15
+   * @return false if the outcome was not counted: the receipt is empty, its trial has ended, or
+   *     this replica does not take part in the trial
+   * @since 0.4.0
+   */
+  public boolean reportOutcome(String name, String receipt, double outcome) {
+    if (!(Math.abs(outcome) <= MAX_OUTCOME)) {
+      throw new IllegalArgumentException("outcome must be -1e15 to 1e15, was " + outcome);
+    }
+    List<OutcomeReceipt> receipts =
+        OutcomeReceipt.parse(Objects.requireNonNull(receipt, "receipt"));
+    long wallMillis = environment.clock().wallMillis();
+    boolean isCounted = false;
+    for (ReplicaTrial trial : route(name).map(ModelRoute::trials).orElse(List.of())) {
+      for (OutcomeReceipt each : receipts) {
+        isCounted |= trial.outcomes.add(each, outcome, wallMillis);
+      }
+    }
+    return isCounted;
   }
 
   private Optional<ModelRoute> route(String name) {

@@ -1,7 +1,9 @@
 package io.quorate.models;
 
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * The versions that calls to one model reach on this node. Immutable.
@@ -21,6 +23,10 @@ record ModelRoute(
   /** The times of a version; those of a version that is not loaded stay empty. */
   BatchTimeTracker timesOf(String version) {
     return loaded.containsKey(version) ? loaded.get(version).times : NO_TIMES;
+  }
+
+  List<ReplicaTrial> trials() {
+    return Stream.concat(probation.stream(), candidate.stream()).toList();
   }
 
   boolean hasStable(ReplicaTrial trial) {

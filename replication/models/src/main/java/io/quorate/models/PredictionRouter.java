@@ -5,6 +5,8 @@ import io.quorate.resilience.Deadline;
 import io.quorate.resilience.Verdict;
 import io.quorate.resilience.serving.ModelServer;
 import io.quorate.resilience.serving.Tensors;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
@@ -54,12 +56,32 @@ final class PredictionRouter<I, O> {
     final String user;
     final I input;
     final Deadline deadline;
+    final double candidatePercent;
 
     Call(ModelRoute route, String user, I input, Deadline deadline) {
       this.route = route;
       this.user = user;
       this.input = input;
       this.deadline = deadline;
+      this.candidatePercent = route.candidate().map(ReplicaTrial::percent).orElse(0.0);
+    }
+
+    /** The receipt for an answer of {@code version}; empty outside trials. */
+    String receipt(String version) {
+      if (route.candidate().isEmpty() && route.probation().isEmpty()) {
+        return "";
+      }
+      long wallMillis = context.environment().clock().wallMillis();
+      List<OutcomeReceipt> receipts = new ArrayList<>();
+      route
+          .candidate()
+          .flatMap(trial -> trial.outcomes.receipt(candidatePercent, version, user, wallMillis))
+          .ifPresent(receipts::add);
+      route
+          .probation()
+          .flatMap(trial -> trial.outcomes.receipt(trial.percent(), version, user, wallMillis))
+          .ifPresent(receipts::add);
+      return OutcomeReceipt.text(receipts);
     }
 
     CompletableFuture<ModelRegistry.Answer<O>> main(boolean isCopy) {
@@ -120,7 +142,7 @@ final class PredictionRouter<I, O> {
           }
         });
     request
-        .thenApply(value -> checked(name, version, call.input, value))
+        .thenApply(value -> checked(call, version, value))
         .whenComplete(
             (value, failure) -> {
               if (failure == null) {
@@ -132,11 +154,11 @@ final class PredictionRouter<I, O> {
     return attempt;
   }
 
-  private ModelRegistry.Answer<O> checked(String name, String version, I input, O value) {
+  private ModelRegistry.Answer<O> checked(Call call, String version, O value) {
     RuntimeException thrown = null;
     try {
       if (check.test(value)) {
-        return new ModelRegistry.Answer<>(version, value);
+        return new ModelRegistry.Answer<>(version, value, call.receipt(version));
       }
     } catch (RuntimeException e) {
       thrown = e;
@@ -145,10 +167,10 @@ final class PredictionRouter<I, O> {
         "the check has rejected an answer of version "
             + version
             + " of "
-            + name
+            + call.route.status().name()
             + (thrown == null ? "" : ": " + FailureInspector.reason(thrown));
     // Arithmetic passes NaN on, so the caller has caused such an answer.
-    Optional<String> cause = nonFinite(value).flatMap(found -> nonFinite(input));
+    Optional<String> cause = nonFinite(value).flatMap(found -> nonFinite(call.input));
     throw cause.isPresent()
         ? new IllegalArgumentException("input " + cause.orElseThrow() + ", so " + rejection, thrown)
         : new CallFailureText.RejectedAnswerException(rejection, thrown);

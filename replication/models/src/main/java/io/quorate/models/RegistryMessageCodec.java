@@ -5,10 +5,13 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.transport.Address;
+import io.quorate.models.core.OutcomeTally;
 import io.quorate.models.core.RegistryListCodec;
 import io.quorate.models.core.RegistryReplicaState;
 import io.quorate.models.core.TrialId;
 import io.quorate.models.core.TrialTally;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Supplier;
@@ -16,7 +19,8 @@ import java.util.function.Supplier;
 /**
  * Encodes a message as {@code int8 version, 1 | int8 type}, followed by the components of its
  * record in their order. Processes are {@code int64}, other numbers {@code varint}, names and
- * addresses {@code text}, and lists as in {@link RegistryListCodec}.
+ * addresses {@code text}, and lists as in {@link RegistryListCodec}. The counts of a trial and its
+ * outcomes form one list of numbers, of which 0.3.0 reads only the counts.
  */
 enum RegistryMessageCodec implements Codec<RegistryMessage> {
   INSTANCE;
@@ -200,18 +204,27 @@ enum RegistryMessageCodec implements Codec<RegistryMessage> {
   private static void writeTrial(ByteWriter out, RegistryReplicaState.OfTrial trial) {
     trial.id().write(out);
     out.varint(trial.stage().ordinal()).text(trial.reason()).bool(trial.active());
-    trial.tally().write(out);
+    List<Long> numbers = new ArrayList<>(trial.tally().toNumbers());
+    numbers.addAll(trial.outcomes().toNumbers());
+    RegistryListCodec.write(out, numbers, out::varint);
     RegistryListCodec.write(out, trial.crashes(), out::int64);
   }
 
   private static RegistryReplicaState.OfTrial readTrial(ByteReader in) {
     RegistryReplicaState.Stage[] stages = RegistryReplicaState.Stage.values();
+    TrialId id = TrialId.read(in);
+    RegistryReplicaState.Stage stage = stages[in.varint(stages.length - 1, "stage")];
+    String reason = in.text();
+    boolean isActive = in.bool();
+    List<Long> numbers = RegistryListCodec.read(in, in::varint);
+    int counts = Math.min(numbers.size(), TrialTally.Count.values().length);
     return new RegistryReplicaState.OfTrial(
-        TrialId.read(in),
-        stages[in.varint(stages.length - 1, "stage")],
-        in.text(),
-        in.bool(),
-        TrialTally.read(in),
-        RegistryListCodec.read(in, in::int64));
+        id,
+        stage,
+        reason,
+        isActive,
+        TrialTally.ofNumbers(numbers),
+        RegistryListCodec.read(in, in::int64),
+        OutcomeTally.ofNumbers(numbers.subList(counts, numbers.size())));
   }
 }

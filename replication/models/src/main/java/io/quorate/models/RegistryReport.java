@@ -4,8 +4,12 @@ import io.quorate.core.admin.Report;
 import io.quorate.core.status.HealthFinding;
 import io.quorate.core.status.StatusReportCodec;
 import io.quorate.models.core.ModelEntry;
+import io.quorate.models.core.OutcomeJudge;
+import io.quorate.models.core.OutcomeTally;
+import io.quorate.models.core.Probation;
 import io.quorate.models.core.RegistryReplicaState;
 import io.quorate.models.core.ReleaseCore;
+import io.quorate.models.core.TrialId;
 import io.quorate.models.core.VersionRollout;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -106,6 +110,28 @@ final class RegistryReport {
             clients.stream().filter(client -> entry.isMain(client.serving())).count());
   }
 
+  /** The outcomes of both versions in the latest trial, the stable version first. */
+  private static List<Report> outcomes(ModelEntry entry, ReleaseDriver driver) {
+    List<Report> rows = new ArrayList<>();
+    Optional<TrialId> latest =
+        entry.candidateTrial().or(() -> entry.probation().map(Probation::trial));
+    for (TrialId trial : latest.stream().toList()) {
+      OutcomeTally tally = driver.outcomes(entry.name(), trial);
+      OutcomeJudge.summary(tally, false).ifPresent(own -> rows.add(of(trial.stable(), own)));
+      OutcomeJudge.summary(tally, true).ifPresent(own -> rows.add(of(trial.version(), own)));
+    }
+    return rows;
+  }
+
+  private static Report of(String version, OutcomeJudge.Summary outcomes) {
+    double mean = outcomes.mean();
+    return Report.of("version", version)
+        .with("count", outcomes.count())
+        .with("mean", OutcomeJudge.text(mean))
+        .with("low", outcomes.margin().map(margin -> OutcomeJudge.text(mean - margin)))
+        .with("high", outcomes.margin().map(margin -> OutcomeJudge.text(mean + margin)));
+  }
+
   private static Report of(ServedModel model, Optional<ReleaseDriver> driver) {
     ModelEntry entry = model.entry();
     ModelStatus status = model.route().status();
@@ -127,6 +153,7 @@ final class RegistryReport {
         .with("probation", entry.probation().isPresent())
         .with("nextFallback", entry.nextFallback())
         .with("progress", driver.flatMap(own -> own.progress(entry.name())))
+        .with("outcomes", driver.map(own -> outcomes(entry, own)).filter(rows -> !rows.isEmpty()))
         .with(
             driver
                 .flatMap(ReleaseDriver::fleet)

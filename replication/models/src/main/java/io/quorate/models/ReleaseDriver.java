@@ -14,6 +14,7 @@ import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.transport.Address;
 import io.quorate.models.core.CrashLog;
 import io.quorate.models.core.ModelEntry;
+import io.quorate.models.core.OutcomeTally;
 import io.quorate.models.core.Probation;
 import io.quorate.models.core.ReleaseCore;
 import io.quorate.models.core.ReplicaLeaseTable;
@@ -262,6 +263,12 @@ final class ReleaseDriver {
   /** The progress of a model's present phase; known only to the elected member. */
   Optional<String> progress(String name) {
     return Optional.ofNullable(progress.get(name));
+  }
+
+  /** The outcomes of a trial; known only to the elected member. */
+  OutcomeTally outcomes(String name, TrialId trial) {
+    ReleaseCore core = cores.get(new Key(name, trial));
+    return core == null ? OutcomeTally.NONE : core.outcomes();
   }
 
   /** Any thread: resigns. */

@@ -67,6 +67,7 @@ final class ReplicaTrial {
 
   final TrialId id;
   final TrialActivityRecorder activity;
+  final OutcomeRecorder outcomes;
   private final ReleaseOptions options;
   private final AtomicLong anonymous = new AtomicLong();
   private final LongAdder calls = new LongAdder();
@@ -103,6 +104,7 @@ final class ReplicaTrial {
     this.id = id;
     this.options = options;
     this.activity = activity;
+    this.outcomes = new OutcomeRecorder(name, id, options);
     this.dueNanos = nowNanos;
     this.stableQueue = new StableQueueEstimator(LONGEST_NANOS, nowNanos);
     // Derived from the entry alone, so that all replicas divide the users alike.
@@ -118,6 +120,11 @@ final class ReplicaTrial {
       percent = next;
     }
     isSuspended = CanaryJudge.objection(tally(), CanaryJudge.ODDS).isPresent();
+  }
+
+  /** The share of the users that the version has on this replica now. */
+  double percent() {
+    return isSuspended ? 0 : percent;
   }
 
   /** Returns whether a user gets the version on trial. Each empty name is another user. */

@@ -426,7 +426,8 @@ final class ServedModel {
         reason,
         trial.activity.isActive(),
         trial.tally(),
-        replica.marks.crashes(name, trial.id.release()));
+        replica.marks.crashes(name, trial.id.release()),
+        trial.outcomes.tally());
   }
 
   void close() {

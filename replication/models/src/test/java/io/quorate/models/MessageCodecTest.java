@@ -9,6 +9,7 @@ import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.Address;
 import io.quorate.models.core.ModelEntry;
+import io.quorate.models.core.RegistryListCodec;
 import io.quorate.models.core.RegistryReplicaState;
 import io.quorate.models.core.RolloutWave;
 import io.quorate.models.core.TrialId;
@@ -100,7 +101,8 @@ class MessageCodecTest {
   void a_tally_with_fewer_or_more_counts_is_read() {
     TrialTally five = TrialTally.NONE.plus(TrialTally.Count.PAIRS, 5);
     for (String hex : List.of("0c0005" + "00".repeat(10), "100005" + "00".repeat(13) + "09")) {
-      assertThat(TrialTally.read(new ByteReader(HexFormat.of().parseHex(hex)))).isEqualTo(five);
+      ByteReader in = new ByteReader(HexFormat.of().parseHex(hex));
+      assertThat(TrialTally.ofNumbers(RegistryListCodec.read(in, in::varint))).isEqualTo(five);
     }
   }
 

@@ -147,6 +147,7 @@ final class ModelCommands {
                       .orElse("it is withdrawn if it crashes replicas."));
         }
       }
+      showOutcomes(survey);
       if (!name.isEmpty()) {
         showLineage(survey, models.get(0));
         out.line("");
@@ -162,6 +163,33 @@ final class ModelCommands {
                         + (event.text("detail").isEmpty() ? "" : ": " + event.text("detail"))));
       }
       return Main.DONE;
+    }
+
+    private void showOutcomes(ClusterSurvey survey) {
+      List<Report> rows = new ArrayList<>();
+      for (ReportedComponent part : survey.ofKind(KIND).get(0)) {
+        for (ModelReport model : ModelReport.all(part)) {
+          if (name.isEmpty() || name.equals(model.name())) {
+            model.outcomes().forEach(row -> rows.add(Report.of("model", model.name()).with(row)));
+          }
+        }
+      }
+      if (!rows.isEmpty()) {
+        out.line("");
+        out.table(
+            "outcomes",
+            rows,
+            "MODEL,VERSION,OUTCOMES,MEAN,95 % INTERVAL",
+            row ->
+                List.of(
+                    row.text("model"),
+                    row.text("version"),
+                    row.number("count"),
+                    row.text("mean"),
+                    row.has("low")
+                        ? row.text("low") + " to " + row.text("high")
+                        : "too few users"));
+      }
     }
 
     /** Only the members that keep a version's files know its lineage. */

@@ -14,6 +14,7 @@ import java.util.function.Function;
  * @param missing the versions that have users, and are not loaded on the node
  * @param remoteReplicas the replicas that are not members; only the elected node counts them
  * @param remoteServing those of them that serve the main version
+ * @param outcomes a row for each version in the latest trial; only the elected node has them
  */
 record ModelReport(
     String name,
@@ -30,7 +31,8 @@ record ModelReport(
     List<String> missing,
     String problem,
     long remoteReplicas,
-    long remoteServing) {
+    long remoteServing,
+    List<Report> outcomes) {
   static List<ModelReport> all(ReportedComponent registry) {
     return Report.from(registry.fields()).reports("models").stream()
         .map(ModelReport::decode)
@@ -59,6 +61,7 @@ record ModelReport(
         model.texts("missing"),
         model.text("problem"),
         model.number("remoteReplicas"),
-        model.number("remoteServing"));
+        model.number("remoteServing"),
+        model.reports("outcomes"));
   }
 }

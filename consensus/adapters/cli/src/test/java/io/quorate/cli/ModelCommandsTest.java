@@ -87,6 +87,17 @@ class ModelCommandsTest {
       publish(cluster, "3", "three").text();
       cluster.quorate("release ranker 3 --split 10 --execute").text();
       assertThat(cluster.quorate("models").text()).contains("ranker 1 3 of 3 3 at 10 % 1, 2, 3");
+      cluster.run(1);
+      for (int user = 0; user < 500; user++) {
+        ModelRegistry.Answer<String> answer =
+            cluster.await(registries.get("n1").answer("ranker", "u" + user, "x", Deadline.none()));
+        double outcome = answer.version().equals("3") ? 0.75 : 0.5;
+        registries.get("n2").reportOutcome("ranker", answer.receipt(), outcome);
+      }
+      cluster.run(5);
+      assertThat(cluster.quorate("models").text())
+          .containsPattern("ranker 1 4\\d\\d 0.5 0.5 to 0.5")
+          .containsPattern("ranker 3 \\d\\d 0.75 0.75 to 0.75");
       cluster.quorate("rollback ranker 3 --execute").text();
       cluster.run(10);
       unable.add("n3");

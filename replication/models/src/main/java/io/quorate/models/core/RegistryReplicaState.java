@@ -67,7 +67,19 @@ public record RegistryReplicaState(
       String reason,
       boolean active,
       TrialTally tally,
-      List<Long> crashes) {}
+      List<Long> crashes,
+      OutcomeTally outcomes) {
+    /** Creates a trial without outcomes. */
+    public OfTrial(
+        TrialId id,
+        Stage stage,
+        String reason,
+        boolean active,
+        TrialTally tally,
+        List<Long> crashes) {
+      this(id, stage, reason, active, tally, crashes, OutcomeTally.NONE);
+    }
+  }
 
   public Optional<OfModel> model(String name) {
     return Optional.ofNullable(models.get(name));

@@ -31,6 +31,11 @@ public final class ReleaseCore {
 
   private TrialTally total = TrialTally.NONE;
 
+  // The same for outcomes, with the objection that they support.
+  private final Map<Long, OutcomeTally> countedOutcomes = new HashMap<>();
+  private OutcomeTally outcomes = OutcomeTally.NONE;
+  private Optional<String> outcomeObjection = Optional.empty();
+
   /** The latest failure of a call, as a suffix for a reason; empty before the first. */
   private String quote = "";
 
@@ -69,6 +74,7 @@ public final class ReleaseCore {
       calledNanos = nowNanos;
     }
     collect(leases);
+    collectOutcomes(leases);
     if (release.isEmpty() && id.stable().isEmpty() && mostAnswers() >= Probation.FIRST_ANSWERS) {
       return new TrialDecision.Pass();
     }
@@ -76,7 +82,8 @@ public final class ReleaseCore {
         crashes
             .objection(leases, log, release.filter(VersionRollout::loading).isPresent())
             .or(() -> objection(total, CanaryJudge.ODDS))
-            .or(() -> objection(total.since(older), CanaryJudge.RECENT_ODDS));
+            .or(() -> objection(total.since(older), CanaryJudge.RECENT_ODDS))
+            .or(() -> outcomeObjection);
     if (objection.isPresent()) {
       return new TrialDecision.RollBack(objection.get());
     } else if (release.isEmpty()) {
@@ -134,6 +141,28 @@ public final class ReleaseCore {
       }
     }
     counted.keySet().removeIf(process -> leases.find(process).isEmpty());
+  }
+
+  private void collectOutcomes(ReplicaLeaseTable leases) {
+    OutcomeTally before = outcomes;
+    for (ReplicaLeaseTable.Lease lease : leases.all()) {
+      OutcomeTally last = countedOutcomes.getOrDefault(lease.process, OutcomeTally.NONE);
+      OutcomeTally now =
+          lease.state.trial(name, id).map(RegistryReplicaState.OfTrial::outcomes).orElse(last);
+      if (!now.equals(last)) {
+        countedOutcomes.put(lease.process, now);
+        outcomes = outcomes.plusGrowth(last, now);
+      }
+    }
+    countedOutcomes.keySet().removeIf(process -> leases.find(process).isEmpty());
+    if (!outcomes.equals(before)) {
+      outcomeObjection = OutcomeJudge.objection(outcomes);
+    }
+  }
+
+  /** The outcomes of all processes that this driver has heard, including those that have ended. */
+  public OutcomeTally outcomes() {
+    return outcomes;
   }
 
   private static boolean hasServed(ReleaseOptions options, TrialTally tally, long nanos) {

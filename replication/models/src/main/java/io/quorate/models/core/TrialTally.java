@@ -1,7 +1,5 @@
 package io.quorate.models.core;
 
-import io.quorate.core.codec.ByteReader;
-import io.quorate.core.codec.ByteWriter;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.IntToLongFunction;
@@ -11,7 +9,7 @@ import java.util.function.IntToLongFunction;
  * same time on one replica. Tallies of several replicas add up. Immutable.
  */
 public final class TrialTally {
-  /** The order is sent; add new counts at the end. */
+  /** The order is sent, and the outcomes follow the last count. */
   public enum Count {
     /** Calls of the users that the version has. */
     CALLS,
@@ -86,13 +84,13 @@ public final class TrialTally {
         + get(Count.UNPAIRED_ANSWERS);
   }
 
-  public void write(ByteWriter out) {
-    out.varint(SIZE);
-    Arrays.stream(counts).forEach(out::varint);
+  /** The counts in their order. */
+  public List<Long> toNumbers() {
+    return Arrays.stream(counts).boxed().toList();
   }
 
-  public static TrialTally read(ByteReader in) {
-    List<Long> sent = RegistryListCodec.read(in, in::varint);
+  /** Reads the first numbers; missing counts are 0. */
+  public static TrialTally ofNumbers(List<Long> sent) {
     return of(i -> i < sent.size() ? sent.get(i) : 0);
   }
 

@@ -1,12 +1,14 @@
 package io.quorate.inference;
 
 import com.fasterxml.jackson.core.JsonGenerator;
+import io.netty.handler.codec.http.QueryStringDecoder;
 import io.quorate.inference.InferenceService.ModelName;
 import io.quorate.resilience.RealTime;
 import io.quorate.resilience.serving.ModelServer;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -113,6 +115,9 @@ final class HttpInferenceRouter {
 
   private CompletableFuture<InferenceHttpResponse> ofModel(
       InferenceHttpExchange exchange, String model, List<String> path, Executor loop) {
+    if (path.equals(List.of("outcomes"))) {
+      return CompletableFuture.completedFuture(reportOutcome(exchange, model));
+    }
     boolean hasVersion = path.size() > 1 && path.get(0).equals("versions");
     String action = String.join("/", path.subList(hasVersion ? 2 : 0, path.size()));
     if (!List.of("infer", "ready", "config", "").contains(action)) {
@@ -139,6 +144,30 @@ final class HttpInferenceRouter {
                     : JsonMetadataWriter.metadata(model, found.versions(), found.signature()));
   }
 
+  private InferenceHttpResponse reportOutcome(InferenceHttpExchange exchange, String model) {
+    require(exchange, "POST");
+    Map<String, List<String>> query = new QueryStringDecoder(exchange.head.uri()).parameters();
+    String value = parameter(query, "value");
+    double outcome;
+    try {
+      outcome = Double.parseDouble(value);
+    } catch (NumberFormatException e) {
+      throw StatusException.invalid("value must be a number, was " + StatusException.quote(value));
+    }
+    boolean isCounted =
+        service.source.reportOutcome(
+            ModelInferenceService.checked("model", model), parameter(query, "receipt"), outcome);
+    return InferenceHttpResponse.of(200, json -> json.writeBooleanField("counted", isCounted));
+  }
+
+  private static String parameter(Map<String, List<String>> query, String name) {
+    List<String> values = query.getOrDefault(name, List.of());
+    if (values.size() != 1) {
+      throw StatusException.invalid("the query must have one " + name + ", had " + values.size());
+    }
+    return values.get(0);
+  }
+
   private static InferenceHttpResponse readiness(String model, boolean isReady) {
     return InferenceHttpResponse.of(
         isReady ? 200 : 503,
@@ -154,8 +183,10 @@ final class HttpInferenceRouter {
     return new InferenceService.Request<>(
         request.tensors().withRequestedOutputs(request.outputs().keySet()),
         request.timeoutMicros(),
-        (version, outputs) ->
-            reply(exchange, InferenceMessageWriter.response(model, version, request, outputs)));
+        (version, outputs) -> {
+          var answer = new ModelSource.Answer<>(version, outputs, exchange.call.receipt);
+          return reply(exchange, InferenceMessageWriter.response(model, answer, request));
+        });
   }
 
   private static InferenceHttpResponse reply(

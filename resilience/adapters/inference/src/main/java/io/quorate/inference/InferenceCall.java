@@ -21,6 +21,9 @@ public final class InferenceCall {
   /** The version that this request is for, once that is known. */
   volatile InferenceMetrics.Target target = InferenceMetrics.Target.NONE;
 
+  /** The receipt of the answer, once that is known; empty if it has none. */
+  volatile String receipt = "";
+
   /** The memory that all requests of the server may still take. */
   private final AtomicLong budget;
 

@@ -53,6 +53,13 @@ final class InferenceMessageWriter {
   /** Encodes the outputs that {@code request} asks for. */
   static InferenceHttpBody response(
       String model, String version, InferenceMessage request, Tensors outputs) {
+    return response(model, new ModelSource.Answer<>(version, outputs), request);
+  }
+
+  /** The same with the answer's receipt, if it has one. */
+  static InferenceHttpBody response(
+      String model, ModelSource.Answer<Tensors> answer, InferenceMessage request) {
+    Tensors outputs = answer.value();
     InferenceMessageWriter writer = new InferenceMessageWriter();
     Set<String> all = outputs.byName().keySet();
     return writer.withBinary(
@@ -62,7 +69,12 @@ final class InferenceMessageWriter {
               // JSON has no NaN and no Infinity, and strict parsers refuse the bare words.
               json.enable(JsonWriteFeature.WRITE_NAN_AS_STRINGS.mappedFeature());
               json.writeStringField("model_name", model);
-              json.writeStringField("model_version", version);
+              json.writeStringField("model_version", answer.version());
+              if (!answer.receipt().isEmpty()) {
+                json.writeObjectFieldStart("parameters");
+                json.writeStringField("receipt", answer.receipt());
+                json.writeEndObject();
+              }
               if (request.id().isPresent()) {
                 json.writeStringField("id", request.id().get());
               }

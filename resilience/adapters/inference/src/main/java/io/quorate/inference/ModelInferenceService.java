@@ -191,6 +191,7 @@ final class ModelInferenceService<I, O> implements InferenceService {
         .thenCompose(
             answer -> {
               call.target = new Target(name.model(), answer.version());
+              call.receipt = answer.receipt();
               Tensors outputs = toOutputs.apply(answer.value());
               // Encoded elsewhere, so that the model's thread begins its next batch at once.
               return CompletableFuture.supplyAsync(

@@ -14,8 +14,17 @@ import java.util.concurrent.CompletableFuture;
  * @param <O> the type of answers
  */
 public interface ModelSource<I, O> {
-  /** A model's answer, with the version that has computed it. */
-  record Answer<O>(String version, O value) {}
+  /**
+   * A model's answer, with the version that has computed it.
+   *
+   * @param receipt identifies the answer for {@link #reportOutcome}; empty if no outcome is wanted
+   */
+  record Answer<O>(String version, O value, String receipt) {
+    /** Creates an answer without a receipt. */
+    public Answer(String version, O value) {
+      this(version, value, "");
+    }
+  }
 
   /** The state that {@link ModelServer#serving} keeps. Makes the server follow its loader. */
   static <I, O> ModelSource<I, O> of(ModelServer<I, O> server) {
@@ -48,4 +57,15 @@ public interface ModelSource<I, O> {
    */
   CompletableFuture<Answer<O>> answer(
       String model, String version, String user, I input, Deadline deadline);
+
+  /**
+   * Records how an answer turned out. By default, refuses with status 403.
+   *
+   * @return false if the outcome was not counted
+   * @since 0.4.0
+   */
+  default boolean reportOutcome(String model, String receipt, double outcome) {
+    throw InferenceCall.refusal(
+        403, "outcomes are off; enable them with --outcomes or RegistrySource.withOutcomes");
+  }
 }

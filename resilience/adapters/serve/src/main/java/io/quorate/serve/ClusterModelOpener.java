@@ -54,7 +54,7 @@ final class ClusterModelOpener {
     ModelRegistry<Tensors, Tensors> registry =
         ModelRegistry.remote(replica, loader, options, check(node.allowsNan));
     return new ServedModels(
-        RegistrySource.of(registry),
+        sourceOf(registry, node),
         registry.ended(),
         server -> registry.advertise(target(server, listen.host())),
         () -> registry.drain().join(),
@@ -85,7 +85,7 @@ final class ClusterModelOpener {
         return new ServedModels(source, ended, server -> {}, () -> {}, cluster::close);
       }
       return new ServedModels(
-          RegistrySource.of(registry),
+          sourceOf(registry, node),
           ended,
           server -> registry.advertise(target(server, host)),
           () -> registry.drain().join(),
@@ -94,6 +94,12 @@ final class ClusterModelOpener {
       cluster.close();
       throw e;
     }
+  }
+
+  private static RegistrySource<Tensors, Tensors> sourceOf(
+      ModelRegistry<Tensors, Tensors> registry, NodeArguments node) {
+    RegistrySource<Tensors, Tensors> source = RegistrySource.of(registry);
+    return node.takesOutcomes ? source.withOutcomes() : source;
   }
 
   /** The URI for callers, with the node's host in place of a wildcard. */

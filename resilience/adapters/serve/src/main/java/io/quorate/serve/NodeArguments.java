@@ -99,6 +99,11 @@ final class NodeArguments {
   @Option(names = "--allow-nan", description = "Accept answers with NaN or Infinity.")
   boolean allowsNan;
 
+  @Option(
+      names = "--outcomes",
+      description = "Take the outcomes of answers over HTTP. Any client can then cause a rollback.")
+  boolean takesOutcomes;
+
   boolean isReplica() {
     return members.isPresent();
   }

@@ -27,20 +27,41 @@ public final class RegistrySource<I, O> implements ModelSource<I, O> {
   /** Stays complete, so that the first release of another model takes no replica out of service. */
   private final CompletableFuture<Void> ready;
 
-  private RegistrySource(ModelRegistry<I, O> registry, CompletableFuture<Void> ready) {
+  private final boolean takesOutcomes;
+
+  private RegistrySource(
+      ModelRegistry<I, O> registry, CompletableFuture<Void> ready, boolean takesOutcomes) {
+    this.takesOutcomes = takesOutcomes;
     this.registry = registry;
     this.ready = ready;
   }
 
   /** Creates a source. Leave the server's repository calls off: only the registry may load. */
   public static <I, O> RegistrySource<I, O> of(ModelRegistry<I, O> registry) {
-    return new RegistrySource<>(registry, registry.ready());
+    return new RegistrySource<>(registry, registry.ready(), false);
   }
 
   /** Creates a source that is not ready before {@code joined} has completed too. */
   static <I, O> RegistrySource<I, O> after(
       CompletableFuture<?> joined, ModelRegistry<I, O> registry) {
-    return new RegistrySource<>(registry, CompletableFuture.allOf(joined, registry.ready()));
+    return new RegistrySource<>(registry, CompletableFuture.allOf(joined, registry.ready()), false);
+  }
+
+  /**
+   * Creates a source that gives receipts to HTTP clients, and takes their outcomes. Any client that
+   * reaches the server can then cause a rollback.
+   *
+   * @since 0.4.0
+   */
+  public RegistrySource<I, O> withOutcomes() {
+    return new RegistrySource<>(registry, ready, true);
+  }
+
+  @Override
+  public boolean reportOutcome(String model, String receipt, double outcome) {
+    return takesOutcomes
+        ? registry.reportOutcome(model, receipt, outcome)
+        : ModelSource.super.reportOutcome(model, receipt, outcome);
   }
 
   @Override
@@ -94,7 +115,10 @@ public final class RegistrySource<I, O> implements ModelSource<I, O> {
       String model, String version, String user, I input, Deadline deadline) {
     CompletableFuture<ModelRegistry.Answer<O>> call = registry.answer(model, user, input, deadline);
     CompletableFuture<Answer<O>> answer =
-        call.thenApply(given -> new Answer<>(given.version(), given.value()))
+        call.thenApply(
+                given ->
+                    new Answer<>(
+                        given.version(), given.value(), takesOutcomes ? given.receipt() : ""))
             .exceptionallyCompose(failure -> CompletableFuture.failedFuture(shown(failure)));
     answer.whenComplete((value, failure) -> call.cancel(false));
     return answer;

@@ -239,9 +239,10 @@ class MainTest {
   @Test
   @Tag("slow")
   void a_node_shows_the_metrics_of_its_cluster() throws Exception {
-    URI server = start("--node a --founders " + oneInitialMember() + " --data ~/a");
+    URI server = start("--node a --founders " + oneInitialMember() + " --data ~/a --outcomes");
 
     assertThat(get(server, "/metrics")).contains("raft_", "resilience_serving_models");
+    assertThat(outcome(server, "receipt=&value=1")).startsWith("200");
   }
 
   @Test
@@ -271,6 +272,7 @@ class MainTest {
           seen.add(version);
         }
         assertThat(seen).containsExactlyInAnyOrder("1", "2");
+        assertOutcomesNeedTheirSetting(models, server.uri());
         assertThat(infer(server.uri(), "ranker/versions/2", "ada")).contains("[2.0]");
         assertThat(infer(server.uri(), "ranker/versions/3", "ada"))
             .startsWith("404")
@@ -344,6 +346,29 @@ class MainTest {
             .contains("output y has Infinity at index 0", "--allow-nan");
       }
     }
+  }
+
+  private void assertOutcomesNeedTheirSetting(ModelRegistry<Tensors, Tensors> models, URI without)
+      throws Exception {
+    try (InferenceServer with =
+        InferenceServer.open(RegistrySource.of(models).withOutcomes(), InferenceOptions.port(0))) {
+      String receipt = infer(with.uri(), "ranker", "ada").split("\"receipt\":\"")[1].split("\"")[0];
+      String query = "receipt=" + receipt + "&value=";
+
+      assertThat(outcome(with.uri(), query + 1)).startsWith("200").contains("\"counted\":true");
+      assertThat(outcome(with.uri(), "receipt=&value=1")).contains("\"counted\":false");
+      for (String bad : List.of(query + "NaN", query + "x", "value=1", "receipt=x&value=1")) {
+        assertThat(outcome(with.uri(), bad)).startsWith("400");
+      }
+      assertThat(infer(without, "ranker", "ada")).doesNotContain("receipt");
+      assertThat(outcome(without, query + 1)).startsWith("403").contains("--outcomes");
+    }
+  }
+
+  private String outcome(URI server, String query) throws Exception {
+    return call(
+        HttpRequest.newBuilder(server.resolve("/v2/models/ranker/outcomes?" + query))
+            .POST(HttpRequest.BodyPublishers.noBody()));
   }
 
   private String scale(URI server, String number) throws Exception {
