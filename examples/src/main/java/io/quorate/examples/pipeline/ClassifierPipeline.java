@@ -30,7 +30,6 @@ final class ClassifierPipeline {
   private static final int SHARDS = 4;
   private static final int BATCH_SIZE = 64;
   private static final long SEED = 1;
-  private static final TrainingOptions JOB = TrainingOptions.of(MODEL, "network-1", SHARDS, SEED);
 
   final ModelRegistry<float[], Integer> models;
   final CompletableFuture<TrainingModel> trained;
@@ -39,27 +38,39 @@ final class ClassifierPipeline {
 
   ClassifierPipeline(Cluster cluster, DataFolder table, TabularModel network, int epochs) {
     ParameterLayout layout = layoutOf(network);
-    FileBatchOptions batches = FileBatchOptions.of(BATCH_SIZE, SHARDS, SEED);
 
     models = ModelRegistry.open(cluster, files -> classifier(network, files.weights()));
-    trained =
-        FileBatches.open(cluster.environment(), table, PartitionedTable.FORMAT, batches)
-            .thenCompose(rows -> train(cluster, network, rows, epochs));
+    trained = train(cluster, job(MODEL), table, network, epochs);
     published = trained.thenCompose(model -> models.publish(MODEL, VERSION, model.weights(layout)));
     released = published.thenCompose(done -> models.releaseOnce(MODEL, VERSION));
   }
 
+  static TrainingOptions job(String name) {
+    return TrainingOptions.of(name, "network-1", SHARDS, SEED);
+  }
+
+  static CompletableFuture<TrainingModel> train(
+      Cluster cluster, TrainingOptions job, DataFolder table, TabularModel network, int epochs) {
+    FileBatchOptions batches = FileBatchOptions.of(BATCH_SIZE, SHARDS, SEED);
+    return FileBatches.open(cluster.environment(), table, PartitionedTable.FORMAT, batches)
+        .thenCompose(rows -> train(cluster, job, rows, network, epochs));
+  }
+
   private static CompletableFuture<TrainingModel> train(
-      Cluster cluster, TabularModel network, FileBatches<Row> rows, int epochs) {
+      Cluster cluster,
+      TrainingOptions job,
+      FileBatches<Row> rows,
+      TabularModel network,
+      int epochs) {
     Environment node = cluster.environment();
     MasterBuilder master =
-        TrainingMaster.builder(node, JOB, Optimizer.momentum(0.1, 0.9))
+        TrainingMaster.builder(node, job, Optimizer.momentum(0.1, 0.9))
             .initial(network.initial(SEED))
             .epochs(epochs);
     WorkerBuilder<List<Row>> worker =
-        TrainingWorker.builder(node, JOB, network::gradient, rows.preprocessed(new RowScaler()))
+        TrainingWorker.builder(node, job, network::gradient, rows.preprocessed(new RowScaler()))
             .parameters(network.parameters());
-    return TrainingJob.open(cluster, JOB, master, worker)
+    return TrainingJob.open(cluster, job, master, worker)
         .model()
         .whenComplete((model, failure) -> rows.close());
   }

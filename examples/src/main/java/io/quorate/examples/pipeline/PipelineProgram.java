@@ -20,7 +20,9 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -28,6 +30,7 @@ import picocli.CommandLine.Spec;
 
 /**
  * Runs a {@link ClassifierPipeline} on three nodes in this process, and measures the served model.
+ * Then tries to release a version that was trained on shuffled labels.
  */
 @Command(
     name = "pipeline",
@@ -68,7 +71,12 @@ public final class PipelineProgram implements Callable<Integer> {
           table.training().size(), partitions.files().size());
       List<Environment> nodes = Environment.local(directory.path(), "a", "b", "c");
       try {
-        run(nodes, table, partitions);
+        Table shuffled = ShuffledLabelsRelease.shuffled(table);
+        run(
+            nodes,
+            table,
+            partitions,
+            PartitionedTable.write(shuffled, directory.path().resolve("shuffled")));
       } finally {
         nodes.forEach(Environment::close);
       }
@@ -80,14 +88,18 @@ public final class PipelineProgram implements Callable<Integer> {
     return new TabularModel(table.features(), HIDDEN_UNITS, table.labels().size());
   }
 
-  private void run(List<Environment> nodes, Table table, DataFolder partitions) {
+  private void run(
+      List<Environment> nodes, Table table, DataFolder partitions, DataFolder shuffled) {
     String members =
         nodes.stream()
             .map(node -> node.self() + "=" + node.transport().address())
             .collect(Collectors.joining(","));
-    List<ClassifierPipeline> pipelines =
+    List<Cluster> clusters =
         nodes.stream()
             .map(node -> Cluster.open(node, ClusterOptions.of(node.self().value(), members)))
+            .toList();
+    List<ClassifierPipeline> pipelines =
+        clusters.stream()
             .map(cluster -> new ClassifierPipeline(cluster, partitions, networkFor(table), epochs))
             .toList();
     print("trained %s", pipelines.get(0).trained.join());
@@ -112,6 +124,24 @@ public final class PipelineProgram implements Callable<Integer> {
     print(
         "accuracy as served: %.3f on %,d held-out rows",
         (double) right / table.heldOut().size(), table.heldOut().size());
+
+    releaseShuffled(
+        IntStream.range(0, clusters.size())
+            .mapToObj(
+                i ->
+                    new ShuffledLabelsRelease(
+                        clusters.get(i), pipelines.get(i).models, table, shuffled))
+            .toList());
+  }
+
+  private void releaseShuffled(List<ShuffledLabelsRelease> nodes) {
+    nodes.forEach(node -> node.published.join());
+    print("shuffled labels, with a gate: %s", nodes.get(0).withGate().join());
+    CompletableFuture<String> result = nodes.get(0).withoutGate();
+    while (!result.isDone()) {
+      nodes.forEach(ShuffledLabelsRelease::serveOneUser);
+    }
+    print("shuffled labels, without a gate: %s", result.join());
   }
 
   private void print(String format, Object... values) {

@@ -7,10 +7,12 @@ import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
+import io.quorate.core.process.Jvm;
 import io.quorate.core.scale.Scale;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
+import io.quorate.examples.Ports;
 import io.quorate.examples.Run;
 import io.quorate.examples.tabular.Row;
 import io.quorate.examples.tabular.Table;
@@ -31,6 +33,7 @@ import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -121,7 +124,46 @@ class PipelineTest {
 
     assertThat(Double.parseDouble(Run.find("accuracy as served: ([0-9.]+)", output)))
         .isGreaterThan(0.85);
+    assertShuffledLabelsAreStopped(output);
     Run.program("pipeline", "--data", "missing.csv").isRefusedWith("missing.csv");
+  }
+
+  private static void assertShuffledLabelsAreStopped(String output) {
+    assertThat(output)
+        .containsPattern("was not released: the gate scores it [0-9.]+, against [0-9.]+")
+        .containsPattern("was not released: its outcomes average [0-9.]+, against [0-9.]+");
+  }
+
+  @Test
+  void three_processes_stop_shuffled_labels_at_the_gate_and_by_their_outcomes() throws Exception {
+    PartitionedTable.write(ShuffledLabelsRelease.shuffled(table), directory.resolve("shuffled"));
+    int[] ports = Ports.free(NODES.size());
+    List<String> entries =
+        NODES.stream().map(name -> name + "=127.0.0.1:" + ports[NODES.indexOf(name)]).toList();
+    List<Process> processes = new ArrayList<>();
+    try {
+      for (String entry : entries) {
+        processes.add(
+            Jvm.quick()
+                .process(
+                    PipelineProcess.class,
+                    entry,
+                    String.join(",", entries),
+                    file.toString(),
+                    directory.toString())
+                .redirectErrorStream(true)
+                .redirectOutput(directory.resolve(processes.size() + ".log").toFile())
+                .start());
+      }
+      boolean hasEnded = processes.get(0).waitFor(5, TimeUnit.MINUTES);
+      String output = Files.readString(directory.resolve("0.log"));
+      output.lines().filter(line -> line.startsWith("version")).forEach(System.out::println);
+
+      assertThat(hasEnded).as(output).isTrue();
+      assertShuffledLabelsAreStopped(output);
+    } finally {
+      processes.forEach(process -> process.destroyForcibly().onExit().join());
+    }
   }
 
   private static final class World implements AutoCloseable {
