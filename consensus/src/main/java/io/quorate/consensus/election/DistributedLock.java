@@ -3,6 +3,8 @@ package io.quorate.consensus.election;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Kept;
 import io.quorate.consensus.store.Versioned;
+import io.quorate.consensus.store.access.CallingThread;
+import io.quorate.consensus.store.lease.LeaseHandoffWait;
 import io.quorate.consensus.store.lease.ScopedResourceUse;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.RefusedException;
@@ -15,19 +17,20 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
- * A lock with one holder at a time. It becomes free when the holder releases it or closes its
- * environment, and a time to live after the process of the holder has died.
+ * A lock with one holder at a time. It becomes free when the holder releases it, and a time to live
+ * after the process of the holder has died or closed.
  *
  * <p>The lock is renewed automatically. The holder is notified of its loss before another process
  * can get it, if no clock runs more than a tenth faster than another. A suspended process is
  * notified later: resources that must be protected from it should check {@link Held#fencingToken},
  * which increases from holder to holder.
  *
- * <p>Prefer {@link #withLock}: closing waits for its work. A lock from {@link #acquire} is released
- * when the store closes, which is after the components that were opened later.
+ * <p>Closing never releases a lock under its holder. It waits for up to 30 seconds, and then lets
+ * the lock expire.
  *
  * <p>The lock is not reentrant: a process that holds it and requests it again has to wait.
  *
@@ -78,7 +81,7 @@ public final class DistributedLock {
       Duration timeout, Function<? super Held, ? extends CompletionStage<T>> work) {
     Objects.requireNonNull(work, "work");
     return new ScopedResourceUse<Held>(store.environment(), name, held -> held.kept)
-        .run(acquire(timeout), work);
+        .run(request(timeout, kept -> {}), work);
   }
 
   /** Takes the lock if it is free; empty if it is not, or if others wait for it. */
@@ -93,6 +96,11 @@ public final class DistributedLock {
    * of a read.
    */
   public CompletableFuture<Optional<Held>> acquire(Duration timeout) {
+    CallingThread caller = CallingThread.current();
+    return request(timeout, kept -> LeaseHandoffWait.awaitHolder(kept, name, caller));
+  }
+
+  private CompletableFuture<Optional<Held>> request(Duration timeout, Consumer<Kept> granted) {
     ResourceClaim<Optional<Held>> claim = new ResourceClaim<>(store.environment());
     CompletableFuture<Optional<Kept>> waiting =
         ReplyFuture.asStep(store.environment(), () -> store.keepIfAbsent(name, owner, ttl, timeout));
@@ -101,6 +109,7 @@ public final class DistributedLock {
         .whenComplete(
             (kept, error) -> {
               Optional<Held> held = error == null ? kept.map(Held::new) : Optional.empty();
+              held.ifPresent(lock -> granted.accept(lock.kept));
               if (held.isEmpty() || !claim.offer(held, held.get())) {
                 claim.settle(Optional.empty(), error);
               }
@@ -134,8 +143,7 @@ public final class DistributedLock {
 
     /**
      * Completes when the lock is held no more, be it released or lost: a tenth of its time to live
-     * before another can have it. Under {@link #withLock}, it also completes when closing asks
-     * the work to stop.
+     * before another can have it. It also completes when closing asks the holder to stop.
      */
     public CompletableFuture<Void> lost() {
       return kept.lost();

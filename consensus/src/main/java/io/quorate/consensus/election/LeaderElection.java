@@ -24,13 +24,15 @@ import java.util.function.Consumer;
  * tokens refuses those below the highest that it has seen, so a paused leader cannot interfere with
  * its successor. {@link #confirm} asks a majority whether this node still leads.
  *
- * <p>If tokens cannot be checked, open the election with a lease: one node's leadership then ends
- * before the next begins, provided that no clock runs more than a tenth faster than another.
+ * <p>An election has a lease: one node's leadership ends before the next begins, provided that no
+ * clock runs more than a tenth faster than another.
  *
  * <p>Safe for use by many threads.
  */
 public final class LeaderElection implements ClusterNode.Election {
   private static final Duration MIN_LEASE = Duration.ofMillis(100);
+  private static final Duration MIN_DEFAULT_LEASE = Duration.ofSeconds(2);
+  private static final int ELECTION_TIMEOUTS_PER_LEASE = 4;
 
   private final Candidacy seat;
 
@@ -38,13 +40,19 @@ public final class LeaderElection implements ClusterNode.Election {
     this.seat = seat;
   }
 
-  /** Joins the election called {@code name} among {@code members}, of which this node is one. */
+  /**
+   * Joins the election called {@code name} among {@code members}, of which this node is one. The
+   * lease is four election time-outs, and at least 2 seconds. Nodes with different time-outs must
+   * therefore pass a lease.
+   */
   public static LeaderElection open(Raft raft, String name, Collection<NodeId> members) {
-    return open(raft, name, members, Duration.ZERO);
+    Duration lease = raft.options().electionTimeout().multipliedBy(ELECTION_TIMEOUTS_PER_LEASE);
+    return open(
+        raft, name, members, lease.compareTo(MIN_DEFAULT_LEASE) > 0 ? lease : MIN_DEFAULT_LEASE);
   }
 
   /**
-   * As {@link #open(Raft, String, Collection)}, with leaderships that never overlap.
+   * As {@link #open(Raft, String, Collection)}, with another lease.
    *
    * @param lease how long a leader that is cut off keeps leading, and how long its successor waits;
    *     the same on all nodes; 0 for no lease. With less than a few election time-outs, leaders on

@@ -26,8 +26,8 @@ public interface Kept extends Registration {
    * Completes when the value is no longer kept: because it was closed, overwritten, or not renewed
    * in time. In the last case it completes a tenth of the time to live before the value can expire,
    * if no clock runs more than a tenth faster than another. A suspended process is notified later.
-   * Under {@link SharedSemaphore#withPermits}, it also completes when closing asks the work to
-   * stop.
+   * For the permits of a {@link SharedSemaphore}, it also completes when closing asks their holder
+   * to stop.
    */
   CompletableFuture<Void> lost();
 

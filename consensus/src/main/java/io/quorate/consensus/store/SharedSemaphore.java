@@ -1,9 +1,11 @@
 package io.quorate.consensus.store;
 
 import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.store.access.CallingThread;
 import io.quorate.consensus.store.access.StoreAccess;
 import io.quorate.consensus.store.access.StoreService;
 import io.quorate.consensus.store.lease.KeptValues;
+import io.quorate.consensus.store.lease.LeaseHandoffWait;
 import io.quorate.consensus.store.lease.LeaseRenewal;
 import io.quorate.consensus.store.lease.LockAcquisition;
 import io.quorate.consensus.store.lease.ScopedResourceUse;
@@ -26,7 +28,9 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
  * A limited number of permits shared by all processes that use a store, for example one for each
@@ -39,7 +43,7 @@ import java.util.function.Function;
  *
  * <p>Thread-safe. {@code cancel} and {@code orTimeout} end a request. A {@code get} that times out
  * ends nothing, but {@link #acquire} then takes permits only when a thread or an action waits for
- * them again. Prefer {@link #withPermits}: closing waits for its work.
+ * them again. Closing waits for the holders of permits, and lets the remaining permits expire.
  */
 public final class SharedSemaphore {
   private static final int MAX_PERMITS = 1_024;
@@ -99,7 +103,7 @@ public final class SharedSemaphore {
       int count, Duration timeout, Function<? super Kept, ? extends CompletionStage<T>> work) {
     Objects.requireNonNull(work, "work");
     return new ScopedResourceUse<Kept>(access.environment(), "a permit", Function.identity())
-        .run(acquire(count, timeout), work);
+        .run(request(count, timeout, kept -> {}), work);
   }
 
   /** Takes {@code count} permits if they are free and no caller waits; otherwise takes none. */
@@ -114,11 +118,25 @@ public final class SharedSemaphore {
    *     timeout}
    */
   public CompletableFuture<Optional<Kept>> acquire(int count, Duration timeout) {
+    CallingThread caller = CallingThread.current();
+    return request(count, timeout, kept -> LeaseHandoffWait.awaitHolder(kept, "permits", caller));
+  }
+
+  private CompletableFuture<Optional<Kept>> request(
+      int count, Duration timeout, Consumer<Kept> granted) {
     ArgumentBounds.requireRange("count", count, 1, permits);
     Duration countable = LockAcquisition.requireTimeout(timeout);
     long id = StoreService.of(access.environment()).newCallerId();
     TurnRequest turn = new TurnRequest(KeyFilter.ALL, permits, count, id, 0, !timeout.isZero());
-    return new LockAcquisition<Kept>(access, turn, countable, () -> attempt(turn, permits)).begin();
+    Supplier<CompletableFuture<LockAcquisition.Attempt<Kept>>> attempt =
+        () ->
+            attempt(turn, permits)
+                .thenApply(
+                    outcome -> {
+                      outcome.taken().ifPresent(granted);
+                      return outcome;
+                    });
+    return new LockAcquisition<>(access, turn, countable, attempt).begin();
   }
 
   /** Chooses again, up to {@code retries} times, if another caller has taken a chosen permit. */

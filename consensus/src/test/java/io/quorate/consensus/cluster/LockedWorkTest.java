@@ -9,6 +9,7 @@ import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.SharedSemaphore;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
+import io.quorate.core.Registration;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.lifecycle.ClosingStage;
@@ -101,6 +102,36 @@ class LockedWorkTest {
     return permits
         ? gpus(node).withPermits(1, HOUR, kept -> work)
         : lock(node).withLock(HOUR, held -> work);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void closing_waits_for_a_holder_and_then_releases(boolean permits) {
+    Registration held = permits ? nodes.await(gpus("a").tryAcquire(1)).orElseThrow() : take("a");
+    CompletableFuture<String> second = run("b", permits, CompletableFuture.completedFuture("b"));
+    nodes.on("a").shutdown();
+    nodes.pass(20);
+    assertThat(second).isNotDone();
+
+    held.close();
+    nodes.pass(1);
+
+    assertThat(second).isCompletedWithValue("b");
+  }
+
+  @Test
+  void a_holder_that_watches_for_the_loss_delays_closing_briefly_and_its_lock_expires() {
+    CompletableFuture<Void> lost = take("a").lost();
+    CompletableFuture<String> second = run("b", false, CompletableFuture.completedFuture("b"));
+    nodes.on("a").shutdown();
+    nodes.pass(4);
+    assertThat(lost).isNotDone();
+    nodes.pass(4);
+    assertThat(lost).isCompleted();
+    assertThat(nodes.node("a").isRunning()).isFalse();
+    assertThat(second).isNotDone();
+    nodes.pass(10);
+    assertThat(second).isCompletedWithValue("b");
   }
 
   @Test

@@ -286,7 +286,7 @@ class CoordinationTest {
   }
 
   @Test
-  void a_lock_is_free_when_its_node_closes_after_the_components_that_use_it() {
+  void a_component_still_holds_its_lock_while_it_closes_and_can_release_it() {
     SimNode<List<Coordination>> node = another("h");
     DistributedLock.Held held =
         await(node.service().get(0).lock("invoices").acquire(LIMIT)).orElseThrow();
@@ -295,6 +295,7 @@ class CoordinationTest {
         .onClose(
             () -> {
               heldAtEnd.add(held.isHeld());
+              held.close();
               return CompletableFuture.completedFuture(null);
             });
     node.stop();

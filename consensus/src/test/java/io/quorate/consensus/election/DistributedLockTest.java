@@ -134,7 +134,7 @@ class DistributedLockTest {
   }
 
   @Test
-  void a_lock_is_free_at_once_when_its_holder_closes_the_store() {
+  void a_lock_expires_when_its_node_closes_under_the_holder() {
     DistributedLock.Held held = take(0, Duration.ofMinutes(1));
     CompletableFuture<Void> lost = held.lost();
     nodes.get(0).stop();
@@ -142,6 +142,8 @@ class DistributedLockTest {
 
     assertThat(lost).isDone();
     assertThat(held.isHeld()).isFalse();
+    assertThat(simulation.await(lock(1, Duration.ofMinutes(1)).tryAcquire(), LIMIT)).isEmpty();
+    simulation.run(Duration.ofSeconds(65));
     assertThat(simulation.await(lock(1, Duration.ofMinutes(1)).tryAcquire(), LIMIT)).isPresent();
   }
 
@@ -158,6 +160,7 @@ class DistributedLockTest {
     simulation.run(Duration.ofMillis(18_300));
     assertThat(held.isHeld()).isTrue();
 
+    held.close();
     nodes.get(follower).service().close();
     simulation.run(Duration.ofSeconds(3));
 

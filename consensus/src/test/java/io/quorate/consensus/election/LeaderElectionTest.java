@@ -52,6 +52,21 @@ class LeaderElectionTest {
   }
 
   @Test
+  void by_default_a_leader_that_is_cut_off_ends_before_its_successor_begins() {
+    for (int cut = 0; cut < 10; cut++) {
+      SimNode<Service> first = awaitLeader();
+      simulation.network().isolate(first.id());
+      simulation.runUntil(
+          () -> nodes.stream().anyMatch(n -> n != first && n.service().election().isLeader()),
+          LIMIT);
+
+      assertThat(first.service().election().isLeader()).isFalse();
+      simulation.network().heal();
+      simulation.run(Duration.ofSeconds(2));
+    }
+  }
+
+  @Test
   void a_leader_that_resigns_is_followed_by_another() {
     SimNode<Service> first = awaitLeader();
 

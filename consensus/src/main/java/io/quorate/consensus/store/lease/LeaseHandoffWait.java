@@ -1,6 +1,7 @@
 package io.quorate.consensus.store.lease;
 
 import io.quorate.consensus.store.Kept;
+import io.quorate.consensus.store.access.CallingThread;
 import io.quorate.consensus.store.access.StoreService;
 import io.quorate.core.Environment;
 import io.quorate.core.callback.BlockingWaitGuard;
@@ -34,6 +35,16 @@ public final class LeaseHandoffWait {
     if (kept instanceof LeaseRenewal value) {
       value.leaveAtClose();
       value.leaveAtLoss();
+    }
+  }
+
+  /**
+   * Makes closing wait for the holder of {@code kept}, a lock or permits that {@code thread} has
+   * requested.
+   */
+  public static void awaitHolder(Kept kept, String name, CallingThread thread) {
+    if (kept instanceof LeaseRenewal value) {
+      value.owner().holders().add(value, name, thread);
     }
   }
 
