@@ -104,6 +104,7 @@ module io.quorate.core {
   exports io.quorate.core.rights to
       io.quorate.cli,
       io.quorate.consensus,
+      io.quorate.replication,
       io.quorate.spring,
       io.quorate.topics;
   exports io.quorate.core.storage.io to
@@ -118,6 +119,7 @@ module io.quorate.core {
   exports io.quorate.core.transport.rpc to
       io.quorate.simulator;
   exports io.quorate.core.transport.tcp to
+      io.quorate.replication,
       io.quorate.serve;
   exports io.quorate.core.lsm to
       io.quorate.consensus,

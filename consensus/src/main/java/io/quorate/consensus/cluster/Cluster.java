@@ -40,6 +40,7 @@ import io.quorate.core.lifecycle.LateRegistration;
 import io.quorate.core.lifecycle.OwnedComponents;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.maintenance.StoreClaims;
+import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.status.ComponentKinds;
 import io.quorate.core.transport.Address;
 import java.nio.file.Path;
@@ -128,6 +129,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
     this.context =
         new ClusterContext(
             coordination, scope, identity, admin, observer, bootstrap, addressRegistry, catalog);
+    AgreedMembers.supply(context, PeerAuthorizer.of(environment), start.initialMembers());
     this.components = new OpenComponents(context);
     StoreMaintainer maintainer = new StoreMaintainer(context, components, this);
     this.operations =

@@ -28,6 +28,7 @@ import io.quorate.core.codec.Codec;
 import io.quorate.core.lifecycle.LateRegistration;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.lifecycle.StepRetryRule;
+import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.status.ComponentDetail;
 import io.quorate.core.status.ComponentStatus;
 import io.quorate.core.status.StatusReportCodec;
@@ -130,7 +131,10 @@ public final class NodeList implements AutoCloseable {
               .register(
                   "list",
                   groupName,
-                  new NodeListOperations(this, store.environment().transport())));
+                  new NodeListOperations(
+                      this,
+                      store.environment().transport(),
+                      PeerAuthorizer.of(store.environment()))));
     }
   }
 

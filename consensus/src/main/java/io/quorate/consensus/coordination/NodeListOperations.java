@@ -6,13 +6,15 @@ import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.argument.Text;
 import io.quorate.core.future.FailureInspector;
+import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Transport;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
 /** The report and the actions of the membership. */
-record NodeListOperations(NodeList list, Transport transport) implements Operable {
+record NodeListOperations(NodeList list, Transport transport, PeerAuthorizer rights)
+    implements Operable {
   @Override
   public CompletableFuture<Report> report() {
     return list.report();
@@ -20,6 +22,11 @@ record NodeListOperations(NodeList list, Transport transport) implements Operabl
 
   @Override
   public CompletableFuture<Report> act(String action, Report arguments) {
+    if (action.equals("introduce")) {
+      // A new node whose initial members have left learns the present ones from an operator.
+      arguments.texts("members").stream().map(NodeId::of).forEach(rights::configure);
+      return CompletableFuture.completedFuture(Report.EMPTY);
+    }
     NodeId node = NodeId.of(arguments.text("node"));
     Duration timeout = Duration.ofMillis(arguments.number("millis"));
     if (arguments.has("address")) {

@@ -83,6 +83,7 @@ public final class PeerFinder {
   private static final int WARNING_FAILURES = 10;
 
   private final Environment environment;
+  private final PeerAuthorizer rights;
   private final List<Address> places;
   private final EventLoop loop;
   private final Scope scope;
@@ -118,6 +119,7 @@ public final class PeerFinder {
 
   private PeerFinder(Environment environment, List<Address> places, Optional<Storage> storage) {
     this.environment = environment;
+    this.rights = PeerAuthorizer.of(environment);
     // Without configured addresses, a node must not contact others by itself.
     this.file =
         storage.filter(files -> !places.isEmpty()).map(files -> new PeerFile(files, places));
@@ -242,7 +244,7 @@ public final class PeerFinder {
       searched.addAll(some(remembered, FEW));
     }
     for (Address place : searched) {
-      environment.transport().meet(place).thenAccept(met -> scope.execute(() -> met(met)));
+      environment.transport().meet(place).thenAccept(met -> scope.execute(() -> met(place, met)));
     }
     if (attempts == WARNING_FAILURES
         && connected.isEmpty()
@@ -279,7 +281,10 @@ public final class PeerFinder {
   }
 
   /** Sends this node's address to a few nodes found at an address, unless they are known. */
-  private void met(List<NodeId> nodes) {
+  private void met(Address place, List<NodeId> nodes) {
+    if (places.contains(place)) {
+      nodes.forEach(rights::configure);
+    }
     some(nodes.stream().filter(node -> !directory.knows(node)).toList(), FEW).forEach(this::greet);
   }
 
@@ -381,6 +386,10 @@ public final class PeerFinder {
     @Override
     public void onConnected(NodeId peer) {
       connected.add(peer);
+      if (rights.usesNamedMembers() && !rights.isMember(peer)) {
+        // The peer may have just started at a configured address.
+        lookSoon();
+      }
       directory.seen(peer, environment.clock().monotonicNanos());
       if (!directory.knows(peer)) {
         // Contains this node alone, so the peer answers.
@@ -410,8 +419,9 @@ public final class PeerFinder {
       NodeId from, byte[] payload, Consumer<AnnouncedAddress> consumer) {
     try {
       List<AnnouncedAddress> all = AnnouncedAddress.MESSAGE.decode(payload);
-      // A client can speak only for itself.
-      boolean trusted = PeerAuthorizer.of(environment).isMember(from);
+      // A known client can speak only for itself. Without rules, a node may need an address before
+      // it can learn of the members; a false one leads nowhere, since certificates are checked.
+      boolean trusted = !rights.rulesNameMembers() || rights.isMember(from);
       all.stream().filter(node -> trusted || node.id().equals(from)).forEach(consumer);
       return all;
     } catch (MalformedException e) {

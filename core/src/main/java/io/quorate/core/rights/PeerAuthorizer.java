@@ -10,6 +10,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -17,9 +19,10 @@ import org.slf4j.LoggerFactory;
 /**
  * Decides what the peers of a node may do, by the name that their handshake has proved.
  *
- * <p>Once rules name the members, every other peer needs a right for each request. Until then,
- * clients may do anything, except that they cannot change the nodes once operators are named.
- * Thread-safe.
+ * <p>With TLS, or once rules name the members, every other peer needs a right for each request. If
+ * no rules name them, the members are those on which the cluster has agreed. Without a cluster,
+ * they are the nodes that the application has named. Without TLS and such rules, peers may do
+ * anything, except that they cannot change the nodes once operators are named. Thread-safe.
  */
 public final class PeerAuthorizer {
   private static final Logger log = LoggerFactory.getLogger(PeerAuthorizer.class);
@@ -29,6 +32,7 @@ public final class PeerAuthorizer {
   private static final long REPEAT_NANOS = 10_000_000_000L;
 
   private static final int MAX_REMEMBERED = 1_024;
+  private static final int MAX_LOGGED_LENGTH = 300;
 
   private final NodeId self;
   private final Clock clock;
@@ -46,6 +50,23 @@ public final class PeerAuthorizer {
       };
 
   private volatile AccessRules rules = AccessRules.NONE;
+
+  /** The nodes at the addresses in this node's settings, and those with an address of their own. */
+  private final Set<NodeId> configured = new ConcurrentSkipListSet<>();
+
+  /** The names of the members if there is no cluster. */
+  private final Set<String> named = new ConcurrentSkipListSet<>();
+
+  /** Null if this node belongs to no cluster. */
+  private volatile Membership membership;
+
+  /** The members on which a cluster has agreed. Thread-safe; its methods must not block. */
+  public interface Membership {
+    boolean contains(NodeId peer);
+
+    /** Returns false while this node may not know all members, as during its start. */
+    boolean isCurrent();
+  }
 
   /** True if certificates prove the names of peers. */
   private final boolean tls;
@@ -85,9 +106,55 @@ public final class PeerAuthorizer {
     rules = next;
   }
 
-  /** Returns whether rules name the members, so that clients need grants. */
+  /** Returns whether peers other than members and operators need grants. */
   public boolean needGrants() {
+    return tls || rulesNameMembers();
+  }
+
+  /** Returns whether the rules have a line {@code members}. */
+  public boolean rulesNameMembers() {
     return !rules.members().isEmpty();
+  }
+
+  /** Records a node whose address the application has given. */
+  public void configure(NodeId node) {
+    if (tls) {
+      configured.add(node);
+      named.add(nameOf(node));
+    }
+  }
+
+  /** The nodes that were passed to {@link #configure}. */
+  public List<NodeId> configured() {
+    return List.copyOf(configured);
+  }
+
+  /** Counts the nodes of a component as members, unless rules or a cluster name the members. */
+  public void admit(Collection<NodeId> nodes) {
+    if (usesNamedMembers()) {
+      nodes.forEach(node -> named.add(nameOf(node)));
+    }
+  }
+
+  /** Returns whether the members are the nodes that the application has named. */
+  public boolean usesNamedMembers() {
+    return usesNoRules() && membership == null;
+  }
+
+  /** Returns whether peers need grants, although no rules name the members. */
+  public boolean usesNoRules() {
+    return tls && !rulesNameMembers();
+  }
+
+  /** Takes the members from a cluster, unless rules name them. */
+  public void follow(Membership agreed) {
+    membership = agreed;
+  }
+
+  /** Returns whether a refused peer may be a member of which this node has not learned yet. */
+  public boolean mayLackMembers() {
+    Membership agreed = membership;
+    return usesNoRules() && agreed != null && !agreed.isCurrent();
   }
 
   /** Returns whether {@code peer} is named as an operator. Without TLS, only rules and * count. */
@@ -100,15 +167,24 @@ public final class PeerAuthorizer {
   /** Returns whether {@code peer} may use the services between nodes. */
   public boolean isMember(NodeId peer) {
     List<String> members = rules.members();
-    return members.isEmpty() || peer.equals(self) || AccessRules.names(members, nameOf(peer));
+    if (peer.equals(self) || (members.isEmpty() && !tls)) {
+      return true;
+    }
+    String name = nameOf(peer);
+    if (!members.isEmpty()) {
+      return AccessRules.names(members, name);
+    }
+    Membership agreed = membership;
+    if (agreed != null) {
+      return agreed.contains(peer);
+    }
+    return named.contains(name) || name.equals(nameOf(self));
   }
 
   /** Returns whether {@link #refusal} can object to any request of {@code peer}. Quick. */
   public boolean restricts(NodeId peer) {
     boolean restricted =
-        needGrants()
-            ? !isMember(peer)
-            : !peer.equals(self) && (!rules.operators().isEmpty() || tls && !allowed.isEmpty());
+        needGrants() ? !isMember(peer) : !peer.equals(self) && !rules.operators().isEmpty();
     return restricted && !isOperator(peer);
   }
 
@@ -155,13 +231,34 @@ public final class PeerAuthorizer {
   private String refuse(NodeId peer, String target) {
     long nowNanos = clock.monotonicNanos();
     String key = nameOf(peer) + " " + target;
+    String remedy = remedy(nameOf(peer), target);
     synchronized (loggedNanos) {
       Long lastNanos = loggedNanos.get(key);
       if (lastNanos == null || nowNanos - lastNanos > REPEAT_NANOS) {
         loggedNanos.put(key, nowNanos);
-        log.warn("request peer={} target={} outcome=refused", peer, Text.quote(target));
+        log.warn(
+            "request peer={} target={} outcome=refused remedy=\"{}\"",
+            peer,
+            Text.quote(target),
+            Text.excerpt(remedy, MAX_LOGGED_LENGTH).replaceAll("\\p{Cntrl}", "?"));
       }
     }
-    return nameOf(peer) + " has no right to " + target + " on node " + self;
+    return nameOf(peer) + " has no right to " + target + " on node " + self + "; " + remedy;
+  }
+
+  private String remedy(String name, String right) {
+    String grant = "'client " + name + " " + right + "'";
+    String member = "'members " + name + "'";
+    String line;
+    if (!right.contains("/")) {
+      line = member + " or 'operators " + name + "'";
+    } else {
+      line = right.contains(" service/") ? member + " or " + grant : grant;
+    }
+    return "add "
+        + line
+        + (rulesNameMembers()
+            ? " to the file of rights"
+            : " to a file of rights with all 'members'");
   }
 }

@@ -166,6 +166,11 @@ public final class RealEnvironment implements Environment {
     }
 
     @Override
+    public void configured(NodeId peer) {
+      rights.configure(peer);
+    }
+
+    @Override
     public byte[] credentials() {
       return identity.credentials();
     }

@@ -100,7 +100,7 @@ final class RightsFile {
 
   /** A file that is half written, or meant for another cluster, must not open or split this one. */
   private AccessRules checked(AccessRules rules) {
-    if (rules.members().isEmpty() && rights.needGrants()) {
+    if (rules.members().isEmpty() && rights.rulesNameMembers()) {
       throw new IllegalArgumentException("only a restart can remove the line 'members'");
     }
     boolean isNamed = AccessRules.names(rules.members(), options.self().value());

@@ -47,14 +47,30 @@ public record TransportOptions(
     return with(listen, security);
   }
 
-  /** Mutual TLS with every peer. */
+  /**
+   * Mutual TLS with every peer.
+   *
+   * @throws IllegalStateException after {@link #insecure}
+   */
   public TransportOptions withTls(TlsOptions tls) {
+    requireOneSecurity(security instanceof Security.Insecure);
     return with(listen, new Security.Tls(tls));
   }
 
-  /** Plain text with all peers: any process that reaches the port can claim to be any node. */
+  /**
+   * Plain text with all peers: any process that reaches the port can claim to be any node.
+   *
+   * @throws IllegalStateException after {@link #withTls}
+   */
   public TransportOptions insecure() {
+    requireOneSecurity(security instanceof Security.Tls);
     return with(listen, new Security.Insecure());
+  }
+
+  private static void requireOneSecurity(boolean hasOther) {
+    if (hasOther) {
+      throw new IllegalStateException("insecure() and withTls exclude each other; remove one");
+    }
   }
 
   public TransportOptions withLimits(TransportLimits limits) {

@@ -3,6 +3,8 @@ package io.quorate.core.transport;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
+import io.quorate.core.rights.AccessRules;
+import io.quorate.core.rights.PeerAuthorizer;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -38,8 +40,13 @@ class TlsTransportTest extends RealTransportConformance {
         tls = authority.node(node.value());
         TLS.put(node, tls);
       }
-      return Environment.real(
-          EnvironmentOptions.of(node, cluster).withTransport(options.withTls(tls)).withLoops(2));
+      Environment started =
+          Environment.real(
+              EnvironmentOptions.of(node, cluster)
+                  .withTransport(options.withTls(tls))
+                  .withLoops(2));
+      PeerAuthorizer.of(started).use(AccessRules.parse("members *"));
+      return started;
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

@@ -11,6 +11,7 @@ import io.quorate.core.codec.Codec;
 import io.quorate.core.transport.TlsOptions;
 import java.net.URL;
 import java.net.URLClassLoader;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -36,10 +37,13 @@ class ClientsPageTest {
     TlsOptions tls =
         TlsOptions.of(
             directory.resolve("n1.crt"), directory.resolve("n1.key"), directory.resolve("ca.crt"));
+    Path rights = directory.resolve("rights.conf");
+    Files.writeString(rights, "members n1 n2 n3\nclient web write store/prices\n");
     Environment node =
         Environment.real(
             EnvironmentOptions.of(NodeId.of("n1"), "quorate")
                 .withTls(tls)
+                .withRights(rights)
                 .withPeers()
                 .withDataDirectory(directory.resolve("n1")));
     String address = node.transport().address().toString();

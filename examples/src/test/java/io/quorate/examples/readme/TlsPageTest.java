@@ -34,6 +34,7 @@ class TlsPageTest {
 
     try (Environment a = Environment.real(options("n1").withPeers());
         Environment b = Environment.real(options("n2").withPeers(a.transport().address()))) {
+      a.transport().setPeer(b.self(), b.transport().address());
       a.transport().open("echo", a.eventLoop("echo"), ECHO);
       Endpoint asking = b.transport().open("echo", b.eventLoop("echo"), ECHO);
 

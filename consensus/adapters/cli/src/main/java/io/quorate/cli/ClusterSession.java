@@ -20,6 +20,7 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -266,6 +267,25 @@ final class ClusterSession implements AutoCloseable {
         action,
         arguments.with("kind", part.kind()).with("name", part.name()),
         timeout);
+  }
+
+  /**
+   * Names the {@code members} to the new {@code node}, which would refuse them if it has TLS and
+   * knows none of them.
+   *
+   * @return the reason why the node has not learned them; empty after a success, or without TLS
+   */
+  Optional<String> introduce(
+      ReportedComponent list, List<String> members, String node, Address address) {
+    if (environment.transport().certificateExpiry().isEmpty()) {
+      return Optional.empty();
+    }
+    environment.transport().suggestPeer(NodeId.of(node), address);
+    Report arguments =
+        Report.of("members", members).with("kind", list.kind()).with("name", list.name());
+    return await(
+        send(node, "introduce", arguments, silence)
+            .handle((done, failure) -> Optional.ofNullable(failure).map(FailureInspector::reason)));
   }
 
   private CompletableFuture<Report> send(

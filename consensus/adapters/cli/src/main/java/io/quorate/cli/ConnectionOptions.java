@@ -154,6 +154,10 @@ final class ConnectionOptions {
       return insecure ? plain.insecure() : plain;
     }
     Path own = Path.of(required(certificate, "certificate", variables));
+    if (insecure) {
+      throw new IllegalArgumentException(
+          "--insecure excludes --certificate and $QUORATE_CERTIFICATE, was " + own);
+    }
     return EnvironmentOptions.of(nameIn(own, name), name)
         .withTls(
             TlsOptions.of(

@@ -88,6 +88,16 @@ final class MemberCommands {
                 .with("leaving", leaving)
                 .with("receipts", true)
                 .with("millis", timeout.toMillis());
+        if (address.isPresent() && group.isEmpty()) {
+          session()
+              .introduce(part, present, joining.get(0), address.get())
+              .ifPresent(
+                  reason ->
+                      out.say(
+                          joining.get(0)
+                              + " was not told the members, so it may refuse them: "
+                              + reason));
+        }
         String name = group.isEmpty() ? action : "change-members";
         Report result =
             follow(

@@ -79,13 +79,16 @@ class GuideTest {
     String production =
         """
         launch() {
-          exec JAVA io.quorate.cli.Shop $1 n1=${address[1]},n2=${address[2]},n3=${address[3]}
+          exec JAVA -Dquorate.rights=$rights io.quorate.cli.Shop $1 \\
+            n1=${address[1]},n2=${address[2]},n3=${address[3]}
         }
         rehearsal() {
           local address=(none "${address[@]:4}") QUORATE_ADDRESS code=0
           export QUORATE_ADDRESS=${address[1]},${address[2]},${address[3]}
           cd rehearsal; "$@" || code=$?; cd ..; return $code
         }
+        printf 'members n*\\nclient web write store/prices topic/orders\\n' > rights.conf
+        rights=$PWD/rights.conf
         mkdir rehearsal
         cp -p *.crt *.key rehearsal
         """

@@ -43,6 +43,12 @@ final class GroupRights {
       request.refuse("group " + group.name() + " is being opened");
       return true;
     }
+    if (rights.mayLackMembers()
+        && (kind == ClientService.COMMANDS || kind == ClientService.QUESTION)) {
+      // Not final, since another node may know the peer as a member.
+      request.refuse(peer + " is not known as a member here, and the cluster has no leader");
+      return true;
+    }
     ByteReader copy = new ByteReader(in.array(), in.position(), in.remaining());
     if (kind == ClientService.COMMANDS) {
       return refuseCommands(driver, request, ForwardedBatchCodec.readBatch(copy));

@@ -27,7 +27,7 @@ record AccessProperties(@DefaultValue("") String rights, @DefaultValue List<Stri
   /** Returns whether a file is named, but {@code node} has no rules. */
   boolean isIgnoredBy(Environment node) {
     return !rights.isBlank()
-        && !PeerAuthorizer.of(node).needGrants()
+        && !PeerAuthorizer.of(node).rulesNameMembers()
         && PeerAuthorizer.of(node).rules().operators().isEmpty();
   }
 }

@@ -25,6 +25,9 @@ public interface PeerGate {
     return false;
   }
 
+  /** Notes that the application has given the address of {@code peer}. */
+  default void configured(NodeId peer) {}
+
   /** Returns whether {@code peer} may connect even if clients have used up the connections. */
   default boolean isPrivileged(NodeId peer) {
     return false;

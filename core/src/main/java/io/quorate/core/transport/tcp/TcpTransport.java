@@ -147,6 +147,7 @@ public final class TcpTransport
     if (closed) {
       return;
     }
+    shared.gate().configured(peer);
     Link link = links.get(peer);
     if (link == null) {
       links.put(peer, newLink(peer, address, true));

@@ -8,6 +8,8 @@ import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
+import io.quorate.core.rights.AccessRules;
+import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Certificates;
 import io.quorate.core.transport.Endpoint;
@@ -335,6 +337,7 @@ class TlsTest {
     Environment a =
         Environment.real(EnvironmentOptions.of(A, "test").withTls(tls).withMetrics(metricsOfA));
     started.add(a);
+    PeerAuthorizer.of(a).use(AccessRules.parse("members *"));
     a.transport().open("svc", a.eventLoop("svc"), new Recorder());
     return a;
   }
@@ -342,6 +345,7 @@ class TlsTest {
   private Environment node(NodeId id, TlsOptions tls) {
     Environment node = Environment.real(EnvironmentOptions.of(id, "test").withTls(tls));
     started.add(node);
+    PeerAuthorizer.of(node).use(AccessRules.parse("members *"));
     return node;
   }
 

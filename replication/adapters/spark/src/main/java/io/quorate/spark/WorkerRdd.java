@@ -4,6 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.transport.Address;
+import io.quorate.core.transport.Security;
 import io.quorate.core.transport.TransportOptions;
 import io.quorate.replication.training.TrainingWorker;
 import java.nio.ByteBuffer;
@@ -97,8 +98,13 @@ final class WorkerRdd<E> extends RDD<Integer> {
   public Iterator<Integer> compute(Partition partition, TaskContext context) {
     Place own = (Place) partition;
     // A repeated task is another worker: the master may not have noticed the end of the first one.
+    String run = UUID.randomUUID().toString().substring(0, 8);
+    // With TLS, tasks share the driver's certificate, and so have the rights of a member.
     NodeId self =
-        NodeId.of("task-" + own.index() + "-" + UUID.randomUUID().toString().substring(0, 8));
+        NodeId.of(
+            job.transport().security() instanceof Security.Tls
+                ? master + ".run-" + run
+                : "task-" + own.index() + "-" + run);
     NodeId leader = NodeId.of(master);
     // The worker opens the connection. The address in the job's options is the driver's.
     TransportOptions transport = job.transport().withListen(new Address("127.0.0.1", 0));
