@@ -100,6 +100,28 @@ class BackupTest {
   }
 
   @Test
+  void the_age_of_a_backup_counts_against_each_time_to_live() {
+    ConsistentStore<String, String> store = store("a", RaftOptions.defaults());
+    // These tokens fill whole blocks.
+    for (int i = 0; i < 4; i++) {
+      await(store.put("a-token" + i, "t".repeat(100_000), Duration.ofMinutes(5)));
+    }
+    await(store.put("session", "ada", Duration.ofHours(1)));
+    await(store.put("user", "ada"));
+    ByteArrayOutputStream backup = new ByteArrayOutputStream();
+    await(store.backup(backup));
+    simulation.run(Duration.ofMinutes(20));
+    ConsistentStore<String, String> copy = store("b", RaftOptions.defaults());
+    await(copy.restore(new ByteArrayInputStream(backup.toByteArray())));
+
+    assertThat(await(copy.scanAll(10, Read.LINEARIZABLE)).items())
+        .extracting(Scan.Item::key)
+        .containsExactly("session", "user");
+    assertThat(await(copy.timeLeft("session")).orElseThrow())
+        .isBetween(Duration.ofMinutes(39), Duration.ofMinutes(41));
+  }
+
+  @Test
   void what_is_damaged_or_missing_is_named_and_not_put() {
     byte[] backup = filledBackup();
     ConsistentStore<String, String> copy = store("b", RaftOptions.defaults());

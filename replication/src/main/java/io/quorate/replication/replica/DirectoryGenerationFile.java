@@ -19,7 +19,8 @@ import org.slf4j.LoggerFactory;
 /**
  * The generation of this replica's directory, and the highest generation that each peer has stated.
  * A directory takes a higher generation than its predecessors when it is new or is found to be an
- * old copy. A directory of a release without generations has generation 0. Owned by the event loop.
+ * old copy, and it advances while its data changes. A directory of a release without generations
+ * has generation 0. Owned by the event loop.
  *
  * <p>The file {@code generations}:
  *
@@ -46,6 +47,12 @@ public final class DirectoryGenerationFile {
   private boolean isWriteQueued;
   private boolean hasWriteFailed;
   private boolean isRenewed;
+
+  /** The generation that was found at the start, or taken by the last renewal. */
+  private long first;
+
+  /** The highest own generation that this run has written. */
+  private long stored;
 
   /**
    * Creates an empty record; call {@link #load} next.
@@ -83,6 +90,7 @@ public final class DirectoryGenerationFile {
       generations.put(self, Math.max(own() + 1, startNumber));
       ChecksummedFile.write(storage, path, encode());
     }
+    first = own();
   }
 
   private void read() {
@@ -111,6 +119,21 @@ public final class DirectoryGenerationFile {
     return of(self);
   }
 
+  /** The generation before any {@link #advance} of this run, by which peers judge the directory. */
+  long first() {
+    return first;
+  }
+
+  /** The highest generation that a peer may remember, since a restart would find it again. */
+  long durable() {
+    return Math.max(first, stored);
+  }
+
+  /** Makes all earlier copies of this directory recognizable; completes as {@link #record} does. */
+  CompletableFuture<Void> advance() {
+    return record(self, own() + 1);
+  }
+
   /** The highest known generation of {@code node}; 0 if none is known. */
   long of(NodeId node) {
     return generations.getOrDefault(node, 0L);
@@ -124,6 +147,7 @@ public final class DirectoryGenerationFile {
   /** Gives this directory a generation above {@code other}; completes as {@link #record} does. */
   CompletableFuture<Void> renewAbove(long other) {
     isRenewed = true;
+    first = Math.max(own(), other + 1);
     return record(self, other + 1);
   }
 
@@ -146,12 +170,15 @@ public final class DirectoryGenerationFile {
   private CompletableFuture<Void> write() {
     isWriteQueued = false;
     ByteWriter content = encode();
+    long own = own();
     return disk.apply(() -> ChecksummedFile.write(storage, path, content))
         .handle(
             (written, failure) -> {
               hasWriteFailed = failure != null;
               if (hasWriteFailed) {
                 log.warn("generations of directories not stored path={}", path, failure);
+              } else {
+                stored = own;
               }
               return null;
             });

@@ -3,6 +3,7 @@ package io.quorate.replication.replica;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.remote.PeerService;
@@ -14,11 +15,15 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 
 /**
- * Exchanges {@link DirectoryGenerationFile} with each peer once after a start. If a peer knows a
- * higher generation of this node, the node has run with another directory since it last used this
- * one. Owned by the event loop.
+ * Exchanges {@link DirectoryGenerationFile} with each peer after a start, and again after changes.
+ * If a peer knows a higher generation of this node than the start has found, the node has run with
+ * another directory, or with a later state of this one. Owned by the event loop.
+ *
+ * <p>A peer learns of advances only after it has judged the generation of the start. Otherwise, an
+ * old copy could advance to the generation that the peer knows.
  *
  * <pre>
  * 1 byte    version, 1
@@ -44,6 +49,7 @@ final class GenerationExchange implements AutoCloseable {
   private final DirectoryGenerationFile generations;
   private final boolean hadData;
   private final Function<NodeId, CompletableFuture<?>> probe;
+  private final LongSupplier changes;
   private final PeerService<Long, Answer> peers;
 
   /** Peers that know this directory as the latest, or that run release e35e56a9 or earlier. */
@@ -52,12 +58,16 @@ final class GenerationExchange implements AutoCloseable {
   /** The highest generation of this node that a peer has reported. */
   private long highest;
 
+  /** The value of {@link #changes} at the last advance; -1 before the first one of this run. */
+  private long advancedAt = -1;
+
   /**
    * Opens the service.
    *
    * @param repairService the name of the replica's repair service
    * @param hadData whether the directory held data at the start
    * @param probe succeeds, on the loop, if a peer has opened the store
+   * @param changes a number that differs after each durable change of the data
    */
   GenerationExchange(
       Environment environment,
@@ -65,7 +75,9 @@ final class GenerationExchange implements AutoCloseable {
       EventLoop loop,
       DirectoryGenerationFile generations,
       boolean hadData,
-      Function<NodeId, CompletableFuture<?>> probe) {
+      Function<NodeId, CompletableFuture<?>> probe,
+      LongSupplier changes) {
+    this.changes = changes;
     this.generations = generations;
     this.hadData = hadData;
     this.probe = probe;
@@ -84,15 +96,34 @@ final class GenerationExchange implements AutoCloseable {
     return ask(peer, false);
   }
 
+  /**
+   * Records a generation of {@code peer} that no copy of its directory from before this call has,
+   * unless the data of that copy is current. A peer with a full disk, or of 0.3.0, does not
+   * advance.
+   */
+  CompletableFuture<Void> outdateCopiesOf(NodeId peer) {
+    return ask(peer, false)
+        .thenAccept(
+            knowsLater -> {
+              if (knowsLater) {
+                throw new RefusedException("the disk of this node is an old copy");
+              }
+            });
+  }
+
+  private long statedTo(NodeId peer) {
+    return settled.contains(peer) ? generations.durable() : generations.first();
+  }
+
   /** A peer lacks the service before it has opened the store, and in releases up to e35e56a9. */
   private CompletableFuture<Boolean> ask(NodeId peer, boolean hasOpened) {
-    long stated = generations.own();
+    long first = generations.first();
     return peers
-        .ask(peer, stated)
+        .ask(peer, statedTo(peer))
         .thenCompose(
             result -> {
               if (!(result instanceof Result.NotOpen)) {
-                return answered(peer, stated, result.orThrow());
+                return answered(peer, first, result.orThrow());
               } else if (!hasOpened) {
                 return probe.apply(peer).thenCompose(open -> ask(peer, true));
               }
@@ -101,10 +132,10 @@ final class GenerationExchange implements AutoCloseable {
             });
   }
 
-  private CompletableFuture<Boolean> answered(NodeId peer, long stated, Answer answer) {
+  private CompletableFuture<Boolean> answered(NodeId peer, long first, Answer answer) {
     long known = answer.ofAsker();
     highest = Math.max(highest, known);
-    if (known > generations.own()) {
+    if (known > statedTo(peer)) {
       return hadData && !generations.isRenewed()
           ? CompletableFuture.completedFuture(true)
           : renew().thenCompose(renewed -> ask(peer, false));
@@ -113,7 +144,7 @@ final class GenerationExchange implements AutoCloseable {
         .record(peer, answer.own())
         .thenCompose(
             recorded -> {
-              if (stated != generations.own()) {
+              if (first != generations.first()) {
                 return ask(peer, false);
               }
               settled.add(peer);
@@ -128,9 +159,13 @@ final class GenerationExchange implements AutoCloseable {
   }
 
   private CompletableFuture<Answer> answer(NodeId from, long its) {
-    return generations
-        .record(from, its)
-        .handle((recorded, failure) -> new Answer(generations.own(), generations.of(from)));
+    CompletableFuture<Void> advanced = CompletableFuture.allOf();
+    if (settled.contains(from) && changes.getAsLong() != advancedAt) {
+      advancedAt = changes.getAsLong();
+      advanced = generations.advance();
+    }
+    return CompletableFuture.allOf(advanced, generations.record(from, its))
+        .handle((recorded, failure) -> new Answer(statedTo(from), generations.of(from)));
   }
 
   @Override

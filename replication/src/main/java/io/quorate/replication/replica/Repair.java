@@ -6,6 +6,7 @@ import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.remote.PeerChannel;
+import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.replication.cluster.DecommissionProtocol;
 import io.quorate.replication.local.store.Cell;
 import io.quorate.replication.local.store.Key;
@@ -46,6 +47,7 @@ public final class Repair implements AutoCloseable {
   private final PeerChannel channel;
   private final Optional<MerkleRootExchange> roots;
   private final DiskRecord disk;
+  private final PeerAuthorizer rights;
   private final TombstonePurge purge;
   private final FloorWithholder floor;
   private final Arrival arrival;
@@ -140,7 +142,9 @@ public final class Repair implements AutoCloseable {
     this.options = options;
     this.self = environment.self();
     this.disk = disk;
-    this.purge = new TombstonePurge(table, loop, environment, options);
+    this.rights = PeerAuthorizer.of(environment);
+    rights.admit(table.topology().nodes());
+    this.purge = new TombstonePurge(table, loop, environment, options, this::outdateCopiesOf);
     this.floor = new FloorWithholder(self, table, disk);
     boolean isOldCopy = disk.diskState() == DiskState.OLD_COPY;
     this.wasCaughtUp = disk.diskState() == DiskState.CAUGHT_UP;
@@ -210,7 +214,13 @@ public final class Repair implements AutoCloseable {
     this.transfer = new Transfer(tools, catchUp, pace, comparisons::countBytes, this::received);
     this.generations =
         new GenerationExchange(
-            environment, options.service(), loop, disk.generations(), hadData, transfer::standing);
+            environment,
+            options.service(),
+            loop,
+            disk.generations(),
+            hadData,
+            transfer::standing,
+            table.store()::durableSequence);
     this.firstContact =
         new StaleDiskDetector(
             wasCaughtUp && hadData && sharesAllKeys() ? others() : List.of(),
@@ -241,6 +251,10 @@ public final class Repair implements AutoCloseable {
 
   private CompletableFuture<Void> firstContactWith(NodeId peer) {
     return firstContact.with(peer);
+  }
+
+  private CompletableFuture<Void> outdateCopiesOf(NodeId peer) {
+    return generations.outdateCopiesOf(peer);
   }
 
   private void tellOfOldCopy() {
@@ -475,6 +489,7 @@ public final class Repair implements AutoCloseable {
 
   /** The table has gone over to another topology. */
   public void topologyChanged() {
+    rights.admit(table.topology().nodes());
     purge.topologyChanged();
     floor.topologyChanged();
     firstContact.retain(sharesAllKeys() ? others() : List.of());

@@ -18,11 +18,11 @@ import java.util.function.Function;
  * back. The peer can give two kinds of evidence:
  *
  * <ul>
- *   <li>It knows a later directory of this node, see {@link GenerationExchange}.
+ *   <li>It knows a later state of this node's directory, see {@link GenerationExchange}.
  *   <li>It has dropped tombstones that are newer than everything on this disk, although it drops a
- *       tombstone only once every replica has it. This also detects an image of the same directory.
- *       It applies only if all replicas share all keys: otherwise the tombstones may not concern
- *       this node.
+ *       tombstone only once every replica has it. This detects images that were taken while the
+ *       nodes ran 0.3.0. It applies only if all replicas share all keys: otherwise the tombstones
+ *       may not concern this node.
  * </ul>
  *
  * <p>Owned by the table's event loop.

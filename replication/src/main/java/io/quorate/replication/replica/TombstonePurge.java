@@ -1,5 +1,6 @@
 package io.quorate.replication.replica;
 
+import io.quorate.core.Clock;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.MemoryBudget;
@@ -12,17 +13,25 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Drops a tombstone once this replica has synced with every other replica of its key since the
- * tombstone was written; never by age alone. Runs on the table's event loop.
+ * tombstone was written; never by age alone. A sync counts only once this replica could recognize
+ * an earlier copy of the peer's directory, which would lack the tombstone. Runs on the table's
+ * event loop.
  */
 final class TombstonePurge implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(TombstonePurge.class);
   private static final int KEYS_PER_ROUND = 10_000;
+
+  /** Each confirmed sync after a change writes a file on both nodes, so their rate is limited. */
+  private static final long MAX_CONFIRMATION_INTERVAL_MILLIS = 2_000;
 
   private final CellTable table;
   private final EventLoop loop;
@@ -31,6 +40,15 @@ final class TombstonePurge implements AutoCloseable {
 
   /** The sequence through which each peer holds everything that it shares with this replica. */
   private final Map<NodeId, Long> syncedThrough = new TreeMap<>();
+
+  /** The start of the last confirmation of each peer, unless that has failed. */
+  private final Map<NodeId, Long> confirmedNanos = new TreeMap<>();
+
+  private final Function<NodeId, CompletableFuture<Void>> outdateCopies;
+  private final Clock clock;
+
+  /** The number of changes of the topology. */
+  private long topologies;
 
   /** The peers whose last comparison has failed. */
   private final Set<NodeId> absent = new TreeSet<>();
@@ -45,7 +63,15 @@ final class TombstonePurge implements AutoCloseable {
   private boolean examining;
   private boolean closed;
 
-  TombstonePurge(CellTable table, EventLoop loop, Environment environment, Repair.Options options) {
+  /** {@code outdateCopies} is {@link GenerationExchange#outdateCopiesOf}. */
+  TombstonePurge(
+      CellTable table,
+      EventLoop loop,
+      Environment environment,
+      Repair.Options options,
+      Function<NodeId, CompletableFuture<Void>> outdateCopies) {
+    this.outdateCopies = outdateCopies;
+    this.clock = environment.clock();
     this.table = table;
     this.loop = loop;
     this.self = environment.self();
@@ -55,11 +81,36 @@ final class TombstonePurge implements AutoCloseable {
 
   /** Records that {@code peer} holds all shared writes up to {@code sequence}. */
   void synced(NodeId peer, long sequence) {
-    syncedThrough.put(peer, sequence);
+    if (sequence != syncedThrough.getOrDefault(peer, -1L) && isConfirmationDue(peer)) {
+      confirm(peer, sequence);
+    }
     absent.remove(peer);
     if (awaited.remove(peer)) {
       explain();
     }
+  }
+
+  private boolean isConfirmationDue(NodeId peer) {
+    Long lastNanos = confirmedNanos.get(peer);
+    long intervalMillis = Math.min(MAX_CONFIRMATION_INTERVAL_MILLIS, options.minDeadMillis() / 2);
+    return lastNanos == null
+        || clock.monotonicNanos() - lastNanos >= TimeUnit.MILLISECONDS.toNanos(intervalMillis);
+  }
+
+  private void confirm(NodeId peer, long sequence) {
+    long topology = topologies;
+    confirmedNanos.put(peer, clock.monotonicNanos());
+    outdateCopies
+        .apply(peer)
+        .whenComplete(
+            (done, failure) -> {
+              if (failure != null) {
+                confirmedNanos.remove(peer);
+                log.debug("sync not confirmed yet peer={}", peer, failure);
+              } else if (topology == topologies) {
+                syncedThrough.put(peer, sequence);
+              }
+            });
   }
 
   /** Records that a comparison with {@code peer} has failed. */
@@ -92,6 +143,8 @@ final class TombstonePurge implements AutoCloseable {
 
   /** Discards all syncs so far: under a new topology, the peers share other keys. */
   void topologyChanged() {
+    topologies++;
+    confirmedNanos.clear();
     syncedThrough.clear();
     absent.clear();
     awaited.clear();

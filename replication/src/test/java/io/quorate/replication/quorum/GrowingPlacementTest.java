@@ -39,6 +39,9 @@ class GrowingPlacementTest {
     try (QuorumCluster cluster = new QuorumCluster(1, 12, slots(12), options).ready()) {
       put(cluster, 200, "v");
       cluster.run(3_000);
+      // The first round after a change also asks for the generations of the peers' directories.
+      cluster.simulation.await(cluster.store(3).repair(), QuorumCluster.PATIENCE);
+      cluster.run(3_000);
       int[] arrivals = {0};
       cluster.simulation.trace(line -> arrivals[0] += line.contains("NETWORK") ? 1 : 0);
 

@@ -3,6 +3,7 @@ package io.quorate.replication.quorum;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.sim.SimDisk;
 import io.quorate.core.sim.SimNode;
 import io.quorate.partitioning.Member;
 import io.quorate.partitioning.SlotOptions;
@@ -37,6 +38,29 @@ class ReturningDirectoryTest {
     directory = next;
     cluster.nodes.get(0).restart();
     cluster.run(20_000);
+  }
+
+  @Test
+  void a_machine_that_returns_from_a_snapshot_revives_no_deleted_key() {
+    try (QuorumCluster cluster = spreadCluster().ready()) {
+      for (int i = 0; i < 2 * KEYS; i++) {
+        cluster.put(1, "k" + i, "v", Consistency.ALL);
+      }
+      cluster.run(10_000);
+      SimDisk snapshot = cluster.nodes.get(0).copyOfDisk();
+      for (int i = 0; i < KEYS; i++) {
+        cluster.delete(1, "k" + i, Consistency.QUORUM);
+      }
+      cluster.run(180_000);
+
+      cluster.nodes.get(0).replaceDisk(snapshot);
+      cluster.nodes.get(0).restart();
+      cluster.run(20_000);
+
+      assertThat(cluster.status(0).caughtUp()).isTrue();
+      long count = cluster.simulation.await(cluster.store(1).count(), Duration.ofMinutes(1));
+      assertThat(count).isEqualTo(KEYS);
+    }
   }
 
   @Test

@@ -18,9 +18,11 @@ import io.quorate.core.future.FailureInspector;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
@@ -37,11 +39,17 @@ import org.slf4j.LoggerFactory;
  * a {@link BlockStream} of magic "QRS1", of which the last block is empty, in each block:
  * for each item the key and the value as blocks, and the milliseconds that it has left to live as a
  * varint, 0 for ever
+ *
+ * or of magic "QRS2", with a further first block: the wall time of the capture in milliseconds (8)
  * </pre>
+ *
+ * <p>A store without expiring values needs no time, and is written in the first form, which 0.3.0
+ * can read. A restore deducts the age of the backup from each time to live.
  */
 public final class StoreBackupStream {
   private static final Logger log = LoggerFactory.getLogger(StoreBackupStream.class);
   private static final int MAGIC = 0x51525331;
+  private static final int MAGIC_WITH_TIME = 0x51525332;
   private static final int BLOCK_BYTES = 128 << 10;
   private static final int MAX_BLOCK_BYTES = 64 << 20;
 
@@ -53,8 +61,13 @@ public final class StoreBackupStream {
     this.threads = BackupExecutorPool.of(access.environment());
   }
 
-  /** A store at one moment, and the log time from which remaining lifetimes are computed. */
-  public record Capture(StoreAccess.Moment moment, long nowMillis) {}
+  /**
+   * A store at one moment.
+   *
+   * @param nowMillis the log time from which remaining lifetimes are computed
+   * @param wallMillis the wall time at that log time
+   */
+  public record Capture(StoreAccess.Moment moment, long nowMillis, long wallMillis) {}
 
   public CompletableFuture<Long> write(OutputStream out) {
     return write(UnaryOperator.identity(), out);
@@ -89,7 +102,12 @@ public final class StoreBackupStream {
   public CompletableFuture<Capture> capture() {
     return access
         .freeze()
-        .thenCompose(now -> presentMillis(now).thenApply(millis -> new Capture(now, millis)));
+        .thenCompose(
+            now ->
+                presentMillis(now)
+                    .thenApply(
+                        millis ->
+                            new Capture(now, millis, access.environment().clock().wallMillis())));
   }
 
   private CompletableFuture<Long> presentMillis(StoreAccess.Moment now) {
@@ -111,7 +129,16 @@ public final class StoreBackupStream {
 
   private static long writeAll(List<Capture> captures, UnaryOperator<byte[]> keys, OutputStream out)
       throws IOException {
-    BlockStream.Writer blocks = new BlockStream.Writer(out, MAGIC);
+    OptionalLong wallMillis =
+        captures.stream()
+            .filter(each -> each.moment().expiring())
+            .mapToLong(Capture::wallMillis)
+            .max();
+    BlockStream.Writer blocks =
+        new BlockStream.Writer(out, wallMillis.isPresent() ? MAGIC_WITH_TIME : MAGIC);
+    if (wallMillis.isPresent()) {
+      blocks.write(new ByteWriter().int64(wallMillis.getAsLong()));
+    }
     long count = 0;
     for (Capture each : captures) {
       count += write(each.moment(), each.nowMillis(), keys, blocks);
@@ -203,12 +230,80 @@ public final class StoreBackupStream {
     return others.isEmpty() ? agreed : agreed.thenCompose(done -> put(others));
   }
 
-  /** Passes the items of a backup to {@code put}, block by block. */
+  /**
+   * Passes the items of a backup that have not expired to {@code put}, block by block. Completes
+   * with the number of all items.
+   */
   public static CompletableFuture<Long> read(
       Environment environment,
       InputStream in,
       Function<List<StoreMutation>, CompletableFuture<Void>> put) {
-    BlockStream.Reader blocks = new BlockStream.Reader(in, MAGIC, "backup", MAX_BLOCK_BYTES);
+    BackupBlocks blocks = new BackupBlocks(in);
+    CompletableFuture<Long> restored =
+        read(
+            environment,
+            blocks,
+            items -> put.apply(blocks.unexpired(items, environment.clock().wallMillis())));
+    return ReplyFuture.of(environment, restored.whenComplete((count, why) -> blocks.logExpired()));
+  }
+
+  /** As {@link #read(Environment, InputStream, Function)}, with all items as they were saved. */
+  static CompletableFuture<Long> readAsSaved(
+      Environment environment,
+      InputStream in,
+      Function<List<StoreMutation>, CompletableFuture<Void>> visitor) {
+    return read(environment, new BackupBlocks(in), visitor);
+  }
+
+  /** The blocks of items in a backup, and their age. Used by one thread at a time. */
+  private static final class BackupBlocks {
+    private final BlockStream.Reader stream;
+    private OptionalLong savedMillis = OptionalLong.empty();
+    private long expired;
+
+    BackupBlocks(InputStream in) {
+      this.stream =
+          new BlockStream.Reader(in, MAGIC_WITH_TIME, "backup", MAX_BLOCK_BYTES).orOlder();
+    }
+
+    byte[] next() throws IOException {
+      byte[] block = stream.next();
+      if (stream.magic() == MAGIC_WITH_TIME && savedMillis.isEmpty()) {
+        savedMillis = OptionalLong.of(new ByteReader(block).int64());
+        return stream.next();
+      }
+      return block;
+    }
+
+    List<StoreMutation> unexpired(List<StoreMutation> items, long nowMillis) {
+      long ageMillis = Math.max(0, nowMillis - savedMillis.orElse(nowMillis));
+      List<StoreMutation> alive = new ArrayList<>(items.size());
+      for (StoreMutation item : items) {
+        if (item.ttlMillis() == 0) {
+          alive.add(item);
+        } else if (item.ttlMillis() > ageMillis) {
+          alive.add(new StoreMutation(item.key(), item.value(), item.ttlMillis() - ageMillis));
+        } else {
+          expired++;
+        }
+      }
+      return alive;
+    }
+
+    void logExpired() {
+      if (expired > 0) {
+        log.warn(
+            "values that have expired since the backup were not restored count={} saved={}",
+            expired,
+            Instant.ofEpochMilli(savedMillis.orElseThrow()));
+      }
+    }
+  }
+
+  private static CompletableFuture<Long> read(
+      Environment environment,
+      BackupBlocks blocks,
+      Function<List<StoreMutation>, CompletableFuture<Void>> put) {
     return ReplyFuture.of(
         environment,
         BackupExecutorPool.of(environment).use(blocking -> putAll(blocks, 0, put, blocking)));
@@ -216,7 +311,7 @@ public final class StoreBackupStream {
 
   /** Restores block by block: the next one is read after this one is stored. */
   private static CompletableFuture<Long> putAll(
-      BlockStream.Reader blocks,
+      BackupBlocks blocks,
       long before,
       Function<List<StoreMutation>, CompletableFuture<Void>> put,
       Executor blocking) {
@@ -242,7 +337,7 @@ public final class StoreBackupStream {
             : cause);
   }
 
-  private static List<StoreMutation> readBlock(BlockStream.Reader blocks, long before)
+  private static List<StoreMutation> readBlock(BackupBlocks blocks, long before)
       throws IOException {
     List<StoreMutation> changes = new ArrayList<>();
     try {
@@ -252,7 +347,7 @@ public final class StoreBackupStream {
       }
       return changes;
     } catch (MalformedException e) {
-      throw behind(before, blocks.damaged(e.getMessage(), e));
+      throw behind(before, blocks.stream.damaged(e.getMessage(), e));
     } catch (IOException e) {
       throw behind(before, e);
     }

@@ -115,7 +115,7 @@ public final class StoreRecovery implements Recoverable {
             get.apply(item.key())
                 .thenAccept(
                     present -> sum.accumulateAndGet(comparisonOf(item, present), Comparison::plus));
-    return StoreBackupStream.read(
+    return StoreBackupStream.readAsSaved(
             environment,
             in,
             block ->

@@ -71,6 +71,7 @@ public final class BlockStream {
     private long offset;
     private long block;
     private boolean acceptsOlder;
+    private int foundMagic;
 
     /**
      * Reads {@code in} from its current position.
@@ -119,7 +120,13 @@ public final class BlockStream {
       return this;
     }
 
+    /** The magic of the stream, once a block has been read. */
+    public int magic() {
+      return foundMagic;
+    }
+
     private void checkMagic(int found) throws IOException {
+      foundMagic = found;
       if (found >>> Byte.SIZE != magic >>> Byte.SIZE) {
         throw new IOException("not a " + what);
       }
