@@ -7,6 +7,8 @@ import io.quorate.cli.SimulatedCommandLine.Result;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.catalog.ComponentId;
+import io.quorate.core.checksum.ChecksummedFile;
+import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.status.StatusReportCodec;
 import io.quorate.replication.eventual.EventualOptions;
@@ -113,6 +115,11 @@ class ClosedStoresTest {
   @Test
   void a_node_with_two_directories_of_a_store_maintains_neither() {
     fillAndClose("eventual/e");
+    // Earlier releases let a store change its directory.
+    ChecksummedFile.write(
+        shop.node("n2").environment().storage(),
+        "eventual.e.directory",
+        new ByteWriter().int8(1).text("other"));
     EventualOptions options = EventualOptions.in("other");
     var store = EventualStore.open(shop.cluster("n2"), "e", Codec.STRING, Codec.STRING, options);
     shop.await(store.put("only", "in the new directory"));

@@ -36,6 +36,9 @@ public record CheckpointOptions(
     int chunkBytes,
     Duration copyTimeout,
     String name) {
+  /** The directory of {@link #defaults} until the store has a name. */
+  private static final String UNNAMED = "unnamed-checkpoints";
+
   public CheckpointOptions {
     Storage.checkPath(required("directory", directory));
     peers = List.copyOf(required("peers", peers));
@@ -49,6 +52,15 @@ public record CheckpointOptions(
     if (copyTimeout.isNegative() || copyTimeout.isZero()) {
       throw new IllegalArgumentException("copyTimeout must be more than 0, was " + copyTimeout);
     }
+  }
+
+  /**
+   * As {@link #in}, in the directory that has the store's name.
+   *
+   * @since 0.4.0
+   */
+  public static CheckpointOptions defaults() {
+    return in(UNNAMED);
   }
 
   /** The last three, four shards at once, two saves at once, no copies on peers. */
@@ -84,8 +96,10 @@ public record CheckpointOptions(
 
   /** These, for another store with peers than the default one. */
   public CheckpointOptions withName(String name) {
+    StoreName.check(name);
+    String files = !name.isEmpty() && directory.equals(UNNAMED) ? name : directory;
     return new CheckpointOptions(
-        directory, keepLast, parallelism, maxSavesInFlight, peers, copies, chunkBytes, copyTimeout,
+        files, keepLast, parallelism, maxSavesInFlight, peers, copies, chunkBytes, copyTimeout,
         name);
   }
 }

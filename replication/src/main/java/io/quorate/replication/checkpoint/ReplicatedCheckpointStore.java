@@ -156,6 +156,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     StoreHost host = hostOf(environment, options);
     return host.claim().during(
         () -> {
+          cluster.ifPresent(its -> host.requireDirectory());
           CheckpointDirectoryState shared =
               CheckpointDirectoryState.of(environment, options.directory());
           shared.releaseClosing();

@@ -166,6 +166,30 @@ public final class StoreHost {
     own(claim().during(() -> cluster.adopt(id.kind(), id.name(), component)));
   }
 
+  /**
+   * Fails if this store of a cluster would not find its data, since its options name another
+   * directory than before. Blocks.
+   *
+   * @throws StorageException with both directories
+   */
+  public void requireDirectory() {
+    if (!name.isEmpty() && !isForMaintenance()) {
+      new StoreDirectoryGuard(environment.storage(), id).enter(directory);
+    }
+  }
+
+  /** Runs {@code opening} on the loop, after {@link #requireDirectory} on another thread. */
+  public <T> CompletableFuture<T> inOwnDirectory(Supplier<CompletableFuture<T>> opening) {
+    return scope
+        .blocking(
+            environment.blockingExecutor("store-directories"),
+            () -> {
+              requireDirectory();
+              return directory;
+            })
+        .thenCompose(checked -> opening.get());
+  }
+
   /** Publishes the application's options, with which other nodes maintain the store. */
   public void share(ClusterNode cluster, SharedOptions options) {
     if (!isForMaintenance()) {

@@ -24,6 +24,9 @@ public record EventualOptions(
     Duration repairInterval,
     int maxValueBytes,
     String name) {
+  /** The directory of {@link #defaults} until the store has a name. */
+  private static final String UNNAMED = "unnamed-eventual";
+
   public EventualOptions {
     required("local", local);
     required("maxDrift", maxDrift);
@@ -42,6 +45,15 @@ public record EventualOptions(
       throw new IllegalArgumentException(
           "maxValueBytes must be at least 1, was " + maxValueBytes);
     }
+  }
+
+  /**
+   * As {@link #in}, in the directory that has the store's name.
+   *
+   * @since 0.4.0
+   */
+  public static EventualOptions defaults() {
+    return in(UNNAMED);
   }
 
   /** A minute of drift, repair every second, values of 1 MiB. */
@@ -68,6 +80,9 @@ public record EventualOptions(
 
   /** These, for another store than the node's default one. */
   public EventualOptions withName(String name) {
-    return new EventualOptions(local, maxDrift, repairInterval, maxValueBytes, name);
+    StoreName.check(name);
+    boolean follows = !name.isEmpty() && local.directory().equals(UNNAMED);
+    LocalOptions files = follows ? local.withDirectory(name) : local;
+    return new EventualOptions(files, maxDrift, repairInterval, maxValueBytes, name);
   }
 }

@@ -106,22 +106,23 @@ abstract class MemberStore<K, V> implements Lifecycle {
         Spec.of(Spec.Data.LOCAL).withDirectories(directory).withValues(host.valueName("options"));
     host.adopt(cluster, this, new StoreHost.Part(spec, operations, this::ready, this::converge));
     host.own(backupSource().offer(environment));
-    Supplier<CompletableFuture<EventualNode>> opening =
-        () ->
-            EventualNode.open(
-                environment,
-                List.of(),
-                listed,
-                host::generation,
-                options,
-                kind,
-                host.isForMaintenance());
-    host.begin(host.claim().whenFree(opening), this::opened);
-    host.share(
-        cluster,
+    SharedOptions shared =
         SharedOptions.in(directory)
             .with("maxDriftNanos", StoreCallRunner.nanosOf(options.maxDrift()))
-            .with("repairIntervalNanos", StoreCallRunner.nanosOf(options.repairInterval())));
+            .with("repairIntervalNanos", StoreCallRunner.nanosOf(options.repairInterval()));
+    Supplier<CompletableFuture<EventualNode>> opening =
+        () -> {
+          host.share(cluster, shared);
+          return EventualNode.open(
+              environment,
+              List.of(),
+              listed,
+              host::generation,
+              options,
+              kind,
+              host.isForMaintenance());
+        };
+    host.begin(host.claim().whenFree(() -> host.inOwnDirectory(opening)), this::opened);
   }
 
   private CompletableFuture<Handoff> converge(Reconfiguration change) {

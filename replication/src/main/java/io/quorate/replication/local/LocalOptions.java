@@ -63,6 +63,17 @@ public record LocalOptions(
         directory, Durability.FORCED, false, 64 << 20, 64 << 20, 256 << 20, 16 << 20, false);
   }
 
+  /**
+   * These options with another directory.
+   *
+   * @since 0.4.0
+   */
+  public LocalOptions withDirectory(String directory) {
+    return new LocalOptions(
+        directory, durability, sorted, segmentBytes, cacheBytes, snapshotEveryBytes,
+        mergeBytesPerSecond, onDisk);
+  }
+
   public LocalOptions withDurability(Durability durability) {
     return new LocalOptions(
         directory, durability, sorted, segmentBytes, cacheBytes, snapshotEveryBytes,

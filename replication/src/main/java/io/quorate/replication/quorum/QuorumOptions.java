@@ -36,6 +36,9 @@ public record QuorumOptions(
     Limits limits,
     MoveOptions moves,
     String name) {
+  /** The directory of {@link #defaults} until the store has a name. */
+  private static final String UNNAMED = "unnamed-quorum";
+
   /**
    * Bounds.
    *
@@ -77,6 +80,15 @@ public record QuorumOptions(
           "maxDrift must be at least 0 and repairInterval above 0, were "
               + maxDrift + " and " + repairInterval);
     }
+  }
+
+  /**
+   * As {@link #in}, in the directory that has the store's name.
+   *
+   * @since 0.4.0
+   */
+  public static QuorumOptions defaults() {
+    return in(UNNAMED);
   }
 
   /** Majorities, one zone, a minute of drift, repair every second. */
@@ -140,7 +152,10 @@ public record QuorumOptions(
 
   /** These, for another store than the node's default one. */
   public QuorumOptions withName(String name) {
+    StoreName.check(name);
+    boolean follows = !name.isEmpty() && local.directory().equals(UNNAMED + "/cells");
+    LocalOptions files = follows ? local.withDirectory(name + "/cells") : local;
     return new QuorumOptions(
-        local, readReplicas, writeReplicas, zones, maxDrift, repairInterval, limits, moves, name);
+        files, readReplicas, writeReplicas, zones, maxDrift, repairInterval, limits, moves, name);
   }
 }

@@ -172,8 +172,14 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     Operable operations =
         new QuorumOperations<>(this, keyCodec, valueCodec, QuorumOperations.Nodes.CLUSTER);
     host.adopt(cluster, this, new StoreHost.Part(spec, operations, this::hasData, this::converge));
-    begin(openNode(opener -> opener.forming(forming)));
-    host.share(cluster, shared(register.isPresent()));
+    begin(
+        openNode(
+            opener ->
+                host.inOwnDirectory(
+                    () -> {
+                      host.share(cluster, shared(register.isPresent()));
+                      return opener.forming(forming);
+                    })));
     host.own(cluster.watchNodes(this::rememberZones));
     forming.excuseAbsent(() -> Optional.ofNullable(node));
   }
