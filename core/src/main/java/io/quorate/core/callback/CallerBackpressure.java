@@ -4,7 +4,7 @@ import io.quorate.core.Environment;
 
 /** The way in which the components of a node treat a caller that is faster than they are. */
 public enum CallerBackpressure {
-  /** The call waits, unless it comes from an event loop of the node. */
+  /** The call waits, unless it comes from an event loop of the node or of Netty. */
   WAIT,
   /** The call returns at once, and is refused beyond the component's limits. */
   REFUSE;

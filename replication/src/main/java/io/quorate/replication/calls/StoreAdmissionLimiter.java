@@ -2,6 +2,7 @@ package io.quorate.replication.calls;
 
 import io.quorate.core.Environment;
 import io.quorate.core.callback.CallerBackpressure;
+import io.quorate.core.transport.tcp.NettyThreads;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -14,9 +15,10 @@ import java.util.concurrent.atomic.AtomicLong;
  * on its way to distant replicas. A large value counts as several operations. A thread that exceeds
  * the limit waits, so that a plain loop of writes succeeds without time-outs, and large values do
  * not fill the heap. The limit follows the measured throughput: low on a busy machine, high on a
- * fast one. Callers on an event loop of the library, or with {@link CallerBackpressure#REFUSE},
- * never wait: up to {@code most} operations may be in flight there, and further ones are refused.
- * Call {@link #leave} on the store's event loop; all other methods are thread-safe.
+ * fast one. Callers on an event loop of the library or of Netty, or with {@link
+ * CallerBackpressure#REFUSE}, never wait: up to {@code most} operations may be in flight there, and
+ * further ones are refused. Call {@link #leave} on the store's event loop; all other methods are
+ * thread-safe.
  */
 public final class StoreAdmissionLimiter {
   /**
@@ -120,7 +122,7 @@ public final class StoreAdmissionLimiter {
     if (itsBytes > 0 && lacksMemory()) {
       return Entry.REFUSED;
     }
-    if (mayWait && isFull(itsBytes) && !timeStands && !environment.inEventLoop()) {
+    if (mayWait && isFull(itsBytes) && !timeStands && !isOnEventLoop()) {
       awaitTurn(timeoutNanos, itsBytes);
     }
     Entry entry = isFull(itsBytes) ? Entry.BEYOND_LIMIT : Entry.WITHIN_LIMIT;
@@ -132,7 +134,11 @@ public final class StoreAdmissionLimiter {
   }
 
   private boolean lacksMemory() {
-    return !mayWait && bytes.get() > REFUSED_SHARES * maxBytes;
+    return bytes.get() > REFUSED_SHARES * maxBytes && (!mayWait || isOnEventLoop());
+  }
+
+  private boolean isOnEventLoop() {
+    return NettyThreads.isCurrent() || environment.inEventLoop();
   }
 
   private int count(int sign, long itsBytes) {
@@ -233,7 +239,9 @@ public final class StoreAdmissionLimiter {
   public String refusal() {
     return most
         + " operations"
-        + (mayWait ? "" : " or " + (REFUSED_SHARES * maxBytes >> 20) + " MiB of values")
+        + (mayWait && !isOnEventLoop()
+            ? ""
+            : " or " + (REFUSED_SHARES * maxBytes >> 20) + " MiB of values")
         + " are in flight, the maximum";
   }
 }

@@ -2,10 +2,12 @@ package io.quorate.replication.calls;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.netty.channel.DefaultEventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import java.time.Duration;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -45,6 +47,21 @@ class StoreAdmissionLimiterTest {
     }
 
     assertThat(count).isGreaterThan(3_000);
+  }
+
+  @Test
+  void a_caller_on_an_event_loop_of_netty_is_refused_before_the_heap_fills() throws Exception {
+    long heapBytes = Runtime.getRuntime().maxMemory();
+    admission.enter(TIMEOUT_NANOS, heapBytes / 2);
+    DefaultEventLoop loop = new DefaultEventLoop();
+    try {
+      assertThat(loop.submit(() -> admission.enter(TIMEOUT_NANOS, 1)).get())
+          .isEqualTo(StoreAdmissionLimiter.Entry.REFUSED);
+    } finally {
+      loop.shutdownGracefully(0, 1, TimeUnit.SECONDS);
+    }
+    assertThat(admission.enter(TIMEOUT_NANOS, 1))
+        .isEqualTo(StoreAdmissionLimiter.Entry.BEYOND_LIMIT);
   }
 
   @Test
