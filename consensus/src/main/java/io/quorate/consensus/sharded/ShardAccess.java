@@ -32,6 +32,12 @@ final class ShardAccess {
     CompletableFuture<Scan<byte[], byte[]>> read(int shard, byte[] key, Read mode);
   }
 
+  /** Makes the attempts of one write. */
+  interface AttemptSender {
+    CompletableFuture<Transaction.Outcome> send(
+        Supplier<CompletableFuture<Transaction.Outcome>> commit);
+  }
+
   ShardAccess(ShardContext shards) {
     this(shards, viaClients(shards));
   }
@@ -165,17 +171,31 @@ final class ShardAccess {
    */
   CompletableFuture<Optional<Long>> write(
       int shard, byte[] key, ShardWrite write, KeyExpectation expected) {
-    return write(shard, key, write, expected, MAX_ATTEMPTS);
+    return write(shard, key, write, expected, Supplier::get);
   }
 
-  private CompletableFuture<Optional<Long>> write(
-      int shard, byte[] key, ShardWrite write, KeyExpectation expected, int attempts) {
-    Transaction<byte[], byte[]> transaction =
-        shards.get(shard).transaction().ifAbsent(ShardKeyFormat.lock(key));
-    expected.addTo(transaction, key);
-    write.addTo(transaction, key);
-    return transaction
-        .commit()
+  /** As above, with {@code sender} for each attempt. */
+  CompletableFuture<Optional<Long>> write(
+      int shard, byte[] key, ShardWrite write, KeyExpectation expected, AttemptSender sender) {
+    Supplier<CompletableFuture<Transaction.Outcome>> commit =
+        () -> {
+          Transaction<byte[], byte[]> transaction =
+              shards.get(shard).transaction().ifAbsent(ShardKeyFormat.lock(key));
+          expected.addTo(transaction, key);
+          write.addTo(transaction, key);
+          return transaction.commit();
+        };
+    return attempt(shard, key, expected, () -> sender.send(commit), MAX_ATTEMPTS);
+  }
+
+  private CompletableFuture<Optional<Long>> attempt(
+      int shard,
+      byte[] key,
+      KeyExpectation expected,
+      Supplier<CompletableFuture<Transaction.Outcome>> commit,
+      int attempts) {
+    return commit
+        .get()
         .thenCompose(
             outcome -> {
               if (outcome.held()) {
@@ -190,7 +210,7 @@ final class ShardAccess {
                   .thenCompose(
                       found ->
                           expected.isMetBy(found)
-                              ? write(shard, key, write, expected, attempts - 1)
+                              ? attempt(shard, key, expected, commit, attempts - 1)
                               : CompletableFuture.completedFuture(Optional.empty()));
             });
   }

@@ -279,7 +279,7 @@ class GrantedCallsTest {
   private void readShards() {
     List<ShardedStore<String, Long>> stores = each(Client::accounts);
     CompletableFuture<Void> transfers = transfer(member.accounts, 0);
-    for (int i = 1; i < 100; i++) {
+    for (int i = 1; i < 104; i++) {
       int number = i;
       transfers = transfers.thenCompose(done -> transfer(member.accounts, number));
     }

@@ -8,6 +8,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.replication.Tag;
 import io.quorate.replication.Versioned;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
@@ -43,6 +44,28 @@ class QuorumStoreTest {
       assertThat(cluster.get(2, "k", Consistency.QUORUM))
           .isEqualTo(new Versioned<>(Optional.empty(), deletion));
       assertThat(cluster.delete(2, "k", Consistency.QUORUM)).isEmpty();
+    }
+  }
+
+  @Test
+  void writes_of_one_key_that_overlap_keep_their_order_at_all_levels() {
+    try (QuorumCluster cluster = new QuorumCluster(3, 3).ready()) {
+      List<Consistency> levels = List.of(Consistency.ONE, Consistency.QUORUM, Consistency.ALL);
+      for (Consistency first : levels) {
+        for (Consistency second : levels) {
+          cluster.put(0, "k", "old", Consistency.ALL);
+          cluster.simulation.await(
+              CompletableFuture.allOf(
+                  cluster.store(0).put("k", "earlier", WriteOptions.at(second)),
+                  cluster.store(0).delete("k", WriteOptions.at(first)),
+                  cluster.store(0).put("k", "last", WriteOptions.at(second))),
+              Duration.ofMinutes(1));
+
+          assertThat(cluster.get(1, "k", Consistency.ALL).value())
+              .as(first + " before " + second)
+              .contains("last");
+        }
+      }
     }
   }
 

@@ -99,6 +99,20 @@ public final class CommandSubmitter<C, R> {
   /** The destination that {@link #canSend} has found; null if there is none. */
   private NodeId leader;
 
+  /** The destination of the commands that are under way; null before the first. */
+  private NodeId destination;
+
+  /**
+   * True if an attempt has failed or the destination has changed, until no command is under way.
+   */
+  private boolean interrupted;
+
+  /** True if an attempt has had no answer since the commands were last interrupted. */
+  private boolean unanswered;
+
+  /** The newest command under way that delays the others; null if there is none. */
+  private PendingCommand<R> awaited;
+
   private long session;
   private boolean opening;
   private long nextSequence;
@@ -126,6 +140,14 @@ public final class CommandSubmitter<C, R> {
     long firstSequence();
 
     Optional<NodeId> leader();
+
+    /**
+     * Returns whether this process is outside the group, and so never learns at once that the
+     * leader has changed.
+     */
+    default boolean isOutside() {
+      return false;
+    }
 
     /** The reason why no leader is known, for a caller that has waited for one. */
     default String whyNoLeader() {
@@ -213,10 +235,10 @@ public final class CommandSubmitter<C, R> {
     }
     long deadlineNanos = routes.nowNanos() + Math.min(timeoutNanos, withinNanos);
     PendingCommand<R> operation = new PendingCommand<>(this, bytes, deadlineNanos, answer);
-    if (command instanceof LateResultCommand awaited) {
-      operation.extraNanos = awaited.extraNanos();
-      operation.urgent = awaited.isUrgent();
-      operation.ofLease = awaited.isOfLease();
+    if (command instanceof LateResultCommand late) {
+      operation.extraNanos = late.extraNanos();
+      operation.urgent = late.isUrgent();
+      operation.ofLease = late.isOfLease();
     }
     String refusal = takeRoom(operation, frees || operation.ofLease || operations.isClosed());
     if (refusal.isEmpty()) {
@@ -296,6 +318,11 @@ public final class CommandSubmitter<C, R> {
   public void leaderChanged() {
     opening = false;
     pauseNanos = 0;
+    takeBackAll();
+    drain();
+  }
+
+  private void takeBackAll() {
     ready.restart();
     batchDelay.abandon();
     for (PendingCommand<R> operation : operations.all()) {
@@ -306,7 +333,6 @@ public final class CommandSubmitter<C, R> {
       }
     }
     unsorted = true;
-    drain();
   }
 
   /** Fails the commands that have timed out. */
@@ -398,6 +424,8 @@ public final class CommandSubmitter<C, R> {
     batchDelay.abandon();
     operation.uncertain |= cause.mayHaveTakenEffect();
     operation.refusal = cause;
+    interrupted = true;
+    unanswered |= cause.mayHaveTakenEffect();
     if (!cause.mayHaveTakenEffect()) {
       pause();
     }
@@ -473,6 +501,38 @@ public final class CommandSubmitter<C, R> {
     return leader != null;
   }
 
+  /**
+   * Returns whether commands may go to {@link #leader} without overtaking others. After a failure
+   * or a change of the destination, that is so once no command is under way. The commands at a
+   * silent member are taken back instead of being awaited.
+   */
+  private boolean keepsOrder() {
+    if (!leader.equals(destination)) {
+      interrupted = true;
+      if (unanswered) {
+        unanswered = false;
+        takeBackAll();
+      }
+    }
+    if (interrupted) {
+      if (awaited == null || !delaysOthers(awaited)) {
+        awaited = null;
+        operations.all().stream().filter(this::delaysOthers).forEach(each -> awaited = each);
+      }
+      if (awaited != null) {
+        return false;
+      }
+      interrupted = false;
+      unanswered = false;
+      destination = leader;
+    }
+    return true;
+  }
+
+  private boolean delaysOthers(PendingCommand<R> operation) {
+    return operation.underWay && !operation.urgent && !operation.isDone();
+  }
+
   private final class CommandSender implements SendQueue.Sender<PendingCommand<R>> {
     @Override
     public int bytes(PendingCommand<R> operation) {
@@ -486,7 +546,10 @@ public final class CommandSubmitter<C, R> {
 
     @Override
     public boolean isReady() {
-      boolean isReady = (ready.isHeld() || !batchDelay.holds(ready.bytes())) && canSend();
+      boolean isReady =
+          (ready.isHeld() || !batchDelay.holds(ready.bytes()))
+              && canSend()
+              && (!routes.isOutside() || keepsOrder());
       if (isReady && unsorted) {
         List<PendingCommand<R>> all = ready.removeAll();
         all.sort(Comparator.comparingLong(operation -> operation.sequence));

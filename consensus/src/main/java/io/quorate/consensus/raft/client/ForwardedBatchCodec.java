@@ -77,6 +77,30 @@ public final class ForwardedBatchCodec {
   }
 
   /**
+   * The place of a batch among the commands of its sender.
+   *
+   * @param session 0 for a batch that opens a session
+   * @param hasOldest whether the batch contains the oldest pending command of the session
+   */
+  public record Position(int count, long session, boolean hasOldest) {}
+
+  /** Reads the position of the batch in {@code request}, which is not consumed. */
+  public static Position position(ByteReader request) {
+    ByteReader in = new ByteReader(request.array(), request.position(), request.remaining());
+    int count = in.count(5, "commands");
+    long session = 0;
+    boolean hasOldest = false;
+    for (int i = 0; i < count && !hasOldest; i++) {
+      in.uint8();
+      session = in.varint();
+      long sequence = in.varint();
+      hasOldest = sequence == in.varint();
+      in.skip(in.varint(in.remaining(), "command"));
+    }
+    return new Position(count, session, hasOldest);
+  }
+
+  /**
    * Passes the decodable commands of a batch to {@code log}, and rejects the others permanently: in
    * the log they would stop every node that cannot decode them.
    */

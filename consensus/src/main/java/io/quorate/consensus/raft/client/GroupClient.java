@@ -372,6 +372,11 @@ public final class GroupClient<C, R> {
     }
 
     @Override
+    public boolean isOutside() {
+      return true;
+    }
+
+    @Override
     public String whyNoLeader() {
       return router.whyNoAnswer();
     }

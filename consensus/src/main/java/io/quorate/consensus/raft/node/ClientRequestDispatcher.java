@@ -62,7 +62,8 @@ final class ClientRequestDispatcher implements ClientService.Server {
   @Override
   public void serve(Request request, int kind, long group, ByteReader in) {
     RaftDriver<?, ?> driver = drivers.apply(group);
-    if (GroupRights.refuse(driver, request, kind, in)) {
+    if ((kind == ClientService.COMMANDS && driver.forwarder().refuseOutOfOrder(request, in))
+        || GroupRights.refuse(driver, request, kind, in)) {
       return;
     }
     switch (kind) {

@@ -34,6 +34,7 @@ final class RequestForwarder<C, R> {
   private final RaftNodeResources node;
   private final LocalGroupConfig<C, R> group;
   private final RaftOptions options;
+  private final SessionOrderGate order = new SessionOrderGate();
 
   RequestForwarder(
       GroupState<C, R> state,
@@ -128,6 +129,22 @@ final class RequestForwarder<C, R> {
 
   private void proposeHere(List<Proposal> batch, List<ProposalCallback<R>> completions) {
     state.scope().execute(() -> proposals.propose(batch, completions));
+  }
+
+  /**
+   * Answers {@code request} and returns true if its commands could overtake earlier ones. Does not
+   * consume {@code in}.
+   */
+  boolean refuseOutOfOrder(Request request, ByteReader in) {
+    ForwardedBatchCodec.Position batch = ForwardedBatchCodec.position(in);
+    Optional<NodeId> leader = state.leaderWhileRunning();
+    if (order.admits(batch, leader.isEmpty() ? 0 : state.core().term(), leader)) {
+      return false;
+    }
+    proposals.refuse(
+        new ForwardedBatchCodec.Answer<>(request, group.results(), batch.count()).completions(),
+        "the leader has changed, and earlier commands must be sent first");
+    return true;
   }
 
   /** Forwards commands from a node outside the group to the leader. */

@@ -29,6 +29,8 @@ import java.util.Map;
  *       may be on its way.
  * </ul>
  *
+ * <p>The writes of one key take their tags in the order of their starts, at every level.
+ *
  * <p>Under another placement every operation that has not ended begins its quorum anew, among the
  * replicas of that placement and under the tag that it has. Answers to what was asked before count
  * for nothing then: a replica may have answered when others were to be asked beside it.
@@ -104,6 +106,7 @@ public final class CoordinatorCore {
   private final Effects effects;
   private final ReplicaLatencyTracker peers;
   private final Map<Long, Operation> operations = new LinkedHashMap<>();
+  private final KeyWriteQueues writes = new KeyWriteQueues();
   private long epoch;
   private int lingering;
 
@@ -135,6 +138,9 @@ public final class CoordinatorCore {
   public void start(Operation operation, long epoch) {
     this.epoch = epoch;
     operations.put(operation.id, operation);
+    if (operation.kind != Operation.Kind.GET) {
+      writes.add(operation);
+    }
     try {
       begin(operation);
     } catch (RuntimeException e) {
@@ -147,6 +153,7 @@ public final class CoordinatorCore {
     if (operations.remove(operation.id) == null) {
       throw e;
     }
+    writes.remove(operation);
     if (operation.phase == Operation.Phase.LINGER) {
       lingering--;
     } else if (operation.phase == Operation.Phase.WRITE) {
@@ -158,13 +165,31 @@ public final class CoordinatorCore {
 
   private void begin(Operation operation) {
     operation.plan(planner.plan(operation));
-    if (operation.kind == Operation.Kind.PUT && operation.level == Consistency.ONE) {
+    if (operation.kind == Operation.Kind.PUT
+        && operation.level == Consistency.ONE
+        && operation.queue.isNext(operation)) {
       write(
           operation,
-          Cell.value(versions.next(operation.key), operation.expiryMillis, operation.value),
+          Cell.value(versionAtOne(operation), operation.expiryMillis, operation.value),
           operation.startNanos);
     } else if (operation.kind != Operation.Kind.GET || admitsRead(operation)) {
       askEnough(operation, operation.startNanos);
+    }
+  }
+
+  private Tag versionAtOne(Operation operation) {
+    versions.saw(operation.key, operation.queue.newest());
+    return versions.next(operation.key);
+  }
+
+  /** Continues the writes that have waited for the version of an earlier write. */
+  private void resumeWrites(long nowNanos) {
+    for (Operation next = writes.takeDue(); next != null; next = writes.takeDue()) {
+      try {
+        decide(next, nowNanos);
+      } catch (RuntimeException e) {
+        failed(next, e);
+      }
     }
   }
 
@@ -218,6 +243,7 @@ public final class CoordinatorCore {
     } catch (RuntimeException e) {
       failed(operation, e);
     }
+    resumeWrites(nowNanos);
   }
 
   private void answered(
@@ -430,7 +456,10 @@ public final class CoordinatorCore {
       askOneMore(operation, nowNanos);
       return;
     }
-    long highest = 0;
+    if (!operation.queue.isNext(operation)) {
+      return;
+    }
+    long highest = operation.queue.newest().time();
     long wallMillis = Long.MAX_VALUE;
     for (int i = 0; i < operation.plan.replicas().size(); i++) {
       QuorumMessage.Held held = operation.answerOf(i);
@@ -441,7 +470,7 @@ public final class CoordinatorCore {
     }
     Tag tag =
         operation.level == Consistency.ONE
-            ? versions.next(operation.key)
+            ? versionAtOne(operation)
             : clock.above(highest, wallMillis);
     Cell cell =
         operation.kind == Operation.Kind.DELETE
@@ -457,6 +486,7 @@ public final class CoordinatorCore {
       end(operation, new Outcome.Refused("overloaded: earlier writes still wait for " + slow));
       return;
     }
+    writes.versioned(operation, cell.tag());
     operation.phase = Operation.Phase.WRITE;
     operation.cell = cell;
     operation.refused = 0;
@@ -488,6 +518,7 @@ public final class CoordinatorCore {
     }
     if (operation.phase == Operation.Phase.LINGER && operation.holders == operation.plan.all()) {
       operations.remove(operation.id);
+      writes.remove(operation);
       lingering--;
     }
   }
@@ -500,6 +531,7 @@ public final class CoordinatorCore {
 
   private void end(Operation operation, Outcome outcome) {
     operations.remove(operation.id);
+    writes.remove(operation);
     effects.complete(operation.id, outcome);
   }
 
@@ -512,6 +544,7 @@ public final class CoordinatorCore {
         failed(operation, e);
       }
     }
+    resumeWrites(nowNanos);
   }
 
   private void tick(Operation operation, long nowNanos) {
@@ -527,7 +560,10 @@ public final class CoordinatorCore {
       askAgain(operation, nowNanos, waitedNanos);
     } else if (operation.phase != Operation.Phase.ASK && mayResend(operation, waitedNanos)) {
       sendWrites(operation, nowNanos);
-      operation.plan.nodesOf(operation.plan.all() & ~operation.holders).forEach(effects::isUnreachable);
+      operation
+          .plan
+          .nodesOf(operation.plan.all() & ~operation.holders)
+          .forEach(effects::isUnreachable);
     }
   }
 
@@ -591,7 +627,12 @@ public final class CoordinatorCore {
             + operation.problemsOf(operation.plan.all() & ~those, effects::whyUnreachable);
     if (operation.phase == Operation.Phase.WRITE) {
       operations.remove(operation.id);
+      writes.remove(operation);
       effects.complete(operation.id, new Outcome.Indeterminate(reason));
+    } else if (operation.queue != null
+        && Quota.allMet(operation.plan.read(), operation.answered)
+        && !operation.queue.isNext(operation)) {
+      end(operation, new Outcome.Refused("an earlier write of the key still waits for a quorum"));
     } else {
       end(operation, new Outcome.Refused(reason));
     }
@@ -599,6 +640,7 @@ public final class CoordinatorCore {
 
   private void leaveHints(Operation operation) {
     operations.remove(operation.id);
+    writes.remove(operation);
     lingering--;
     for (NodeId node : operation.plan.nodesOf(operation.plan.all() & ~operation.holders)) {
       effects.hint(node, operation.key, operation.cell);

@@ -78,6 +78,9 @@ public final class Operation {
   /** The cell that is written or written back. */
   Cell cell;
 
+  /** The writes of the same key; null for a read, and after the end. */
+  KeyWriteQueues.KeyQueue queue;
+
   /** True if the key to delete was absent. */
   boolean deletesNothing;
 
