@@ -19,6 +19,12 @@ public enum ResultDecodingMode {
   /** The codecs are user code, which may block. */
   CALLBACK;
 
+  /**
+   * Larger values of a local replica are copied on the callback's thread. Reads that have waited
+   * are served together, and their copies would otherwise all be in the heap at once.
+   */
+  public static final int MAX_QUICK_BYTES = 1 << 10;
+
   /** Returns the decoding for a store with these codecs. */
   public static ResultDecodingMode of(Codec<?> keys, Codec<?> values) {
     if (keys instanceof InternalKeyCodec) {

@@ -91,12 +91,11 @@ final class LocalLeaderReader implements ShardAccess.KeyReader {
     return read.result;
   }
 
-  /** Copies the values, since a user's codec may keep or change the array. */
+  /** Shares the replica's arrays, so a caller must copy a value before a codec gets it. */
   private static Scan<byte[], byte[]> page(StoreAccess.Stretch stretch) {
     List<Scan.Item<byte[], byte[]>> items = new ArrayList<>(stretch.found().size());
     for (KeyedRecord found : stretch.found()) {
-      items.add(
-          new Scan.Item<>(found.key(), found.record().value().clone(), found.record().version()));
+      items.add(new Scan.Item<>(found.key(), found.record().value(), found.record().version()));
     }
     return new Scan<>(stretch.index(), items);
   }

@@ -41,6 +41,13 @@ final class ShardSubscription<K, V> implements StoreWatch {
   private final Queue<StoreEvent<byte[], byte[]>> queue = new ArrayDeque<>();
   private final List<ShardWatch> suspended = new ArrayList<>();
   private long queuedBytes;
+
+  /** Completes once {@link #awaitedEvents} further events have been delivered. */
+  private final CompletableFuture<Void> valuesDelivered = new CompletableFuture<>();
+
+  /** Negative while no delivery is awaited. */
+  private int awaitedEvents = -1;
+
   private boolean delivering;
   private boolean closed;
 
@@ -54,8 +61,12 @@ final class ShardSubscription<K, V> implements StoreWatch {
     this.failures = environment.metrics().counter("listener_failures_total", "kind", "store watch");
   }
 
-  /** Adds the watches of shards, which must report to {@link #accept}. */
-  synchronized void begin(List<StoreWatch> opened) {
+  /**
+   * Adds the watches of shards, which must report to {@link #accept}.
+   *
+   * @param withValues whether the subscription begins only after their first events are delivered
+   */
+  synchronized void begin(List<StoreWatch> opened, boolean withValues) {
     watches.addAll(opened);
     if (closed) {
       opened.forEach(StoreWatch::close);
@@ -66,7 +77,16 @@ final class ShardSubscription<K, V> implements StoreWatch {
       all = all.thenCombine(watch.begun(), (sum, index) -> opened.size() == 1 ? index : 0L);
       watch.failure().whenComplete((reason, broken) -> fail(reason != null ? reason : broken));
     }
-    all.whenComplete(this::begun);
+    (withValues ? all.thenCompose(index -> queueDelivered().thenApply(done -> index)) : all)
+        .whenComplete(this::begun);
+  }
+
+  private synchronized CompletableFuture<Void> queueDelivered() {
+    if (!delivering) {
+      return CompletableFuture.allOf();
+    }
+    awaitedEvents = queue.size();
+    return valuesDelivered;
   }
 
   void fail(Throwable failure) {
@@ -82,11 +102,21 @@ final class ShardSubscription<K, V> implements StoreWatch {
     }
   }
 
-  /**
-   * Queues the change of a value; locks of transactions do not count as changes. Call this on a
-   * loop.
-   */
+  /** Queues an event of {@code source}, and suspends the source if the queue is full. */
   void accept(ShardWatch source, StoreEvent<byte[], byte[]> event) {
+    add(event);
+    suspendIfFull(source);
+  }
+
+  synchronized void suspendIfFull(ShardWatch source) {
+    if (queuedBytes > MAX_QUEUED_BYTES) {
+      source.suspend();
+      suspended.add(source);
+    }
+  }
+
+  /** Queues the change of a value; locks of transactions do not count as changes. */
+  void add(StoreEvent<byte[], byte[]> event) {
     if (event instanceof StoreEvent.Put<byte[], byte[]> put && !ShardKeyFormat.isValue(put.key())
         || event instanceof StoreEvent.Deleted<byte[], byte[]> deleted
             && !ShardKeyFormat.isValue(deleted.key())) {
@@ -96,10 +126,6 @@ final class ShardSubscription<K, V> implements StoreWatch {
     synchronized (this) {
       queue.add(event);
       queuedBytes += bytesOf(event);
-      if (queuedBytes > MAX_QUEUED_BYTES) {
-        source.suspend();
-        suspended.add(source);
-      }
       idle = !delivering;
       delivering = true;
     }
@@ -143,6 +169,9 @@ final class ShardSubscription<K, V> implements StoreWatch {
   }
 
   private synchronized StoreEvent<byte[], byte[]> next() {
+    if (awaitedEvents >= 0 && awaitedEvents-- == 0) {
+      valuesDelivered.complete(null);
+    }
     StoreEvent<byte[], byte[]> event = closed ? null : queue.poll();
     delivering = event != null;
     queuedBytes -= delivering ? bytesOf(event) : 0;

@@ -3,11 +3,13 @@ package io.quorate.consensus.sharded;
 import io.quorate.consensus.store.StoreEvent;
 import io.quorate.consensus.store.StoreWatch;
 import io.quorate.consensus.store.WatchOptions;
+import io.quorate.consensus.store.access.DelayedWatcher;
 import io.quorate.core.RefusedException;
 import io.quorate.core.lifecycle.Scope;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
@@ -65,21 +67,30 @@ final class ShardWatch implements StoreWatch {
     this.listener = listener;
   }
 
-  synchronized ShardWatch begin() {
-    open();
+  /** Starts as if the watch had been opened at {@code calledNanos}; empty for the present. */
+  synchronized ShardWatch begin(OptionalLong calledNanos) {
+    open(calledNanos);
     shard.scope.later(CHECK_NANOS, this::check);
     return this;
   }
 
-  private void open() {
+  private void open(OptionalLong calledNanos) {
     Source next = new Source();
     source = next;
     WatchOptions<byte[]> rest =
         index == 0
             ? options
             : new WatchOptions<>(
-                options.key(), options.prefix(), OptionalLong.of(index), options.logId());
-    next.watch = next.pin.store().watch(rest, event -> accept(next, event));
+                options.key(), options.prefix(), OptionalLong.of(index), options.logId(), false);
+    Consumer<StoreEvent<byte[], byte[]>> events = event -> accept(next, event);
+    next.watch =
+        next.pin
+            .store()
+            .watch(
+                rest,
+                calledNanos.isEmpty()
+                    ? events
+                    : new DelayedWatcher<>(calledNanos.getAsLong(), events));
     next.watch.begun().whenComplete((first, failure) -> begun(next, first, failure));
     next.watch.failure().whenComplete((reason, closing) -> failed(next, reason));
   }
@@ -139,7 +150,7 @@ final class ShardWatch implements StoreWatch {
 
   private synchronized void reopen() {
     if (!closed && source == null) {
-      open();
+      open(OptionalLong.empty());
     }
   }
 

@@ -10,6 +10,7 @@ import io.quorate.consensus.store.StoreOptions;
 import io.quorate.consensus.store.StoreWatch;
 import io.quorate.consensus.store.Versioned;
 import io.quorate.consensus.store.WatchOptions;
+import io.quorate.consensus.store.access.KeyUpdater;
 import io.quorate.consensus.store.access.LocalStores;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
@@ -21,6 +22,7 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.argument.DurationClamp;
 import io.quorate.core.argument.Text;
 import io.quorate.core.callback.CallbackObserver;
+import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.ResourceClaim;
 import io.quorate.core.catalog.ComponentId;
@@ -29,13 +31,16 @@ import io.quorate.core.future.FailureInspector;
 import io.quorate.core.lifecycle.CompositeTermination;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.maintenance.StoreClaims;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.slf4j.Logger;
@@ -69,6 +74,7 @@ public final class ShardedStore<K, V> implements Lifecycle {
   private final ShardClientCache clients;
   private final LocalLeaderReader leaders;
   private final ShardAccess access;
+  private final KeyWriteOrder writeOrder;
   private final TransactionCommitter transactions;
   private final AgreedLayout layout;
   private final Registration operations;
@@ -98,6 +104,7 @@ public final class ShardedStore<K, V> implements Lifecycle {
     this.leaderZone = options.leaderZone();
     this.codecs = new StoreCodecs<>(environment, keys, values, options.maxCommandBytes());
     this.scope = new Scope(environment.eventLoop(LOOP), environment.clock(), "store " + name);
+    this.writeOrder = new KeyWriteOrder(scope, options.operationTimeout().toNanos());
     this.end = new CompositeTermination(environment);
     this.members = new ShardMemberQuery(environment, name);
     this.clients = new ShardClientCache(environment, name, options);
@@ -261,9 +268,7 @@ public final class ShardedStore<K, V> implements Lifecycle {
   public CompletableFuture<Optional<Versioned<V>>> get(K key, Read mode) {
     byte[] bytes = codecs.existingKey(key);
     Objects.requireNonNull(mode, "mode");
-    return codecs.reply(
-        on(now -> access.get(now.shardOf(bytes), bytes, mode)),
-        found -> found.map(is -> new Versioned<>(codecs.value(is.value()), is.version())));
+    return codecs.reply(on(now -> access.get(now.shardOf(bytes), bytes, mode)));
   }
 
   /** As {@link ConsistentStore#put(Object, Object)}. */
@@ -291,6 +296,44 @@ public final class ShardedStore<K, V> implements Lifecycle {
     return writeVersion(key, expectedVersion, ShardWrite.of(codecs.encode(value)));
   }
 
+  /**
+   * As {@link ConsistentStore#update}.
+   *
+   * @since 0.4.0
+   */
+  public CompletableFuture<Versioned<V>> update(
+      K key, Function<? super Optional<V>, ? extends V> change) {
+    Objects.requireNonNull(change, "change");
+    byte[] bytes = codecs.newKey(key);
+    K own = codecs.key(ShardKeyFormat.value(bytes));
+    Executor callbacks = CallbackRoutes.of(environment).ofCaller();
+    return KeyUpdater.of(environment)
+        .run(
+            List.of(this, ByteBuffer.wrap(bytes)),
+            () -> get(own).thenComposeAsync(found -> replace(own, found, change), callbacks));
+  }
+
+  /** Completes with nothing if the key has changed since {@code found} was read. */
+  private CompletableFuture<Optional<Versioned<V>>> replace(
+      K key, Optional<Versioned<V>> found, Function<? super Optional<V>, ? extends V> change) {
+    V next =
+        Objects.requireNonNull(change.apply(found.map(Versioned::value)), "the result of change");
+    byte[] bytes = codecs.newKey(key);
+    CompletableFuture<Optional<Long>> written =
+        found.isEmpty()
+            ? putIfAbsent(key, next)
+            : on(now -> shard(now.shardOf(bytes)).timeLeft(ShardKeyFormat.value(bytes)))
+                .exceptionally(KeyUpdater::refuse)
+                .thenComposeAsync(
+                    left -> {
+                      Duration ttl = KeyUpdater.ttlOf(left).orElse(Duration.ZERO);
+                      ShardWrite write = new ShardWrite(Optional.of(codecs.encode(next)), ttl);
+                      return writeVersion(key, found.get().version(), write);
+                    },
+                    CallbackRoutes.of(environment).extensions());
+    return written.thenApply(version -> version.map(its -> new Versioned<>(next, its)));
+  }
+
   /** As {@link ConsistentStore#delete(Object)}. */
   public CompletableFuture<Optional<Long>> delete(K key) {
     return write(key, ShardWrite.DELETION, KeyExpectation.PRESENT);
@@ -316,7 +359,10 @@ public final class ShardedStore<K, V> implements Lifecycle {
   private CompletableFuture<Optional<Long>> submit(
       K key, ShardWrite write, KeyExpectation expected) {
     byte[] bytes = codecs.newKey(key);
-    return on(now -> access.write(now.shardOf(bytes), bytes, write, expected));
+    return writeOrder.run(
+        bytes,
+        expected,
+        sender -> on(now -> access.write(now.shardOf(bytes), bytes, write, expected, sender)));
   }
 
   /**
@@ -373,9 +419,14 @@ public final class ShardedStore<K, V> implements Lifecycle {
     if (options.fromIndex().isPresent() && key.isEmpty()) {
       throw new IllegalArgumentException("a watch of all keys cannot begin at an index");
     }
-    layout
-        .first()
-        .thenAccept(now -> watches.begin(watch(now, options, key, watches)))
+    CompletableFuture<ShardLayout> first = layout.first();
+    OptionalLong calledNanos =
+        first.isDone() ? OptionalLong.empty() : OptionalLong.of(scope.nowNanos());
+    first
+        .thenAccept(
+            now ->
+                watches.begin(
+                    watch(now, options, key, watches, calledNanos), options.presentValues()))
         .exceptionally(
             failure -> {
               watches.fail(FailureInspector.cause(failure));
@@ -388,7 +439,8 @@ public final class ShardedStore<K, V> implements Lifecycle {
       ShardLayout now,
       WatchOptions<K> options,
       Optional<byte[]> key,
-      ShardSubscription<K, V> watches) {
+      ShardSubscription<K, V> watches,
+      OptionalLong calledNanos) {
     boolean oneShard = key.isPresent() && (!options.prefix() || now.hasGroup(key.get()));
     if (options.fromIndex().isPresent() && !oneShard) {
       throw new IllegalArgumentException(
@@ -402,13 +454,17 @@ public final class ShardedStore<K, V> implements Lifecycle {
                     options.prefix() ? ShardKeyFormat.prefix(bytes) : ShardKeyFormat.value(bytes)),
             options.prefix(),
             options.fromIndex(),
-            options.logId());
+            options.logId(),
+            false);
     List<StoreWatch> all = new ArrayList<>();
     for (int shard = 0; shard < now.shards(); shard++) {
       if (!oneShard || shard == now.shardOf(key.get())) {
         ShardWatch.Shard watched =
             new ShardWatch.Shard(shard, () -> layout.requireCurrent(now()), clients, scope);
-        all.add(new ShardWatch(watched, stored, watches::accept).begin());
+        all.add(
+            options.presentValues()
+                ? new ShardValuesWatch(environment, watched, stored, watches)
+                : new ShardWatch(watched, stored, watches::accept).begin(calledNanos));
       }
     }
     return all;

@@ -2,10 +2,13 @@ package io.quorate.consensus.sharded;
 
 import io.quorate.consensus.replica.ResultDecodingMode;
 import io.quorate.consensus.store.Scan;
+import io.quorate.consensus.store.Versioned;
 import io.quorate.core.Environment;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.codec.Codec;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
@@ -77,5 +80,19 @@ final class StoreCodecs<K, V> {
   /** Returns the user's future for {@code encoded}; {@code decoder} runs where the codecs may. */
   <S, T> CompletableFuture<T> reply(CompletableFuture<S> encoded, Function<S, T> decoder) {
     return decoding.decode(environment, encoded, decoder);
+  }
+
+  /** Returns the user's future for a read. Copies the value, which may belong to a replica. */
+  CompletableFuture<Optional<Versioned<V>>> reply(
+      CompletableFuture<Optional<Versioned<byte[]>>> read) {
+    Function<Optional<Versioned<byte[]>>, Optional<Versioned<V>>> decoder =
+        found -> found.map(is -> new Versioned<>(value(is.value().clone()), is.version()));
+    return decoding == ResultDecodingMode.QUICK
+        ? ReplyFuture.decoded(environment, read, decoder, StoreCodecs::isSmall)
+        : reply(read, decoder);
+  }
+
+  private static boolean isSmall(Optional<Versioned<byte[]>> found) {
+    return found.isEmpty() || found.get().value().length <= ResultDecodingMode.MAX_QUICK_BYTES;
   }
 }

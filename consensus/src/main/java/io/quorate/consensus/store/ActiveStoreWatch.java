@@ -1,5 +1,7 @@
 package io.quorate.consensus.store;
 
+import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.store.access.PresentValuesReader;
 import io.quorate.consensus.store.access.StoreAccess;
 import io.quorate.consensus.store.access.StoreQueries;
 import io.quorate.consensus.store.state.KeyChange;
@@ -23,6 +25,11 @@ final class ActiveStoreWatch implements StoreWatch, StoreAccess.PageReader {
   private Registration reading;
   private boolean closed;
 
+  /** The index at which the first gap ends; earlier changes are dropped. 0 if there is none. */
+  private volatile long firstGapEnd;
+
+  private boolean firstGapReported;
+
   ActiveStoreWatch(StoreAccess access, KeyFilter filter, StoreAccess.PageReader reader) {
     this.access = access;
     this.filter = filter;
@@ -37,7 +44,7 @@ final class ActiveStoreWatch implements StoreWatch, StoreAccess.PageReader {
       }
       reading = access.watch(fromIndex, filter, this);
     }
-    begun.settle(fromIndex, null);
+    begun.settle(Math.max(fromIndex, firstGapEnd), null);
     return this;
   }
 
@@ -61,14 +68,44 @@ final class ActiveStoreWatch implements StoreWatch, StoreAccess.PageReader {
     return this;
   }
 
-  /**
-   * Starts after all writes that were acknowledged before this call; repeats the query for their
-   * index until there is an answer.
-   */
+  /** Starts before all writes that begin after this call. */
   ActiveStoreWatch beginNow() {
-    StoreQueries.index(access, this::isClosed)
-        .thenApply(index -> index + 1)
+    long known = Math.max(access.appliedIndex(), access.acknowledgedIndex());
+    return beginSince(access.environment().clock().monotonicNanos(), known);
+  }
+
+  /** See {@link StoreQueries#watchStart}. */
+  ActiveStoreWatch beginSince(long calledNanos, long knownIndex) {
+    StoreQueries.watchStart(access, calledNanos, knownIndex, this::isClosed)
+        .thenApply(
+            start -> {
+              firstGapEnd = start.complete() ? 0 : start.index();
+              // A watch from index 0 begins with a gap.
+              return start.complete() ? start.index() : 0;
+            })
         .whenComplete(this::begin);
+    return this;
+  }
+
+  /** Starts with the present values. */
+  ActiveStoreWatch beginWithValues() {
+    PresentValuesReader.Source source =
+        new PresentValuesReader.Source() {
+          @Override
+          public CompletableFuture<StoreAccess.Stretch> scan() {
+            return access.scan(filter.range(), Read.LINEARIZABLE, found -> found);
+          }
+
+          @Override
+          public Registration watch(long fromIndex, StoreAccess.PageReader changes) {
+            return access.watch(fromIndex, filter, changes);
+          }
+        };
+    PresentValuesReader values = new PresentValuesReader(access.environment(), source, this);
+    synchronized (this) {
+      reading = values;
+    }
+    values.begin().whenComplete(begun::settle);
     return this;
   }
 
@@ -97,12 +134,18 @@ final class ActiveStoreWatch implements StoreWatch, StoreAccess.PageReader {
 
   @Override
   public void gap(long resumeIndex) {
-    reader.gap(resumeIndex);
+    if (firstGapReported) {
+      firstGapEnd = 0;
+    }
+    firstGapReported = true;
+    reader.gap(Math.max(resumeIndex, firstGapEnd));
   }
 
   @Override
   public void change(KeyChange change) {
-    reader.change(change);
+    if (change.index() >= firstGapEnd) {
+      reader.change(change);
+    }
   }
 
   @Override

@@ -8,6 +8,8 @@ import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.client.MemberRouter;
 import io.quorate.consensus.replica.InternalKeyCodec;
 import io.quorate.consensus.replica.ResultDecodingMode;
+import io.quorate.consensus.store.access.DelayedWatcher;
+import io.quorate.consensus.store.access.KeyUpdater;
 import io.quorate.consensus.store.access.LocalAccess;
 import io.quorate.consensus.store.access.LocalStores;
 import io.quorate.consensus.store.access.RemoteAccess;
@@ -35,10 +37,12 @@ import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.argument.DurationClamp;
 import io.quorate.core.argument.Text;
 import io.quorate.core.callback.CallbackObserver;
+import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.ResourceClaim;
 import io.quorate.core.codec.Codec;
@@ -56,6 +60,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import java.util.function.Function;
 
 /**
  * A map that all its nodes agree on: every operation on it is linearizable, on every node. Writes
@@ -242,6 +247,51 @@ public final class ConsistentStore<K, V> implements Lifecycle {
     return conditional(version(key, expectedVersion), put(key, value, millis(ttl)));
   }
 
+  /**
+   * Reads the value of {@code key}, and replaces it with the result of {@code change}. If another
+   * write comes first, this is repeated, so {@code change} must have no other effects. A write with
+   * an unknown outcome is never repeated. The key keeps its time to live; each update can delay the
+   * expiry by the duration of one write.
+   *
+   * @param change gets the present value, if there is one, and must not return null. It runs on a
+   *     callback thread, and may block, but not for another update of the same key
+   * @return the written value. Fails with the exception of {@code change}, which prevents the write,
+   *     or with a {@link RefusedException} if other writes came first for 30 seconds
+   * @since 0.4.0
+   */
+  public CompletableFuture<Versioned<V>> update(
+      K key, Function<? super Optional<V>, ? extends V> change) {
+    Objects.requireNonNull(change, "change");
+    byte[] bytes = encode(key);
+    K own = decode(bytes.clone());
+    Executor callbacks = CallbackRoutes.of(environment()).ofCaller();
+    return KeyUpdater.of(environment())
+        .run(
+            access.identityOf(bytes),
+            () -> get(own).thenComposeAsync(found -> replace(own, found, change), callbacks));
+  }
+
+  /** Completes with nothing if the key has changed since {@code found} was read. */
+  private CompletableFuture<Optional<Versioned<V>>> replace(
+      K key, Optional<Versioned<V>> found, Function<? super Optional<V>, ? extends V> change) {
+    V next =
+        Objects.requireNonNull(change.apply(found.map(Versioned::value)), "the result of change");
+    CompletableFuture<Optional<Long>> written =
+        found.isEmpty()
+            ? putIfAbsent(key, next)
+            : timeLeft(key)
+                .exceptionally(KeyUpdater::refuse)
+                .thenComposeAsync(
+                    left -> {
+                      long version = found.get().version();
+                      return KeyUpdater.ttlOf(left)
+                          .map(ttl -> compareAndSet(key, version, next, ttl))
+                          .orElseGet(() -> compareAndSet(key, version, next));
+                    },
+                    CallbackRoutes.of(environment()).extensions());
+    return written.thenApply(version -> version.map(its -> new Versioned<>(next, its)));
+  }
+
   /** Deletes the key; returns the version of the deletion, or empty if the key has no value. */
   public CompletableFuture<Optional<Long>> delete(K key) {
     return access.submit(
@@ -338,7 +388,11 @@ public final class ConsistentStore<K, V> implements Lifecycle {
     return watch(WatchOptions.<K>all().from(fromIndex), listener);
   }
 
-  /** As {@link #watch(long, Consumer)}, for some keys, or from now on. */
+  /**
+   * As {@link #watch(long, Consumer)}, for some keys, from now on, or with the present values.
+   * Returns at once, even while the store has no leader. A watch from now on reports every write
+   * that begins after this call, or a gap first; it may also report writes from just before.
+   */
   public StoreWatch watch(
       WatchOptions<K> options, Consumer<? super StoreEvent<K, V>> listener) {
     Objects.requireNonNull(listener, "listener");
@@ -352,8 +406,13 @@ public final class ConsistentStore<K, V> implements Lifecycle {
     ActiveStoreWatch watching =
         new ActiveStoreWatch(
             access, filter, new WatchListener<>(access.environment(), keys, values, observed));
-    return options.fromIndex().isPresent()
-        ? watching.beginAt(options.fromIndex().getAsLong(), options.logId())
+    if (options.presentValues()) {
+      return watching.beginWithValues();
+    } else if (options.fromIndex().isPresent()) {
+      return watching.beginAt(options.fromIndex().getAsLong(), options.logId());
+    }
+    return listener instanceof DelayedWatcher<?> delayed
+        ? watching.beginSince(delayed.calledNanos(), 0)
         : watching.beginNow();
   }
 
@@ -370,10 +429,21 @@ public final class ConsistentStore<K, V> implements Lifecycle {
 
   /**
    * The remaining time to live of {@code key}: {@link ChronoUnit#FOREVER} if it does not expire,
-   * empty if there is none. Costs as much as a write, for only the log knows the time.
+   * empty if there is none. For a key that expires, this costs as much as a write, since only the
+   * log knows the time.
    */
   public CompletableFuture<Optional<Duration>> timeLeft(K key) {
     byte[] bytes = encode(key);
+    return access
+        .get(bytes, Read.LINEARIZABLE, Optional::ofNullable)
+        .thenCompose(
+            found ->
+                found.isEmpty() || found.get().expiryMillis() == 0
+                    ? CompletableFuture.completedFuture(found.map(record -> left(record, 0)))
+                    : timeUntilExpiry(bytes));
+  }
+
+  private CompletableFuture<Optional<Duration>> timeUntilExpiry(byte[] bytes) {
     return StoreQueries.timeMillis(access)
         .thenCompose(
             now ->
@@ -472,11 +542,12 @@ public final class ConsistentStore<K, V> implements Lifecycle {
   }
 
   /**
-   * Puts all items of a {@linkplain #backup backup}, with new versions and what they had left to
-   * live. Other keys stay, and so does a present {@linkplain #item item}.
+   * Puts all items of a {@linkplain #backup backup}, with new versions. The age of the backup
+   * counts against each time to live, and expired items are left out. Other keys stay, and so does
+   * a present {@linkplain #item item}.
    *
    * @param in may block; is not closed
-   * @return how many items; fails with an {@link java.io.IOException} if {@code in} ends early or is
+   * @return how many items the backup has; fails with an {@link java.io.IOException} if {@code in} ends early or is
    *     damaged, naming how many were put by then: only undamaged ones
    */
   public CompletableFuture<Long> restore(InputStream in) {

@@ -11,12 +11,13 @@ import java.util.concurrent.CompletableFuture;
  */
 public interface StoreWatch extends Registration {
   /**
-   * Completes with the index from which on changes are reported: no later write is missed. Takes a
-   * moment if the watcher starts with the present, and until the store has a leader.
+   * Completes with the index from which on changes are reported. Takes a moment if the watcher
+   * starts with the present, and until the store has a leader. A watch that begins with the present
+   * values has reported them by then.
    */
   CompletableFuture<Long> begun();
 
-  /** Completes when no later write can be missed; as {@link #begun}, without the index. */
+  /** As {@link #begun}, without the index. */
   default CompletableFuture<Void> ready() {
     return begun().thenApply(index -> null);
   }

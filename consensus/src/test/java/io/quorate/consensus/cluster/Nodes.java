@@ -1,5 +1,6 @@
 package io.quorate.consensus.cluster;
 
+import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.consensus.sharded.ShardedStore;
 import io.quorate.consensus.store.ConsistentStore;
@@ -87,6 +88,21 @@ final class Nodes implements AutoCloseable {
 
   ConsistentStore<String, Long> prices(String name) {
     return on(name).store("prices", Codec.STRING, Codec.LONG);
+  }
+
+  /** The prices, through a new remote client. */
+  ConsistentStore<String, Long> remotePrices(String client) {
+    List<NodeId> members = List.copyOf(options.initialMembers());
+    return Coordination.remote(simulation.environment(NodeId.of(client)), members)
+        .store("prices", Codec.STRING, Codec.LONG);
+  }
+
+  String leader() {
+    return on("a").coordination().node().status().leader().orElseThrow().value();
+  }
+
+  String follower() {
+    return leader().equals("a") ? "b" : "a";
   }
 
   long price(String name, String key) {

@@ -51,6 +51,7 @@ class RestoredClusterTest {
   @Test
   void a_watcher_outside_hears_of_a_gap_and_then_of_every_change() {
     fill();
+    simulation.run(Duration.ofSeconds(1));
     List<StoreEvent<String, String>> told = new ArrayList<>();
     await(guest.watch(WatchOptions.key("price"), told::add).begun());
     await(server.service().put("price", "last"));
@@ -68,6 +69,7 @@ class RestoredClusterTest {
 
   @Test
   void a_watcher_outside_hears_of_a_gap_although_the_new_cluster_gets_no_writes() {
+    simulation.run(Duration.ofSeconds(1));
     List<StoreEvent<String, String>> told = new ArrayList<>();
     await(guest.watch(WatchOptions.key("price"), told::add).begun());
     await(server.service().put("price", "last"));
@@ -88,6 +90,7 @@ class RestoredClusterTest {
   @Test
   void a_watcher_outside_that_has_had_no_event_yet_notices_the_new_cluster() {
     fill();
+    simulation.run(Duration.ofSeconds(1));
     List<StoreEvent<String, String>> told = new ArrayList<>();
     await(guest.watch(WatchOptions.key("price"), told::add).begun());
     simulation.run(Duration.ofSeconds(1));

@@ -13,6 +13,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicIntegerFieldUpdater;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
@@ -88,6 +89,15 @@ public class ReplyFuture<T> extends CompletableFuture<T> {
       Environment environment,
       CompletableFuture<S> inner,
       Function<? super S, ? extends T> decoder) {
+    return decoded(environment, inner, decoder, encoded -> false);
+  }
+
+  /** As above, but a result that {@code isQuick} is decoded on the thread that produces it. */
+  public static <S, T> CompletableFuture<T> decoded(
+      Environment environment,
+      CompletableFuture<S> inner,
+      Function<? super S, ? extends T> decoder,
+      Predicate<? super S> isQuick) {
     if (inner.isDone()) {
       return inner.thenApply(decoder);
     }
@@ -99,6 +109,8 @@ public class ReplyFuture<T> extends CompletableFuture<T> {
         (value, failure) -> {
           if (failure != null) {
             reply.settle(null, failure);
+          } else if (isQuick.test(value)) {
+            decode(value, decoder, reply::settle);
           } else if (reply.hasActions()) {
             // One change of thread serves both the decoder and the actions.
             reply.leave();

@@ -4,6 +4,8 @@ import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.replica.InternalReplica;
 import io.quorate.consensus.replica.ReadDelayCallback;
+import io.quorate.consensus.replica.ResultDecodingMode;
+import io.quorate.consensus.store.state.IndexAges;
 import io.quorate.consensus.store.state.KeyFilter;
 import io.quorate.consensus.store.state.KeyedRecord;
 import io.quorate.consensus.store.state.RecordTable;
@@ -23,9 +25,11 @@ import io.quorate.core.lsm.ByteTree;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListSet;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 
 /** Access through the replica on this node. */
@@ -41,10 +45,11 @@ public final class LocalAccess implements StoreAccess {
   private final StoreRequestHandler handler;
   private final Set<byte[]> agreed = new ConcurrentSkipListSet<>(Arrays::compareUnsigned);
   private final boolean quick;
+  private final AtomicLong acknowledged = new AtomicLong();
 
   /**
-   * @param quick whether the codecs of the store neither block nor throw: then values are decoded
-   *     where the records are read, which saves a thread switch
+   * @param quick whether the codecs of the store neither block nor throw: then small values are
+   *     decoded where the records are read, which saves a thread switch
    */
   public LocalAccess(
       RaftNode<StoreCommand, StoreResult, StoreMachine> node,
@@ -69,7 +74,7 @@ public final class LocalAccess implements StoreAccess {
 
   @Override
   public <T> CompletableFuture<T> submit(StoreCommand command, Function<StoreResult, T> answer) {
-    return machine.replica().submit(command, answer);
+    return machine.replica().submit(command, result -> answer.apply(noteAcknowledged(result)));
   }
 
   @Override
@@ -79,17 +84,15 @@ public final class LocalAccess implements StoreAccess {
 
   @Override
   public <T> CompletableFuture<T> get(byte[] key, Read mode, Function<StoreRecord, T> answer) {
-    if (machine.readsBlock()) {
-      return quick
-          ? machine
-              .replica()
-              .readAsync(() -> machine.records().getAsync(key).thenApply(answer), mode)
-          : decoded(
-              machine.replica().readAsync(() -> machine.records().getAsync(key), mode), answer);
-    }
-    return quick
-        ? node.read(replica -> answer.apply(replica.records().get(key)), mode)
-        : decoded(node.read(replica -> replica.records().get(key), mode), answer);
+    CompletableFuture<StoreRecord> read =
+        machine.readsBlock()
+            ? machine.replica().readAsync(() -> machine.records().getAsync(key), mode)
+            : node.read(replica -> replica.records().get(key), mode);
+    return ReplyFuture.decoded(environment(), read, answer, this::isQuick);
+  }
+
+  private boolean isQuick(StoreRecord found) {
+    return quick && (found == null || found.value().length <= ResultDecodingMode.MAX_QUICK_BYTES);
   }
 
   /**
@@ -221,6 +224,21 @@ public final class LocalAccess implements StoreAccess {
   @Override
   public long appliedIndex() {
     return node.status().appliedIndex();
+  }
+
+  @Override
+  public long acknowledgedIndex() {
+    return acknowledged.get();
+  }
+
+  private StoreResult noteAcknowledged(StoreResult result) {
+    acknowledged.setRelease(result.version());
+    return result;
+  }
+
+  @Override
+  public CompletableFuture<Optional<IndexAges>> indexAges() {
+    return node.read(replica -> Optional.of(replica.indexAges()), Read.LOCAL);
   }
 
   @Override

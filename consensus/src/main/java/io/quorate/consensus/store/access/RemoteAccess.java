@@ -5,6 +5,7 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.client.GroupClient;
 import io.quorate.consensus.raft.client.MemberRouter;
 import io.quorate.consensus.replica.ResultDecodingMode;
+import io.quorate.consensus.store.state.IndexAges;
 import io.quorate.consensus.store.state.KeyFilter;
 import io.quorate.consensus.store.state.ScanRange;
 import io.quorate.consensus.store.state.StoreCommand;
@@ -19,10 +20,13 @@ import io.quorate.core.Registration;
 import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.future.FutureCombinators;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 
 /** Access to replicas on other nodes, for a process that has none. */
@@ -30,6 +34,7 @@ public final class RemoteAccess implements StoreAccess {
   private final GroupClient<StoreCommand, StoreResult> client;
   private final LongPollRouter pollRouter;
   private final ResultDecodingMode decoding;
+  private final AtomicLong acknowledged = new AtomicLong();
 
   public RemoteAccess(MemberRouter router, ResultDecodingMode decoding) {
     this.client = new GroupClient<>(router, StoreCommand.CODEC, StoreResult.CODEC);
@@ -50,12 +55,13 @@ public final class RemoteAccess implements StoreAccess {
   @Override
   public <T> CompletableFuture<T> submit(StoreCommand command, Function<StoreResult, T> answer) {
     if (decoding == ResultDecodingMode.INTERNAL) {
-      return submitInternally(command).thenApply(answer);
+      return submitInternally(command).thenApply(result -> answer.apply(noteAcknowledged(result)));
     }
     ReplyFuture<T> reply = new ReplyFuture<>(environment());
     client.submit(
         command,
-        (result, failure) -> reply.settle(failure == null ? answer.apply(result) : null, failure));
+        (result, failure) ->
+            reply.settle(failure == null ? answer.apply(noteAcknowledged(result)) : null, failure));
     return reply;
   }
 
@@ -165,6 +171,31 @@ public final class RemoteAccess implements StoreAccess {
   @Override
   public long appliedIndex() {
     return 0;
+  }
+
+  @Override
+  public long acknowledgedIndex() {
+    return acknowledged.get();
+  }
+
+  private StoreResult noteAcknowledged(StoreResult result) {
+    acknowledged.setRelease(result.version());
+    return result;
+  }
+
+  @Override
+  public CompletableFuture<Optional<IndexAges>> indexAges() {
+    ByteWriter request = StoreService.header(StoreService.LOG, pollRouter.group()).bool(true);
+    return pollRouter
+        .request(request.toByteArray(), StoreService.AT_ONCE)
+        .thenApply(
+            bytes -> {
+              ByteReader in = new ByteReader(bytes);
+              in.varint();
+              // Members of 0.3.0 answer with the identity alone. The next release deletes this
+              // case.
+              return in.remaining() == 0 ? Optional.empty() : Optional.of(IndexAges.read(in));
+            });
   }
 
   @Override

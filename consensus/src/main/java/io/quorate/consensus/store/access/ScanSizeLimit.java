@@ -1,9 +1,9 @@
 package io.quorate.consensus.store.access;
 
+import io.quorate.consensus.replica.FinalRefusalException;
 import io.quorate.consensus.store.state.StoreRecord;
 import io.quorate.core.Environment;
 import io.quorate.core.MemoryBudget;
-import io.quorate.core.RefusedException;
 
 /** Limits the heap that the result of one scan takes. Belongs to one thread at a time. */
 final class ScanSizeLimit {
@@ -27,12 +27,12 @@ final class ScanSizeLimit {
   /**
    * Counts an item.
    *
-   * @throws RefusedException if the result has become too large
+   * @throws FinalRefusalException if the result has become too large
    */
   void add(byte[] key, StoreRecord record) {
     bytes += key.length + record.value().length + ITEM_BYTES;
     if (bytes > limitBytes) {
-      throw new RefusedException(
+      throw new FinalRefusalException(
           "the result of the scan exceeds "
               + (limitBytes >> 20)
               + " MiB, its share of the memory for data: lower its limit, or read it in pages");

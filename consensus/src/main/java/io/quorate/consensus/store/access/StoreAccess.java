@@ -2,6 +2,7 @@ package io.quorate.consensus.store.access;
 
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.store.state.IndexAges;
 import io.quorate.consensus.store.state.KeyChange;
 import io.quorate.consensus.store.state.KeyFilter;
 import io.quorate.consensus.store.state.KeyedRecord;
@@ -13,7 +14,9 @@ import io.quorate.consensus.store.state.StoreResult;
 import io.quorate.consensus.store.state.TurnRequest;
 import io.quorate.core.Environment;
 import io.quorate.core.Registration;
+import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
@@ -68,6 +71,17 @@ public interface StoreAccess extends AutoCloseable {
 
   /** The index up to which changes are immediately known here; 0 if unknown. */
   long appliedIndex();
+
+  /** The index of a recent command of this process that was acknowledged; 0 if there is none. */
+  long acknowledgedIndex();
+
+  /** The ages of a replica's indexes; empty if the member that was asked runs 0.3.0. */
+  CompletableFuture<Optional<IndexAges>> indexAges();
+
+  /** A value that is equal for one key of one store, through whichever view. */
+  default Object identityOf(byte[] key) {
+    return List.of(this, ByteBuffer.wrap(key));
+  }
 
   /** Notes that a component keeps its layout under {@code key}, which no restore may revert. */
   default void markAgreed(byte[] key) {}

@@ -26,6 +26,44 @@ public final class StoreQueries {
     return repeated(() -> present(access), givenUp);
   }
 
+  /**
+   * The index at which a watch begins.
+   *
+   * @param complete false if writes that began after the call of the watch may precede the index
+   */
+  public record WatchStart(long index, boolean complete) {}
+
+  /**
+   * Finds a start before all writes that began after {@code calledNanos}; repeats as {@link #index}
+   * does.
+   *
+   * @param knownIndex an index that this process knew at that time; 0 if it knew none
+   */
+  public static CompletableFuture<WatchStart> watchStart(
+      StoreAccess access, long calledNanos, long knownIndex, BooleanSupplier givenUp) {
+    return repeated(
+        () -> present(access).thenCompose(now -> watchStart(access, calledNanos, knownIndex, now)),
+        givenUp);
+  }
+
+  private static CompletableFuture<WatchStart> watchStart(
+      StoreAccess access, long calledNanos, long knownIndex, long presentIndex) {
+    if (knownIndex == presentIndex) {
+      return CompletableFuture.completedFuture(new WatchStart(presentIndex + 1, true));
+    }
+    // An index beyond the present belongs to a former log.
+    long known = knownIndex < presentIndex ? knownIndex : 0;
+    return access
+        .indexAges()
+        .thenApply(
+            ages -> {
+              long elapsedNanos = access.environment().clock().monotonicNanos() - calledNanos;
+              return ages.map(its -> Math.max(known, its.olderThan(elapsedNanos)))
+                  .map(before -> new WatchStart(before + 1, true))
+                  .orElse(new WatchStart(presentIndex + 1, false));
+            });
+  }
+
   /** An index, and the identity of its log. */
   public record Position(long index, long logId) {}
 

@@ -255,12 +255,22 @@ public final class StoreRequestHandler {
   }
 
   /** Answers with the identity of the log; without a leader, this node may know a former one. */
-  public void logId(Request request) {
+  public void logId(Request request, boolean withAges) {
     RaftStatus status = node.status();
     if (status.leader().isEmpty()) {
       request.refuse("no leader is known here");
+      return;
+    }
+    ByteWriter answer = new ByteWriter().varint(status.logId());
+    if (withAges) {
+      withState(
+          replica -> {
+            replica.indexAges().write(answer);
+            request.respond(answer.toByteArray());
+          },
+          () -> request.refuse("the replica has stopped"));
     } else {
-      request.respond(new ByteWriter().varint(status.logId()).toByteArray());
+      request.respond(answer.toByteArray());
     }
   }
 

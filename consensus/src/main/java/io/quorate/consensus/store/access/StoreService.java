@@ -1,5 +1,6 @@
 package io.quorate.consensus.store.access;
 
+import io.quorate.consensus.store.state.IndexAges;
 import io.quorate.consensus.store.state.KeyFilter;
 import io.quorate.consensus.store.state.StoreQueryCodec;
 import io.quorate.consensus.store.state.TurnRequest;
@@ -29,10 +30,12 @@ import java.util.concurrent.atomic.AtomicLong;
  *        5 changes, 6 the identity of the log
  * 8      id of the group
  * rest   1 to 4: a {@link TurnRequest}; 5: the identity of the log that the caller knows and 1, or 0; the
- *        first index wanted; the keys as in {@link StoreQueryCodec}; 6: nothing
+ *        first index wanted; the keys as in {@link StoreQueryCodec}; 6: nothing, or the byte 1
+ *        to ask for ages too, which 0.3.0 ignores
  *
  * 1      1, 2: the place of the answer in {@link TurnRequest.Answer}; 3, 4: nothing
- * n      5: the identity of the log, the changes as in {@link StoreQueryCodec}; 6: the identity
+ * n      5: the identity of the log, the changes as in {@link StoreQueryCodec}; 6: the identity, and
+ *        the {@link IndexAges} if they were asked for
  * </pre>
  *
  * <p>A request for changes with at most {@link #AT_ONCE} left is answered at once, even if there
@@ -134,7 +137,7 @@ public final class StoreService {
         GrantedRequest.admit(request, rights, scope, () -> handler.rights().toRead(filter))
             .ifPresent(granted -> handler.changes(granted, knownLog, fromIndex, filter));
       } else if (kind == LOG) {
-        handler.logId(request);
+        handler.logId(request, in.remaining() > 0 && in.bool());
       } else {
         TurnRequest turn = TurnRequest.read(in);
         GrantedRequest.admit(request, rights, scope, () -> handler.rights().toWait(turn.resource()))

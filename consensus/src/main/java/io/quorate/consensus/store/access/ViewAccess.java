@@ -2,6 +2,7 @@ package io.quorate.consensus.store.access;
 
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.store.state.IndexAges;
 import io.quorate.consensus.store.state.KeyChange;
 import io.quorate.consensus.store.state.KeyCondition;
 import io.quorate.consensus.store.state.KeyFilter;
@@ -17,6 +18,7 @@ import io.quorate.core.Registration;
 import io.quorate.core.callback.ReplyFuture;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
@@ -169,6 +171,21 @@ public final class ViewAccess implements StoreAccess {
   @Override
   public long appliedIndex() {
     return store.appliedIndex();
+  }
+
+  @Override
+  public long acknowledgedIndex() {
+    return store.acknowledgedIndex();
+  }
+
+  @Override
+  public CompletableFuture<Optional<IndexAges>> indexAges() {
+    return store.indexAges();
+  }
+
+  @Override
+  public Object identityOf(byte[] key) {
+    return store.identityOf(full(key));
   }
 
   @Override

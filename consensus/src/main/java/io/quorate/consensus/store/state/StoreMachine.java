@@ -42,6 +42,7 @@ public final class StoreMachine
   private static final int TOMBSTONE_BYTES = 32;
 
   private final RecentChanges recent;
+  private final IndexTimeline timeline = new IndexTimeline();
 
   /** Applies commands if the state is on disk; empty if it is in the heap. */
   private final Optional<Executor> executor;
@@ -90,6 +91,15 @@ public final class StoreMachine
 
   public RecentChanges recent() {
     return recent;
+  }
+
+  /** The present ages of some indexes. */
+  public IndexAges indexAges() {
+    return timeline.ages(nowNanos());
+  }
+
+  private long nowNanos() {
+    return replica.environment().clock().monotonicNanos();
   }
 
   public WaitQueues waitQueues() {
@@ -226,6 +236,7 @@ public final class StoreMachine
     this.logId = logId;
     this.timeMillis = timeMillis;
     StoreResult result = StoreCommand.apply(command, this.index, target);
+    timeline.applied(this.index, timeMillis, nowNanos());
     settleLines();
     return result;
   }
@@ -275,12 +286,13 @@ public final class StoreMachine
       remove(key, true);
       removedBytes.addAndGet(2L * (key.length + TOMBSTONE_BYTES));
     }
+    timeline.applied(index, timeMillis, nowNanos());
     settleLines();
   }
 
   private void settleLines() {
     if (!waitQueues.isEmpty()) {
-      waitQueues.settle(records, replica.environment().clock().monotonicNanos());
+      waitQueues.settle(records, nowNanos());
     }
   }
 
@@ -325,6 +337,7 @@ public final class StoreMachine
     index = data.readLong();
     records.restore(format, data);
     recent.jumpedTo(index);
+    timeline.clear();
     // A snapshot without files has just been read whole, so a second pass costs no more.
     keys.restored().ifPresent(prefix -> reportKeys(isInFiles(format) ? prefix : EMPTY));
   }
@@ -347,6 +360,7 @@ public final class StoreMachine
   public void restored(Applied at) {
     logId = at.logId();
     timeMillis = at.timeMillis();
+    timeline.applied(index, timeMillis, nowNanos());
   }
 
   /** Changes the state for the command at {@link #index}. */

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.sun.management.ThreadMXBean;
 import io.quorate.consensus.raft.Applied;
 import io.quorate.consensus.replica.InternalReplica;
+import io.quorate.core.Clock;
+import io.quorate.core.Environment;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.MalformedException;
 import java.lang.management.ManagementFactory;
@@ -28,9 +30,18 @@ public class StoreMachineTest {
     machine.joined(replica());
   }
 
-  /** A group that only provides the machine's share of the heap. */
+  /** An implementation of {@code type} whose methods all return {@code result}. */
+  private static Object returning(Class<?> type, Object result) {
+    return Proxy.newProxyInstance(
+        StoreMachineTest.class.getClassLoader(),
+        new Class<?>[] {type},
+        (proxy, method, arguments) -> result);
+  }
+
+  /** A group that only provides the machine's share of the heap, and a clock that stands still. */
   @SuppressWarnings("unchecked")
   public static InternalReplica<StoreCommand, StoreResult> replica() {
+    Object environment = returning(Environment.class, returning(Clock.class, 0L));
     return (InternalReplica<StoreCommand, StoreResult>)
         Proxy.newProxyInstance(
             StoreMachineTest.class.getClassLoader(),
@@ -38,6 +49,7 @@ public class StoreMachineTest {
             (proxy, method, arguments) ->
                 switch (method.getName()) {
                   case "fitting" -> arguments[0];
+                  case "environment" -> environment;
                   case "files" -> Optional.empty();
                   default -> null;
                 });
