@@ -25,6 +25,7 @@ class TargetNameTest {
     assertThat(TargetName.of(CACHE)).isEqualTo("redis://cache-0.invalid/0");
     assertThat(TargetName.of("jdbc:postgresql://db/shop?user=app&password=tea&ssl=true"))
         .isEqualTo("jdbc:postgresql://db/shop?user=app&password=***&ssl=true");
+    assertThat(TargetName.of("app:tea@ranker:80")).isEqualTo("ranker:80");
     assertThat(TargetName.of("https://ranker/v1?access_token=tea"))
         .isEqualTo("https://ranker/v1?access_token=***");
     assertThat(TargetName.of("http://ranker:8080/ada@home"))

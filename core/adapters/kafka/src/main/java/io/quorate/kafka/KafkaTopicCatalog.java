@@ -30,6 +30,7 @@ import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.TopicDescription;
 import org.apache.kafka.common.KafkaFuture;
+import org.apache.kafka.common.Node;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.TopicPartitionInfo;
 import org.apache.kafka.common.Uuid;
@@ -321,18 +322,31 @@ final class KafkaTopicCatalog implements AutoCloseable {
   /** Creates a topic of the bus itself with one partition, unless the topic exists. */
   synchronized void createOwn(String name, Map<String, String> config) {
     if (!exists(name)) {
-      createInKafka(new NewTopic(names.outside(name), 1, replicas()).configs(config));
+      createInKafka(new NewTopic(names.outside(name), Optional.of(1), replicas()).configs(config));
     }
   }
 
   /**
-   * Three, or one for each broker if there are fewer. The brokers' own default is a single copy.
+   * Three, or one for each broker if there are fewer. Empty if the brokers have a default of their
+   * own above Kafka's single copy.
    */
-  private short replicas() {
-    int brokers =
-        get("cannot list the brokers", clients.admin().describeCluster().nodes(), options.timeout())
-            .size();
-    return (short) Math.max(1, Math.min(3, brokers));
+  private Optional<Short> replicas() {
+    List<Node> brokers =
+        List.copyOf(
+            get(
+                "cannot list the brokers",
+                clients.admin().describeCluster().nodes(),
+                options.timeout()));
+    return !brokers.isEmpty() && defaultReplicas(brokers.get(0)) > 1
+        ? Optional.empty()
+        : Optional.of((short) Math.max(1, Math.min(3, brokers.size())));
+  }
+
+  private int defaultReplicas(Node broker) {
+    ConfigResource config = new ConfigResource(ConfigResource.Type.BROKER, broker.idString());
+    return Integer.parseInt(
+        settings(clients.admin().describeConfigs(List.of(config)).values().get(config))
+            .getOrDefault("default.replication.factor", "1"));
   }
 
   /** Returns false if the topic has existed before. */
@@ -435,7 +449,7 @@ final class KafkaTopicCatalog implements AutoCloseable {
   }
 
   private NewTopic toKafka(String topic, TopicOptions wish) {
-    return new NewTopic(names.outside(topic), wish.partitions(), replicas())
+    return new NewTopic(names.outside(topic), Optional.of(wish.partitions()), replicas())
         .configs(TopicConfigMapper.of(wish));
   }
 
