@@ -107,7 +107,7 @@ class TopicMutantTest {
           new Bug(
               "no fence: whoever had a message may settle it",
               BUS + "broker.Cursor",
-              "    return current && owner == from ? message : null;",
+              "    return current && message.holder == from ? message : null;",
               "    return message;",
               List.of("settled after another was handed out", "settled twice")),
           new Bug(
@@ -138,8 +138,8 @@ class TopicMutantTest {
           new Bug(
               "later messages of a key do not wait for a failed one",
               BUS + "broker.Cursor",
-              "later.key.equals(message.key)",
-              "later.key.isEmpty()",
+              "message.sequence && later.key.equals(message.key)",
+              "message.sequence && later.key.isEmpty()",
               List.of("was given", "settled")),
           new Bug(
               "a snapshot refers to files that are not synced",
