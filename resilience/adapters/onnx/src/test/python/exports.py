@@ -48,6 +48,8 @@ classifier("words", words, np.array(["good film", "bad film", "very good", "so b
 boosted = make_pipeline(SimpleImputer(), StandardScaler(), GradientBoostingClassifier(n_estimators=5, random_state=1))
 classifier("boosted", boosted, x, np.arange(120) % 2)
 classifier("perceptron", MLPClassifier(8, max_iter=5, random_state=1), x, np.arange(120) % 2)
+named = LogisticRegression().fit(x, np.array(["no", "other", "unsure", "Yes"])[x.argmax(1)])
+onnx.save(to_onnx(named, x[:1], options={"zipmap": False}), f"{folder}/matrix.onnx")
 regressor = RandomForestRegressor(5, random_state=1).fit(x, x.sum(1))
 onnx.save(to_onnx(regressor, x[:1]), f"{folder}/regressor.onnx")
 show("regressor", "input", "X", x[:5])

@@ -53,6 +53,25 @@ class CanaryJudgeTest {
         .isEqualTo(Optional.ofNullable(difference));
   }
 
+  private static Signature classifier(String classes) {
+    List<String> names = classes == null ? List.of() : List.of(classes.split(" "));
+    return new Signature(
+        "test", ports("x:FP32:1"), List.of(ports("y:FP32:-1:-1").get(0).withClasses(names)));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "fraud ok, fraud ok,",
+    "fraud ok, ,",
+    ", fraud ok,",
+    "fraud ok, ok suspect, its output y has the class .ok. instead of .fraud. in column 0",
+    "fraud ok, fraud ok unsure, its output y has 3 classes instead of 2"
+  })
+  void known_classes_must_keep_their_columns(String stable, String next, String difference) {
+    assertThat(CanaryJudge.difference(classifier(stable), classifier(next)).orElse(""))
+        .matches(difference == null ? "" : difference);
+  }
+
   @ParameterizedTest
   @CsvSource({"0.5, 0, 10", "0.7, 950, 1000"})
   void judging_after_each_pair_keeps_the_stated_odds(double shareLost, int fewest, int most) {

@@ -161,7 +161,12 @@ public final class TorchModel<B> implements AutoCloseable {
    */
   public Weights weights(float[] parameters, List<B> calibration) {
     try (NetworkInstance instance = trained(parameters, calibration)) {
-      return instance.tensors().export();
+      Weights weights = instance.tensors().export();
+      long[] shape = sample(input).getShape().clone();
+      shape[0] = 2;
+      return trial(instance, new Shape(shape), 1)
+          .map(answer -> NetworkProbe.addTo(weights, shape, answer))
+          .orElse(weights);
     }
   }
 
@@ -355,7 +360,7 @@ public final class TorchModel<B> implements AutoCloseable {
     Optional<Weights> complete =
         calibration.isEmpty() ? instances.weightsWith(tensors, parameters) : Optional.empty();
     return complete.isPresent()
-        ? open(complete.get())
+        ? open(NetworkProbe.removeFrom(complete.get()))
         : serve(trained(parameters, calibration), input);
   }
 
@@ -364,23 +369,41 @@ public final class TorchModel<B> implements AutoCloseable {
    * contain the statistics of batch normalisation, so no calibration is needed.
    *
    * <p>Weights from {@link #weightsWithNetwork} run the code that they contain. Other weights run
-   * in this model's network, with a warning in the log if their job has named another one.
+   * in this model's network. Those from {@link #weights} contain the answer to a fixed input, which
+   * this network must repeat. For others, the log warns if their job has named another network.
    *
-   * @throws IllegalArgumentException if a tensor is missing or has another shape
+   * @throws IllegalArgumentException if a tensor is missing or has another shape, or if the weights
+   *     belong to another network
    * @since 0.2.0
    */
   public Model<Tensor, Tensor> open(Weights weights) {
     if (EmbeddedScript.isIn(Objects.requireNonNull(weights, "weights"))) {
       return openEmbedded(weights);
     }
+    NetworkInstance instance = instances.tied().restore(weights);
+    try {
+      requireOwnNetwork(weights, instance);
+    } catch (RuntimeException e) {
+      instance.close();
+      throw e;
+    }
+    return serve(instance, input);
+  }
+
+  private void requireOwnNetwork(Weights weights, NetworkInstance instance) {
+    Optional<Boolean> matches =
+        NetworkProbe.matches(weights, shape -> trial(instance, new Shape(shape), 1));
     String trained = weights.metadata().getOrDefault("model", "");
-    if (isOtherNetwork(trained)) {
+    if (!matches.orElse(true)) {
+      throw new IllegalArgumentException(
+          "the weights belong to another network, which answers differently: serve them with that"
+              + " network, or publish them with weightsWithNetwork");
+    } else if (matches.isEmpty() && isOtherNetwork(trained)) {
       log.warn(
           "weights were trained with another network or CPU, so their answers may be wrong: publish"
               + " them with weightsWithNetwork model={}",
           trained);
     }
-    return serve(instances.tied().restore(weights), input);
   }
 
   /** Returns whether {@code name} is the {@link #name} or {@link #exactName} of another network. */

@@ -1,6 +1,7 @@
 package io.quorate.pytorch;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import ai.djl.ndarray.types.Shape;
@@ -65,13 +66,16 @@ class EmbeddedScriptTest {
   }
 
   @Test
-  void plain_weights_still_load_and_their_name_reveals_another_network() {
+  void plain_weights_are_refused_by_another_network_and_older_ones_still_load() {
     try (var relu = load("relu");
         var tanh = load("tanh");
         var narrow = load("narrow")) {
       Weights plain = weightsOf(relu).withMetadata(Map.of("model", relu.exactName("v1")));
 
-      assertThat(answer(tanh, plain)).isNotEqualTo(answer(relu, plain));
+      assertThatIllegalArgumentException()
+          .isThrownBy(() -> answer(tanh, plain))
+          .withMessageContaining("another network");
+      assertThat(answer(tanh, NetworkProbe.removeFrom(plain))).isNotEqualTo(answer(relu, plain));
       assertThat(List.of(tanh.exactName("v1"), narrow.name("v1"))).allMatch(relu::isOtherNetwork);
       assertThat(List.of(relu.exactName("v2"), relu.name("v2"), "v1", ""))
           .noneMatch(relu::isOtherNetwork);

@@ -1,7 +1,9 @@
 package io.quorate.models.core;
 
+import io.quorate.core.argument.Text;
 import io.quorate.models.core.TrialTally.Count;
 import io.quorate.resilience.serving.Signature;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
@@ -141,10 +143,33 @@ public final class CanaryJudge {
                   + before.type()
                   + " "
                   + before.shape());
+        } else if (port.name().equals(before.name()) && hasOtherClasses(port, before)) {
+          return Optional.of("its " + kind + " " + port.name() + classDifference(port, before));
         }
       }
     }
     return Optional.empty();
+  }
+
+  /** Unknown classes prove nothing. */
+  private static boolean hasOtherClasses(Signature.Port port, Signature.Port before) {
+    return !port.classes().isEmpty()
+        && !before.classes().isEmpty()
+        && !port.classes().equals(before.classes());
+  }
+
+  private static String classDifference(Signature.Port port, Signature.Port before) {
+    List<String> next = port.classes();
+    List<String> stable = before.classes();
+    int column = Arrays.mismatch(next.toArray(), stable.toArray());
+    return column == Math.min(next.size(), stable.size())
+        ? " has " + next.size() + " classes instead of " + stable.size()
+        : " has the class "
+            + Text.quote(next.get(column))
+            + " instead of "
+            + Text.quote(stable.get(column))
+            + " in column "
+            + column;
   }
 
   /**

@@ -176,10 +176,13 @@ public final class Weights {
     return Collections.unmodifiableSortedMap(fitted);
   }
 
-  /** The same tensors with other metadata. The names of tied tensors stay. */
+  /**
+   * The same tensors with other metadata. The names of tied tensors stay, and so does {@code
+   * quorate.probe}, which identifies the network of the tensors.
+   */
   public Weights withMetadata(Map<String, String> metadata) {
     Map<String, String> all = new TreeMap<>(this.metadata);
-    all.keySet().removeIf(key -> !contains(key));
+    all.keySet().removeIf(key -> !contains(key) && !key.equals("quorate.probe"));
     all.putAll(metadata);
     return new Weights(layout, values, integers, all);
   }

@@ -116,7 +116,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
           ZipMapConverter.isZipMap(node.getInfo())
               ? new Signature.Port(node.getName(), Tensor.Type.FP32, List.of(-1L, columns))
               : port(node.getName(), tensor("output", node), outline);
-      outputs.put(node.getName(), port);
+      outputs.put(node.getName(), port.withClasses(names));
     }
     if (inputs.isEmpty()) {
       throw new IllegalArgumentException("it has no inputs.");

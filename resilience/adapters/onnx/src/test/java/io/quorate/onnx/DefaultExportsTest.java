@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import static org.assertj.core.api.Assertions.within;
 
 import io.quorate.python.Python;
+import io.quorate.resilience.serving.Signature;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
 import java.nio.charset.StandardCharsets;
@@ -93,6 +94,17 @@ class DefaultExportsTest {
       assertThat(model.hasIndependentRows()).isTrue();
     }
     assertAnswers(name);
+  }
+
+  @Test
+  void the_scores_of_a_classifier_name_their_classes_with_and_without_a_zip_map() {
+    for (String name : List.of("labels", "matrix")) {
+      try (OnnxModel model = OnnxModel.open(folder.resolve(name + ".onnx"))) {
+        List<Signature.Port> outputs = model.signature().orElseThrow().outputs();
+        assertThat(outputs.get(0).classes()).isEmpty();
+        assertThat(outputs.get(1).classes()).hasSize(4).startsWith("Yes", "no");
+      }
+    }
   }
 
   private static void assertAnswers(String name) {

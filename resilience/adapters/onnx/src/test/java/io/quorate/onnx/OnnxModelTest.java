@@ -609,14 +609,20 @@ class OnnxModelTest {
   }
 
   @Test
-  void the_signature_of_a_zip_map_has_its_number_of_classes() {
+  void the_signature_of_a_zip_map_has_its_classes_in_the_order_of_the_columns() {
     for (String encoding : List.of("texts", "integers", "packed")) {
       for (int classes : new int[] {2, 100}) {
+        Stream<Integer> numbers = Stream.iterate(0, i -> i + 1).limit(classes);
+        List<String> names =
+            encoding.equals("texts")
+                ? numbers.map(i -> "class" + i).sorted().toList()
+                : numbers.map(String::valueOf).toList();
         try (OnnxModel model = OnnxModel.open(classifier(encoding, classes))) {
           assertThat(model.signature().orElseThrow().outputs())
               .as(encoding)
               .containsExactly(
-                  new Signature.Port("y", Tensor.Type.FP32, List.of(-1L, (long) classes)));
+                  new Signature.Port("y", Tensor.Type.FP32, List.of(-1L, (long) classes))
+                      .withClasses(names));
         }
       }
     }
