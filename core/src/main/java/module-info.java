@@ -57,6 +57,9 @@ module io.quorate.core {
       io.quorate.cli,
       io.quorate.consensus,
       io.quorate.replication;
+  exports io.quorate.core.codec.evolution to
+      io.quorate.consensus,
+      io.quorate.jackson;
   exports io.quorate.core.flow to
       io.quorate.consensus,
       io.quorate.replication,

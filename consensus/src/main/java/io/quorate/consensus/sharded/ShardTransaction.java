@@ -46,7 +46,7 @@ public final class ShardTransaction<K, V> {
   }
 
   public void put(K key, V value) {
-    write(codecs.newKey(key), ShardWrite.of(codecs.encode(value)));
+    writeValue(codecs.newKey(key), value, Duration.ZERO);
   }
 
   /**
@@ -55,9 +55,15 @@ public final class ShardTransaction<K, V> {
    * @param ttl at least 1 ms; begins when the transaction has been committed
    */
   public void put(K key, V value, Duration ttl) {
-    write(
-        codecs.newKey(key),
-        new ShardWrite(Optional.of(codecs.encode(value)), ShardedStore.requireTtl(ttl)));
+    writeValue(codecs.newKey(key), value, ShardedStore.requireTtl(ttl));
+  }
+
+  /** Keeps the unknown fields of a value that this transaction has read. */
+  private void writeValue(byte[] key, V value, Duration ttl) {
+    byte[] next = codecs.encode(value);
+    byte[] whole =
+        reads.known(key).map(former -> codecs.unknownFields.merge(former, next)).orElse(next);
+    write(key, new ShardWrite(Optional.of(whole), ttl));
   }
 
   public void delete(K key) {

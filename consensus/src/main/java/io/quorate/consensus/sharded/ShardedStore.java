@@ -43,6 +43,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -268,7 +269,7 @@ public final class ShardedStore<K, V> implements Lifecycle {
   public CompletableFuture<Optional<Versioned<V>>> get(K key, Read mode) {
     byte[] bytes = codecs.existingKey(key);
     Objects.requireNonNull(mode, "mode");
-    return codecs.reply(on(now -> access.get(now.shardOf(bytes), bytes, mode)));
+    return codecs.reply(bytes, on(now -> access.get(now.shardOf(bytes), bytes, mode)));
   }
 
   /** As {@link ConsistentStore#put(Object, Object)}. */
@@ -348,7 +349,33 @@ public final class ShardedStore<K, V> implements Lifecycle {
     if (expected < 1) {
       throw new IllegalArgumentException("expectedVersion must be at least 1, was " + expected);
     }
-    return write(key, write, KeyExpectation.version(expected));
+    KeyExpectation expectation = KeyExpectation.version(expected);
+    if (!codecs.unknownFields.isActive() || write.value().isEmpty()) {
+      return write(key, write, expectation);
+    }
+    byte[] bytes = codecs.newKey(key);
+    Supplier<CompletableFuture<Optional<Versioned<byte[]>>>> read =
+        () ->
+            codecs.reply(
+                on(now -> access.get(now.shardOf(bytes), bytes, Read.LINEARIZABLE)),
+                found -> found);
+    // The write takes its place in the order before the read.
+    return ReplyFuture.of(
+        environment,
+        writeOrder.run(
+            bytes,
+            expectation,
+            sender ->
+                codecs
+                    .unknownFields
+                    .replacement(bytes, expected, write.value().get(), read)
+                    .thenApply(value -> new ShardWrite(Optional.of(value), write.ttl()))
+                    .thenCompose(
+                        whole ->
+                            on(
+                                now ->
+                                    access.write(
+                                        now.shardOf(bytes), bytes, whole, expectation, sender)))));
   }
 
   private CompletableFuture<Optional<Long>> write(

@@ -3,6 +3,7 @@ package io.quorate.consensus.sharded;
 import io.quorate.consensus.replica.ResultDecodingMode;
 import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.Versioned;
+import io.quorate.consensus.store.access.UnknownFieldKeeper;
 import io.quorate.core.Environment;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.codec.Codec;
@@ -25,11 +26,13 @@ final class StoreCodecs<K, V> {
   private final Codec<V> values;
   private final ResultDecodingMode decoding;
   private final int maxKeyBytes;
+  final UnknownFieldKeeper unknownFields;
 
   StoreCodecs(Environment environment, Codec<K> keys, Codec<V> values, int maxCommandBytes) {
     this.environment = environment;
     this.keys = Objects.requireNonNull(keys, "keys");
     this.values = Objects.requireNonNull(values, "values");
+    this.unknownFields = UnknownFieldKeeper.of(values);
     this.decoding = ResultDecodingMode.of(keys, values);
     // A deletion contains the key three times.
     this.maxKeyBytes = (maxCommandBytes - COMMAND_BYTES) / 3;
@@ -84,9 +87,12 @@ final class StoreCodecs<K, V> {
 
   /** Returns the user's future for a read. Copies the value, which may belong to a replica. */
   CompletableFuture<Optional<Versioned<V>>> reply(
-      CompletableFuture<Optional<Versioned<byte[]>>> read) {
+      byte[] key, CompletableFuture<Optional<Versioned<byte[]>>> read) {
     Function<Optional<Versioned<byte[]>>, Optional<Versioned<V>>> decoder =
-        found -> found.map(is -> new Versioned<>(value(is.value().clone()), is.version()));
+        found -> {
+          found.ifPresent(is -> unknownFields.remember(key, is.version(), is.value()));
+          return found.map(is -> new Versioned<>(value(is.value().clone()), is.version()));
+        };
     return decoding == ResultDecodingMode.QUICK
         ? ReplyFuture.decoded(environment, read, decoder, StoreCodecs::isSmall)
         : reply(read, decoder);

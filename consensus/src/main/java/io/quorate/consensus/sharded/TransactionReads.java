@@ -72,6 +72,14 @@ final class TransactionReads {
             });
   }
 
+  /** The value of {@code key}, if this transaction has read one. */
+  synchronized Optional<byte[]> known(byte[] key) {
+    return Optional.ofNullable(reads.get(key))
+        .filter(read -> read.isDone() && !read.isCompletedExceptionally())
+        .flatMap(CompletableFuture::join)
+        .map(Versioned::value);
+  }
+
   static long bytesOf(Optional<Versioned<byte[]>> found) {
     return found.isEmpty() ? 0 : found.get().value().length;
   }

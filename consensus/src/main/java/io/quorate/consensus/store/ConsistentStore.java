@@ -18,6 +18,7 @@ import io.quorate.consensus.store.access.StoreBackupStream;
 import io.quorate.consensus.store.access.StoreQueries;
 import io.quorate.consensus.store.access.StoreRequestHandler;
 import io.quorate.consensus.store.access.StoreService;
+import io.quorate.consensus.store.access.UnknownFieldKeeper;
 import io.quorate.consensus.store.access.ViewAccess;
 import io.quorate.consensus.store.lease.KeptRegistration;
 import io.quorate.consensus.store.lease.KeptValues;
@@ -81,6 +82,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
 
   private final Codec<K> keys;
   private final Codec<V> values;
+  private final UnknownFieldKeeper unknownFields;
 
   /** The latest query of {@link #ready}; null before the first. */
   private volatile CompletableFuture<Long> answering;
@@ -90,6 +92,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
     this.kept = kept;
     this.keys = keys;
     this.values = values;
+    this.unknownFields = UnknownFieldKeeper.of(values);
   }
 
   /**
@@ -198,13 +201,17 @@ public final class ConsistentStore<K, V> implements Lifecycle {
 
   /** The value of {@code key}, as fresh as {@code mode} says. */
   public CompletableFuture<Optional<Versioned<V>>> get(K key, Read mode) {
+    byte[] bytes = encode(key);
     return access.get(
-        encode(key),
+        bytes,
         mode,
-        found ->
-            found == null
-                ? Optional.empty()
-                : Optional.of(new Versioned<>(valueOf(key, found.value()), found.version())));
+        found -> {
+          if (found == null) {
+            return Optional.empty();
+          }
+          unknownFields.remember(bytes, found.version(), found.value());
+          return Optional.of(new Versioned<>(valueOf(key, found.value()), found.version()));
+        });
   }
 
   /** Writes a value; returns its version. */
@@ -294,7 +301,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
 
   /** Deletes the key; returns the version of the deletion, or empty if the key has no value. */
   public CompletableFuture<Optional<Long>> delete(K key) {
-    return access.submit(
+    return submit(
         single(List.of(), new StoreMutation(encode(key), null, 0)),
         result -> result.effective() == 0 ? Optional.empty() : Optional.of(result.version()));
   }
@@ -614,8 +621,12 @@ public final class ConsistentStore<K, V> implements Lifecycle {
   }
 
   private CompletableFuture<Long> write(K key, V value, long ttlMillis) {
+    if (unknownFields.isActive()) {
+      // The write may wait, so it must not borrow the key.
+      return submit(single(List.of(), put(key, value, ttlMillis)), StoreResult::version);
+    }
     StoreMutation change = new StoreMutation(borrow(keys, key, "key"), borrow(values, value, "value"), ttlMillis);
-    return access.submit(single(List.of(), change), StoreResult::version);
+    return submit(single(List.of(), change), StoreResult::version);
   }
 
   /** Encodes {@code item}; the result may be the caller's array, and is valid during the call. */
@@ -667,8 +678,61 @@ public final class ConsistentStore<K, V> implements Lifecycle {
     return new KeyCondition(encode(key), KeyCondition.Kind.VERSION, version);
   }
 
+  /** Submits a write. With an evolving codec, adds the unknown fields of the values it replaces. */
+  <T> CompletableFuture<T> submit(StoreCommand command, Function<StoreResult, T> answer) {
+    if (!unknownFields.isActive()) {
+      return access.submit(command, answer);
+    }
+    List<CompletableFuture<StoreMutation>> changes =
+        command.changes().stream().map(each -> withUnknownFields(each, command)).toList();
+    CompletableFuture<StoreCommand> whole =
+        CompletableFuture.allOf(changes.toArray(CompletableFuture<?>[]::new))
+            .thenApply(
+                all ->
+                    new StoreCommand(
+                        command.conditions(),
+                        changes.stream().map(CompletableFuture::join).toList(),
+                        command.otherwise(),
+                        command.logId(),
+                        command.evenIfFull()));
+    return ReplyFuture.of(
+        environment(),
+        unknownFields.inOrder(
+            whole,
+            CallbackRoutes.of(environment()).extensions(),
+            next -> access.submit(next, result -> answer.apply(remembered(next, result)))));
+  }
+
+  private StoreResult remembered(StoreCommand command, StoreResult result) {
+    // In a transaction, a later change may replace the value of an earlier one.
+    if (result.held() && command.changes().size() == 1) {
+      StoreMutation change = command.changes().get(0);
+      if (change.value() != null) {
+        unknownFields.remember(change.key(), result.version(), change.value());
+      }
+    }
+    return result;
+  }
+
+  /** Adds the unknown fields of the version that a condition of {@code command} names. */
+  private CompletableFuture<StoreMutation> withUnknownFields(
+      StoreMutation change, StoreCommand command) {
+    byte[] key = change.key();
+    for (KeyCondition condition : command.conditions()) {
+      if (change.value() != null
+          && condition.kind() == KeyCondition.Kind.VERSION
+          && Arrays.equals(condition.key(), key)) {
+        return unknownFields
+            .replacement(key, condition.version(), change.value(),
+                () -> encoded(Codec.BYTES).get(key))
+            .thenApply(value -> new StoreMutation(key, value, change.ttlMillis()));
+      }
+    }
+    return CompletableFuture.completedFuture(change);
+  }
+
   private CompletableFuture<Optional<Long>> conditional(KeyCondition condition, StoreMutation change) {
-    return access.submit(
+    return submit(
         single(List.of(condition), change),
         result -> result.held() ? Optional.of(result.version()) : Optional.empty());
   }

@@ -79,7 +79,6 @@ public final class Transaction<K, V> {
 
   public CompletableFuture<Outcome> commit() {
     return store
-        .access()
         .submit(
             new StoreCommand(
                 List.copyOf(conditions), List.copyOf(changes), List.copyOf(otherwise), StoreCommand.ANY_LOG, evenIfFull),

@@ -1,10 +1,12 @@
 package io.quorate.jackson;
 
+import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.codec.evolution.EvolvingCodec;
 import java.lang.reflect.Type;
 import java.util.Objects;
 import java.util.Optional;
@@ -15,13 +17,18 @@ import tools.jackson.core.StreamReadConstraints;
 import tools.jackson.core.StreamWriteFeature;
 import tools.jackson.core.json.JsonFactory;
 import tools.jackson.core.type.TypeReference;
+import tools.jackson.databind.AnnotationIntrospector;
 import tools.jackson.databind.DeserializationFeature;
 import tools.jackson.databind.JavaType;
+import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.MapperFeature;
 import tools.jackson.databind.ObjectReader;
 import tools.jackson.databind.ObjectWriter;
 import tools.jackson.databind.SerializationFeature;
 import tools.jackson.databind.cfg.DateTimeFeature;
+import tools.jackson.databind.cfg.MapperConfig;
+import tools.jackson.databind.introspect.Annotated;
+import tools.jackson.databind.introspect.AnnotationIntrospectorPair;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.module.SimpleModule;
 
@@ -30,19 +37,23 @@ import tools.jackson.databind.module.SimpleModule;
  *
  * <p>Fields, map entries and the elements of sets are sorted, and absent fields are omitted, so
  * that equal values have equal bytes. A field that is declared as a linked set or map, or has a
- * comparator, is refused if that would change its order. Unknown fields are ignored, and missing
- * fields get their type's default.
+ * comparator, is refused if that would change its order. Missing fields get their type's default.
+ * Unknown fields are ignored, unless they look like the former name of a missing primitive field. A
+ * conditional write to a strong store keeps them.
  *
  * <p>Each value is read back when it is written. A value that would change is refused with an
  * {@link IllegalArgumentException} that names the type and the field.
  */
-public final class JsonCodec<T> implements Codec<T> {
+public final class JsonCodec<T> implements EvolvingCodec<T> {
   private final String typeName;
   private final BeanFieldRecorder beans = new BeanFieldRecorder();
   private final AtomicBoolean warned = new AtomicBoolean();
   private final JsonMapper mapper;
   private final ObjectReader reader;
   private final ObjectWriter writer;
+
+  /** Reports unknown fields even for a class that ignores them. */
+  private final ObjectReader inspector;
 
   private JsonCodec(Type type, Consumer<JsonMapper.Builder> settings) {
     JsonMapper.Builder builder = builder();
@@ -53,6 +64,13 @@ public final class JsonCodec<T> implements Codec<T> {
     this.typeName = type.getTypeName();
     this.reader = mapper.readerFor(resolved);
     this.writer = mapper.writerFor(resolved);
+    this.inspector =
+        mapper
+            .rebuild()
+            .annotationIntrospector(
+                new StrictIntrospector(mapper.deserializationConfig().getAnnotationIntrospector()))
+            .build()
+            .readerFor(resolved);
   }
 
   /** Returns a codec for a class without type parameters. */
@@ -170,6 +188,10 @@ public final class JsonCodec<T> implements Codec<T> {
       UnknownFieldCheck unknown = new UnknownFieldCheck(reader.getValueType().getRawClass());
       value = reader.withAttribute(UnknownFieldCheck.class, unknown).readValue(json);
       unknown.check(mapper, json, warned);
+      if (!unknown.allNames.isEmpty()) {
+        new StoredJson(typeName, unknown.allNames)
+            .requireNoRenaming(StoredJson.parse(mapper, json), knownPart(value));
+      }
     } catch (JacksonException e) {
       MalformedException malformed =
           new MalformedException("cannot read " + typeName + " from JSON: " + e.getMessage());
@@ -180,5 +202,46 @@ public final class JsonCodec<T> implements Codec<T> {
       throw new MalformedException("cannot read " + typeName + " from JSON: the value is null");
     }
     return value;
+  }
+
+  private JsonNode knownPart(T value) {
+    return StoredJson.parse(mapper, writer.writeValueAsBytes(value));
+  }
+
+  /** For the stores of this library. */
+  @Override
+  public byte[] keepUnknownFields(byte[] former, byte[] next) {
+    UnknownFieldCheck unknown = new UnknownFieldCheck(reader.getValueType().getRawClass());
+    T value;
+    try {
+      value = inspector.withAttribute(UnknownFieldCheck.class, unknown).readValue(former);
+    } catch (JacksonException otherType) {
+      // The caller cannot have derived its value from this one, so it replaces the value on
+      // purpose.
+      return next;
+    }
+    if (unknown.allNames.isEmpty()) {
+      return next;
+    }
+    JsonNode merged = StoredJson.parse(mapper, next);
+    new StoredJson(typeName, unknown.allNames)
+        .copyUnknownFields(StoredJson.parse(mapper, former), knownPart(value), merged);
+    return mapper.writeValueAsBytes(merged);
+  }
+
+  /** Disregards {@code ignoreUnknown}, but not the names that a class declares as ignored. */
+  private static final class StrictIntrospector extends AnnotationIntrospectorPair {
+    private static final long serialVersionUID = 1;
+
+    StrictIntrospector(AnnotationIntrospector plain) {
+      super(plain, AnnotationIntrospector.nopInstance());
+    }
+
+    @Override
+    public JsonIgnoreProperties.Value findPropertyIgnoralByName(
+        MapperConfig<?> config, Annotated annotated) {
+      JsonIgnoreProperties.Value declared = super.findPropertyIgnoralByName(config, annotated);
+      return declared == null ? null : declared.withoutIgnoreUnknown();
+    }
   }
 }

@@ -26,6 +26,9 @@ final class UnknownFieldCheck {
   private final Class<?> type;
   private final Set<String> names = new LinkedHashSet<>();
 
+  /** Includes the unknown fields of nested objects. */
+  final Set<String> allNames = new LinkedHashSet<>();
+
   UnknownFieldCheck(Class<?> type) {
     this.type = type;
   }
@@ -39,9 +42,11 @@ final class UnknownFieldCheck {
         ValueDeserializer<?> deserializer,
         Object beanOrClass,
         String name) {
-      if (context.getAttribute(UnknownFieldCheck.class) instanceof UnknownFieldCheck unknown
-          && deserializer.handledType() == unknown.type) {
-        unknown.names.add(name);
+      if (context.getAttribute(UnknownFieldCheck.class) instanceof UnknownFieldCheck unknown) {
+        unknown.allNames.add(name);
+        if (deserializer.handledType() == unknown.type) {
+          unknown.names.add(name);
+        }
       }
       return false;
     }

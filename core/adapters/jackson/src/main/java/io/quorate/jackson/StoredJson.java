@@ -1,0 +1,169 @@
+package io.quorate.jackson;
+
+import io.quorate.core.argument.Text;
+import io.quorate.core.codec.MalformedException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.util.RawValue;
+
+/**
+ * Compares a stored value with its known part: the JSON that this program writes after reading it.
+ *
+ * @param type names the class in errors
+ * @param unknownNames the names that Jackson has found no field, alias or annotation for
+ */
+record StoredJson(String type, Set<String> unknownNames) {
+  private static final JsonNodeFactory NODES = JsonNodeFactory.instance;
+
+  /** Parses {@code json}. Numbers keep their text, so that writing them again changes no digit. */
+  static JsonNode parse(JsonMapper mapper, byte[] json) {
+    try (JsonParser parser = mapper.createParser(json)) {
+      parser.nextToken();
+      return parse(parser);
+    }
+  }
+
+  private static JsonNode parse(JsonParser parser) {
+    switch (parser.currentToken()) {
+      case START_OBJECT:
+        ObjectNode object = NODES.objectNode();
+        for (String name = parser.nextName(); name != null; name = parser.nextName()) {
+          parser.nextToken();
+          object.set(name, parse(parser));
+        }
+        return object;
+      case START_ARRAY:
+        ArrayNode array = NODES.arrayNode();
+        while (parser.nextToken() != JsonToken.END_ARRAY) {
+          array.add(parse(parser));
+        }
+        return array;
+      case VALUE_NUMBER_INT, VALUE_NUMBER_FLOAT:
+        return NODES.rawValueNode(new RawValue(parser.getString()));
+      case VALUE_TRUE, VALUE_FALSE:
+        return NODES.booleanNode(parser.getBooleanValue());
+      case VALUE_NULL:
+        return NODES.nullNode();
+      default:
+        return NODES.stringNode(parser.getString());
+    }
+  }
+
+  /** Refuses an object that lacks a number or a boolean, and has an unknown field of that kind. */
+  void requireNoRenaming(JsonNode stored, JsonNode known) {
+    if (stored.isArray() && known.isArray()) {
+      for (int i = 0; i < stored.size(); i++) {
+        JsonNode element = stored.get(i);
+        counterpart(element, i, known).ifPresent(its -> requireNoRenaming(element, its));
+      }
+      return;
+    }
+    for (Map.Entry<String, JsonNode> field : known.properties()) {
+      if (stored.has(field.getKey())) {
+        requireNoRenaming(stored.get(field.getKey()), field.getValue());
+      } else if (isDefault(field.getValue())) {
+        requireNotRenamed(field.getKey(), stored, known);
+      }
+    }
+  }
+
+  private static boolean isDefault(JsonNode value) {
+    return !value.isContainer() && List.of("0", "0.0", "false").contains(value.toString());
+  }
+
+  private void requireNotRenamed(String missing, JsonNode stored, JsonNode known) {
+    JsonNode read = known.get(missing);
+    List<String> others = stored.propertyNames().stream().filter(name -> !known.has(name)).toList();
+    // An alias may have supplied the value.
+    if (others.stream()
+        .anyMatch(name -> !unknownNames.contains(name) && stored.get(name).equals(read))) {
+      return;
+    }
+    for (String name : others) {
+      if (unknownNames.contains(name) && stored.get(name).getNodeType() == read.getNodeType()) {
+        String quoted = Text.quote(name);
+        throw new MalformedException(
+            "cannot read "
+                + type
+                + " from JSON: it lacks the field "
+                + Text.quote(missing)
+                + ", and has the unknown field "
+                + quoted
+                + ". If that field was renamed, add @JsonAlias("
+                + quoted
+                + ") to the new one. If it was removed, add @JsonIgnoreProperties("
+                + quoted
+                + ") to its class");
+      }
+    }
+  }
+
+  /** The element of {@code known} that was read from {@code stored}. A set may have a new order. */
+  private static Optional<JsonNode> counterpart(JsonNode stored, int index, JsonNode known) {
+    for (int i = 0; i < known.size() && stored.isContainer(); i++) {
+      JsonNode candidate = known.get((index + i) % known.size());
+      if (stored.properties().stream()
+          .filter(field -> !field.getValue().isContainer() && candidate.has(field.getKey()))
+          .allMatch(field -> field.getValue().equals(candidate.get(field.getKey())))) {
+        return Optional.of(candidate);
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** Copies the unknown fields of {@code stored} to the same places in {@code next}. */
+  void copyUnknownFields(JsonNode stored, JsonNode known, JsonNode next) {
+    if (stored.isArray() && known.isArray() && next.isArray()) {
+      copyToElements(stored, known, next);
+    } else if (next instanceof ObjectNode object) {
+      for (Map.Entry<String, JsonNode> field : stored.properties()) {
+        String name = field.getKey();
+        if (known.has(name) && next.has(name)) {
+          copyUnknownFields(field.getValue(), known.get(name), next.get(name));
+        } else if (!known.has(name) && !next.has(name) && unknownNames.contains(name)) {
+          object.set(name, field.getValue());
+        }
+      }
+    }
+  }
+
+  /** An element has no identity, so only an unchanged element can get its fields back. */
+  private void copyToElements(JsonNode stored, JsonNode known, JsonNode next) {
+    List<JsonNode> unmatched = new ArrayList<>(next.values());
+    Optional<String> homeless = Optional.empty();
+    for (int i = 0; i < stored.size(); i++) {
+      JsonNode element = stored.get(i);
+      JsonNode read = counterpart(element, i, known).orElse(element);
+      int place = unmatched.indexOf(read);
+      if (place >= 0) {
+        copyUnknownFields(element, read, unmatched.remove(place));
+      } else if (homeless.isEmpty()) {
+        homeless =
+            unknownNames.stream().filter(name -> element.findValue(name) != null).findFirst();
+      }
+    }
+    // Without a new element, the missing one was removed, not changed.
+    if (homeless.isPresent() && !unmatched.isEmpty()) {
+      String quoted = Text.quote(homeless.get());
+      throw new IllegalArgumentException(
+          "cannot write "
+              + type
+              + ": a changed element of a list would lose the unknown field "
+              + quoted
+              + ". Write it from a program that has the field. If the field was removed, add"
+              + " @JsonIgnoreProperties("
+              + quoted
+              + ") to its class");
+    }
+  }
+}

@@ -1,0 +1,111 @@
+package io.quorate.jackson;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.fasterxml.jackson.annotation.JsonAlias;
+import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
+import io.quorate.core.codec.MalformedException;
+import io.quorate.core.codec.evolution.EvolvingCodec;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+/** Values that another version of their class has written. */
+class ChangedTypeTest {
+  record Line(String item, long price) {}
+
+  record Cart(String user, List<Line> lines, Map<String, Line> saved) {}
+
+  record Aliased(String item, @JsonAlias("cents") long price) {}
+
+  @JsonIgnoreProperties("cents")
+  record Reduced(String item, long price) {}
+
+  @JsonIgnoreProperties(ignoreUnknown = true)
+  record Lenient(String item) {}
+
+  private static final Line TEA = new Line("tea", 1);
+  private static final Line MUG = new Line("mug", 2);
+  private static final String CART =
+      "{'lines':[{'gift':true,'item':'tea','price':1},{'item':'mug','price':2}],'user':'ada'}";
+
+  private static byte[] json(String text) {
+    return text.replace('\'', '"').getBytes(UTF_8);
+  }
+
+  private static <T> T read(Class<T> type, String text) {
+    return JsonCodec.of(type).decode(json(text));
+  }
+
+  private static <T> String rewrite(Class<T> type, String former, T next) {
+    EvolvingCodec<T> codec = (EvolvingCodec<T>) JsonCodec.of(type);
+    return new String(codec.keepUnknownFields(json(former), codec.encode(next)), UTF_8)
+        .replace('"', '\'');
+  }
+
+  @Test
+  void a_renamed_number_is_refused_at_any_depth_until_an_annotation_explains_it() {
+    String line = "{'cents':450,'item':'tea'}";
+    assertThatThrownBy(() -> read(Line.class, line))
+        .isInstanceOf(MalformedException.class)
+        .hasMessageContainingAll(
+            "price", "@JsonAlias(\"cents\")", "@JsonIgnoreProperties(\"cents\")");
+    for (String cart : List.of("{'lines':[%s]}", "{'saved':{'a':%s}}")) {
+      assertThatThrownBy(() -> read(Cart.class, cart.formatted(line)))
+          .hasMessageContaining("@JsonAlias");
+    }
+
+    assertThat(read(Aliased.class, line)).isEqualTo(new Aliased("tea", 450));
+    assertThat(read(Reduced.class, line)).isEqualTo(new Reduced("tea", 0));
+  }
+
+  @Test
+  void added_and_removed_fields_that_cannot_be_a_renaming_are_read() {
+    assertThat(read(Line.class, "{'item':'tea'}")).isEqualTo(new Line("tea", 0));
+    assertThat(read(Line.class, "{'item':'tea','note':'hot'}")).isEqualTo(new Line("tea", 0));
+    assertThat(read(Line.class, "{'item':'tea','price':0,'stock':3}"))
+        .isEqualTo(new Line("tea", 0));
+    assertThat(read(Aliased.class, "{'cents':0,'item':'tea','stock':3}"))
+        .isEqualTo(new Aliased("tea", 0));
+  }
+
+  @Test
+  void a_rewrite_keeps_unknown_fields_with_their_exact_numbers() {
+    assertThat(rewrite(Line.class, "{'item':'tea','price':1,'tax':[-0.0,1.50]}", MUG))
+        .isEqualTo("{'item':'mug','price':2,'tax':[-0.0,1.50]}");
+    assertThat(rewrite(Lenient.class, "{'item':'tea','new':1}", new Lenient("mug")))
+        .isEqualTo("{'item':'mug','new':1}");
+    assertThat(
+            rewrite(
+                Cart.class,
+                "{'saved':{'a':{'gift':true,'item':'tea','price':1},'b':{'gift':true,'price':1}}}",
+                new Cart(null, null, Map.of("a", MUG))))
+        .isEqualTo("{'saved':{'a':{'item':'mug','price':2,'gift':true}}}");
+  }
+
+  @Test
+  void a_rewrite_drops_declared_fields_and_known_fields_that_became_null() {
+    String former = "{'cents':450,'item':'tea'}";
+    assertThat(rewrite(Aliased.class, former, new Aliased(null, 1))).isEqualTo("{'price':1}");
+    assertThat(rewrite(Reduced.class, former, new Reduced(null, 1))).isEqualTo("{'price':1}");
+  }
+
+  @Test
+  void unchanged_elements_keep_their_fields_when_others_are_added_moved_or_removed() {
+    assertThat(rewrite(Cart.class, CART, new Cart("ada", List.of(new Line("pot", 3), TEA), null)))
+        .contains("[{'item':'pot','price':3},{'item':'tea','price':1,'gift':true}]");
+    assertThat(rewrite(Cart.class, CART, new Cart("ada", List.of(MUG), null)))
+        .doesNotContain("gift");
+  }
+
+  @Test
+  void a_changed_element_with_an_unknown_field_is_refused() {
+    Cart next = new Cart("ada", List.of(new Line("tea", 5), MUG), null);
+
+    assertThatThrownBy(() -> rewrite(Cart.class, CART, next))
+        .isInstanceOf(IllegalArgumentException.class)
+        .hasMessageContaining("@JsonIgnoreProperties(\"gift\")");
+  }
+}

@@ -1,0 +1,149 @@
+package io.quorate.jackson;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.cluster.ClusterOptions;
+import io.quorate.consensus.sharded.ShardOptions;
+import io.quorate.consensus.sharded.ShardedStore;
+import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.Simulation;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** A node with an older class rewrites the values of a node with a newer class. */
+class RollingUpdateTest {
+  record OldAccount(int logins) {}
+
+  record Account(int logins, boolean blocked) {}
+
+  private record Stores<V>(
+      Cluster cluster, ConsistentStore<String, V> plain, ShardedStore<String, V> sharded) {}
+
+  private final Simulation simulation = Simulation.seeded(1);
+  private Stores<OldAccount> old;
+  private Stores<Account> updated;
+
+  private <V> SimNode<Stores<V>> start(String name, Class<V> type) {
+    return simulation.node(
+        NodeId.of(name),
+        environment -> {
+          Cluster cluster = Cluster.open(environment, ClusterOptions.of(name, "a=a:1,b=b:1"));
+          Codec<V> values = JsonCodec.of(type);
+          return new Stores<>(
+              cluster,
+              cluster.store("accounts", Codec.STRING, values),
+              cluster.sharded(
+                  "many", Codec.STRING, values, new ShardOptions(2, 2, Optional.empty())));
+        });
+  }
+
+  @BeforeEach
+  void startNodes() {
+    SimNode<Stores<OldAccount>> a = start("a", OldAccount.class);
+    SimNode<Stores<Account>> b = start("b", Account.class);
+    simulation.run(Duration.ofSeconds(1));
+    old = a.service();
+    updated = b.service();
+    await(old.cluster.ready());
+    await(updated.cluster.ready());
+  }
+
+  @AfterEach
+  void close() {
+    simulation.close();
+  }
+
+  private <T> T await(CompletableFuture<T> future) {
+    return simulation.await(future, Duration.ofMinutes(2));
+  }
+
+  @Test
+  void conditional_writes_keep_the_new_field_whether_or_not_the_node_has_read_it() {
+    long unread = await(updated.plain.put("ada", new Account(1, true)));
+    long own = await(old.plain.compareAndSet("ada", unread, new OldAccount(2))).orElseThrow();
+    await(old.plain.transaction().ifVersion("ada", own).put("ada", new OldAccount(3)).commit());
+    await(old.plain.update("ada", found -> new OldAccount(found.orElseThrow().logins + 1)));
+
+    assertThat(await(updated.plain.get("ada")).orElseThrow().value())
+        .isEqualTo(new Account(4, true));
+    assertThat(await(old.plain.compareAndSet("ada", unread, new OldAccount(9)))).isEmpty();
+  }
+
+  @Test
+  void conditional_writes_to_shards_keep_the_new_field() {
+    long unread = await(updated.sharded.put("ada", new Account(1, true)));
+    await(old.sharded.compareAndSet("ada", unread, new OldAccount(2))).orElseThrow();
+    await(old.sharded.update("ada", found -> new OldAccount(found.orElseThrow().logins + 1)));
+    await(
+        old.sharded.transact(
+            its ->
+                its.get("ada")
+                    .thenAccept(
+                        found -> its.put("ada", new OldAccount(found.orElseThrow().logins + 1)))));
+
+    assertThat(await(updated.sharded.get("ada")).orElseThrow().value())
+        .isEqualTo(new Account(4, true));
+  }
+
+  @Test
+  void a_put_replaces_the_whole_value() {
+    await(updated.plain.put("ada", new Account(1, true)));
+    await(old.plain.get("ada"));
+    await(old.plain.put("ada", new OldAccount(2)));
+
+    assertThat(await(updated.plain.get("ada")).orElseThrow().value())
+        .isEqualTo(new Account(2, false));
+  }
+
+  @Test
+  void a_later_put_does_not_overtake_a_write_that_must_read_first() {
+    long version = await(updated.plain.put("ada", new Account(1, true)));
+    long shardVersion = await(updated.sharded.put("ada", new Account(1, true)));
+
+    var first =
+        old.plain
+            .transaction()
+            .ifVersion("ada", version)
+            .put("ada", new OldAccount(2))
+            .put("bob", new OldAccount(1))
+            .commit();
+    var second = old.plain.put("bob", new OldAccount(2));
+    var firstInShard = old.sharded.compareAndSet("ada", shardVersion, new OldAccount(2));
+    var secondInShard = old.sharded.put("ada", new OldAccount(3));
+
+    assertThat(await(first).version()).isLessThan(await(second));
+    assertThat(await(firstInShard).orElseThrow()).isLessThan(await(secondInShard));
+  }
+
+  record OldTeam(List<OldAccount> members) {}
+
+  record Team(List<Account> members) {}
+
+  @Test
+  void a_write_that_cannot_keep_a_field_is_refused() {
+    var teams = updated.cluster.store("teams", Codec.STRING, JsonCodec.of(Team.class));
+    var oldTeams = old.cluster.store("teams", Codec.STRING, JsonCodec.of(OldTeam.class));
+    Team team = new Team(List.of(new Account(1, true)));
+    long version = await(teams.put("red", team));
+
+    assertThatThrownBy(
+            () ->
+                await(
+                    oldTeams.compareAndSet(
+                        "red", version, new OldTeam(List.of(new OldAccount(2))))))
+        .hasCauseInstanceOf(RefusedException.class)
+        .hasMessageContaining("blocked");
+    assertThat(await(teams.get("red")).orElseThrow().value()).isEqualTo(team);
+  }
+}
