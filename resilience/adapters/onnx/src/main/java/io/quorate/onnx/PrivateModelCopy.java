@@ -6,9 +6,11 @@ import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -23,11 +25,17 @@ import org.slf4j.LoggerFactory;
 final class PrivateModelCopy implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(OnnxModel.class);
 
-  /** Followed by the id and the start time of the process. {@link OnnxFolder} ignores the name. */
+  /** Followed by the id, start time and host of the process. {@link OnnxFolder} ignores it. */
   private static final String PREFIX = ".quorate-weights-";
 
   private static final Pattern NAME =
-      Pattern.compile(Pattern.quote(PREFIX) + "([0-9]{1,18})-[0-9]+-.*");
+      Pattern.compile(Pattern.quote(PREFIX) + "([0-9]{1,18})-[0-9]+-([0-9a-f]+)-.*");
+
+  /** Containers and machines may share a folder, but cannot see each other's processes. */
+  private static final String HOST = Integer.toHexString(hostName().hashCode());
+
+  /** After this time, the copy of another host counts as abandoned. */
+  private static final Duration LONGEST_LOAD = Duration.ofDays(1);
 
   private final Path folder;
   private final Path model;
@@ -75,13 +83,17 @@ final class PrivateModelCopy implements AutoCloseable {
   /**
    * A copy in a file system in memory would stay there beside the weights that the runtime packs.
    */
-  private static Path placeFor(long bytes, Path temporary, Path source) throws IOException {
+  static Path placeFor(long bytes, Path temporary, Path source) throws IOException {
     boolean fitsTemporary = fits(bytes, temporary);
     if (fitsTemporary && !isInMemory(temporary)) {
       return temporary;
     } else if (fits(bytes, source)) {
       return source;
     } else if (fitsTemporary) {
+      log.warn(
+          "copy of weights takes memory: set -Djava.io.tmpdir to a disk folder={} bytes={}",
+          temporary,
+          bytes);
       return temporary;
     }
     throw new IOException(
@@ -89,7 +101,8 @@ final class PrivateModelCopy implements AutoCloseable {
             + bytes
             + " bytes in "
             + temporary
-            + " (java.io.tmpdir) or beside the model");
+            + " or beside the model: set -Djava.io.tmpdir to a disk with room, or call"
+            + " OnnxModel.openInPlace for files that never change");
   }
 
   private static boolean fits(long bytes, Path folder) {
@@ -108,7 +121,16 @@ final class PrivateModelCopy implements AutoCloseable {
 
   private static String prefixOf(ProcessHandle process) {
     long startMillis = process.info().startInstant().map(Instant::toEpochMilli).orElse(0L);
-    return PREFIX + process.pid() + "-" + startMillis + "-";
+    return PREFIX + process.pid() + "-" + startMillis + "-" + HOST + "-";
+  }
+
+  /** Avoids {@code InetAddress}, which may wait for a name server. */
+  private static String hostName() {
+    try {
+      return Files.readString(Path.of("/proc/sys/kernel/hostname"));
+    } catch (IOException notLinux) {
+      return Objects.toString(System.getenv("COMPUTERNAME"), "");
+    }
   }
 
   /** Deletes the copies of this user's processes that were killed while they loaded. */
@@ -127,10 +149,25 @@ final class PrivateModelCopy implements AutoCloseable {
   private static boolean isLeftover(Path entry) {
     String name = entry.getFileName().toString();
     Matcher parts = NAME.matcher(name);
-    return parts.matches()
-        && ProcessHandle.of(Long.parseLong(parts.group(1)))
-            .filter(process -> name.startsWith(prefixOf(process)))
-            .isEmpty();
+    if (!parts.matches()) {
+      return false;
+    } else if (!parts.group(2).equals(HOST)) {
+      return isAbandoned(entry);
+    }
+    return ProcessHandle.of(Long.parseLong(parts.group(1)))
+        .filter(process -> name.startsWith(prefixOf(process)))
+        .isEmpty();
+  }
+
+  /** NFS keeps a deleted file that is still mapped under a name that begins with ".nfs". */
+  private static boolean isAbandoned(Path copy) {
+    try (Stream<Path> files = Files.walk(copy)) {
+      return Files.getLastModifiedTime(copy).toInstant().plus(LONGEST_LOAD).isBefore(Instant.now())
+          && files.noneMatch(file -> file.getFileName().toString().startsWith(".nfs"));
+    } catch (IOException | UncheckedIOException e) {
+      log.debug("copy of weights not examined folder={}", copy, e);
+      return false;
+    }
   }
 
   private static void delete(Path folder) throws IOException {

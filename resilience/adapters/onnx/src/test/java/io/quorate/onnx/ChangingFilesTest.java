@@ -1,6 +1,7 @@
 package io.quorate.onnx;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import io.quorate.resilience.serving.Tensor;
@@ -131,7 +132,13 @@ class ChangingFilesTest {
     moveIntoPlace(1);
     Path file = model("weights");
     try (PrivateModelCopy running = PrivateModelCopy.of(file, List.of("weights"), temporary)) {
-      String name = ".quorate-weights-" + ProcessHandle.current().pid() + "-1-1";
+      String name =
+          running
+              .model()
+              .getParent()
+              .getFileName()
+              .toString()
+              .replaceFirst("(-[0-9]+)-[0-9]+", "$1-1");
       Path left = Files.createDirectory(running.model().getParent().resolveSibling(name));
       Files.write(left.resolve("weights"), table(1));
 
@@ -140,6 +147,31 @@ class ChangingFilesTest {
       assertThat(left).doesNotExist();
       assertThat(running.model()).exists();
     }
+  }
+
+  @Test
+  void the_copy_of_another_host_stays_until_it_is_old_and_unused() throws IOException {
+    moveIntoPlace(1);
+    String prefix = ".quorate-weights-" + ProcessHandle.current().pid() + "-1-abc-";
+    Path loading = Files.createDirectory(temporary.resolve(prefix + 1));
+    Path mapped = Files.createDirectory(temporary.resolve(prefix + 2));
+    Path abandoned = Files.createDirectory(temporary.resolve(prefix + 3));
+    Files.createFile(mapped.resolve(".nfs0001"));
+    assertThat(mapped.toFile().setLastModified(1_000)).isTrue();
+    assertThat(abandoned.toFile().setLastModified(1_000)).isTrue();
+
+    OnnxModelOpener.open(model("weights"), temporary, () -> {}).close();
+
+    assertThat(loading).exists();
+    assertThat(mapped).exists();
+    assertThat(abandoned).doesNotExist();
+  }
+
+  @Test
+  void a_lack_of_room_is_refused_with_its_remedies() {
+    assertThatIOException()
+        .isThrownBy(() -> PrivateModelCopy.placeFor(Long.MAX_VALUE, temporary, folder))
+        .withMessageContainingAll("-Djava.io.tmpdir", "openInPlace");
   }
 
   @Test
