@@ -394,7 +394,7 @@ public final class ModelRegistry<I, O> implements Lifecycle {
                 .update(
                     name, now -> now.isMain(version) ? now.releasing(version, plan, false) : now);
           }
-          return gates.new Attempt(member(), version, plan, gate).begin(entry);
+          return gates.new Attempt(member(), version, plan, gate, isOnce).begin(entry);
         };
     return reply(
         () ->

@@ -2,17 +2,21 @@ package io.quorate.models;
 
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
+import java.lang.reflect.Method;
+import java.lang.reflect.RecordComponent;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalDouble;
 import java.util.TreeMap;
 
 /**
  * The NaNs and infinities in each output of an answer. Counts are compared instead of positions,
  * since a retrained version may mask or pad other elements.
  *
- * @param outputs by the name and shape of each output
+ * @param outputs by the name of each output
  */
 record NonFiniteCount(Map<String, Count> outputs) {
   static final NonFiniteCount NONE = new NonFiniteCount(Map.of());
@@ -20,23 +24,55 @@ record NonFiniteCount(Map<String, Count> outputs) {
   /** Bounds the search in collections that contain themselves. */
   private static final int MAX_DEPTH = 4;
 
+  /** Leaves out the accessors that a module hides. */
+  private static final ClassValue<List<Method>> ACCESSORS =
+      new ClassValue<>() {
+        @Override
+        protected List<Method> computeValue(Class<?> type) {
+          return Arrays.stream(type.getRecordComponents())
+              .map(RecordComponent::getAccessor)
+              .filter(Method::trySetAccessible)
+              .toList();
+        }
+      };
+
   /** The elements of one output. */
   static final class Count {
+    private final long[] shape;
     private long elements;
+    private long finite;
     private long nans;
-    private long infinities;
+    private long masked;
+
+    private Count(long... shape) {
+      this.shape = shape;
+    }
 
     private void add(double value) {
       elements++;
-      if (!Double.isFinite(value)) {
-        nans += Double.isNaN(value) ? 1 : 0;
-        infinities += Double.isNaN(value) ? 0 : 1;
+      if (Double.isFinite(value)) {
+        finite++;
+      } else if (Double.isNaN(value)) {
+        nans++;
+      } else if (value < 0) {
+        masked++;
       }
+    }
+
+    /** Negative infinity is a mask, unless it leaves no finite element. */
+    private long infinities() {
+      return elements - finite - nans - (finite > 0 ? masked : 0);
+    }
+
+    private boolean hasSizeOf(Count other) {
+      return elements == other.elements && Arrays.equals(shape, other.shape);
     }
 
     private Count addAll(Object value, int depth) {
       if (value instanceof Float || value instanceof Double) {
         add(((Number) value).doubleValue());
+      } else if (value instanceof OptionalDouble number) {
+        number.ifPresent(this::add);
       } else if (value instanceof float[] floats) {
         for (float each : floats) {
           add(each);
@@ -61,7 +97,7 @@ record NonFiniteCount(Map<String, Count> outputs) {
       int infinity = tensor.type() == Tensor.Type.FP16 ? 0x7C00 : 0x7F80;
       for (short bits : (short[]) tensor.values()) {
         int size = bits & 0x7FFF;
-        add(size < infinity ? 0 : size == infinity ? Double.POSITIVE_INFINITY : Double.NaN);
+        add(size < infinity ? 0 : size == infinity ? bits * Double.POSITIVE_INFINITY : Double.NaN);
       }
     }
 
@@ -70,12 +106,29 @@ record NonFiniteCount(Map<String, Count> outputs) {
         return parts;
       } else if (value instanceof Map<?, ?> map) {
         return map.values();
+      } else if (value instanceof Tensors tensors) {
+        return tensors.byName().values();
+      } else if (value instanceof Optional<?> optional) {
+        return optional.stream().toList();
+      } else if (value instanceof Record) {
+        return ACCESSORS.get(value.getClass()).stream().map(part -> read(part, value)).toList();
       }
       return Arrays.asList(value instanceof Object[] parts ? parts : new Object[0]);
     }
+
+    private static Object read(Method accessor, Object owner) {
+      try {
+        return accessor.invoke(owner);
+      } catch (ReflectiveOperationException e) {
+        throw new IllegalStateException(accessor + " has failed", e);
+      }
+    }
   }
 
-  /** Scans tensors, numbers, and arrays, collections and maps of them. Takes linear time. */
+  /**
+   * Scans tensors and numbers, also in arrays, collections, maps, optionals and records. Takes
+   * linear time.
+   */
   static NonFiniteCount of(Object answer) {
     Map<String, Count> outputs = new TreeMap<>();
     if (answer instanceof Tensors tensors) {
@@ -83,14 +136,15 @@ record NonFiniteCount(Map<String, Count> outputs) {
           .byName()
           .forEach(
               (name, tensor) ->
-                  outputs.put(
-                      "output " + name + " " + Arrays.toString(tensor.shape()),
-                      new Count().addAll(tensor, 0)));
+                  outputs.put("output " + name, new Count(tensor.shape()).addAll(tensor, 0)));
     } else {
-      Count count = new Count().addAll(answer, 0);
-      outputs.put("answer of " + count.elements + " numbers", count);
+      outputs.put("answer", new Count().addAll(answer, 0));
     }
     return new NonFiniteCount(outputs);
+  }
+
+  private boolean hasFinite() {
+    return outputs.values().stream().anyMatch(count -> count.finite > 0);
   }
 
   boolean hasNan() {
@@ -98,12 +152,14 @@ record NonFiniteCount(Map<String, Count> outputs) {
   }
 
   boolean hasInfinity() {
-    return outputs.values().stream().anyMatch(count -> count.infinities > 0);
+    return outputs.values().stream().anyMatch(count -> count.infinities() > 0);
   }
 
   /**
    * Describes an output that has more NaNs than in {@code other}, or as many and more infinities.
-   * Empty if there is none, or if {@code other} has such an output too.
+   * An output of another size counts only if it has no finite element, and one of another name only
+   * if the whole answer has none. Empty if there is no such output, or if {@code other} has one
+   * too.
    */
   Optional<String> excessOver(NonFiniteCount other) {
     return firstExcess(other).filter(any -> other.firstExcess(this).isEmpty());
@@ -112,11 +168,20 @@ record NonFiniteCount(Map<String, Count> outputs) {
   private Optional<String> firstExcess(NonFiniteCount other) {
     for (Map.Entry<String, Count> output : outputs.entrySet()) {
       Count own = output.getValue();
-      Count theirs = other.outputs.getOrDefault(output.getKey(), own);
-      if (own.nans > theirs.nans) {
-        return Optional.of("its " + output.getKey() + " has NaN");
-      } else if (own.nans == theirs.nans && own.infinities > theirs.infinities) {
-        return Optional.of("its " + output.getKey() + " has Infinity");
+      Count theirs = other.outputs.get(output.getKey());
+      boolean isWorse;
+      if (theirs == null) {
+        isWorse = own.elements > 0 && !hasFinite() && other.hasFinite() && !other.hasNan();
+      } else if (own.hasSizeOf(theirs)) {
+        isWorse =
+            own.nans > theirs.nans
+                || (own.nans == theirs.nans && own.infinities() > theirs.infinities());
+      } else {
+        isWorse = own.elements > 0 && own.finite == 0 && theirs.finite > 0 && theirs.nans == 0;
+      }
+      if (isWorse) {
+        boolean hasMoreNans = own.nans > (theirs == null ? 0 : theirs.nans);
+        return Optional.of("its " + output.getKey() + (hasMoreNans ? " has NaN" : " has Infinity"));
       }
     }
     return Optional.empty();

@@ -45,15 +45,22 @@ final class ReleaseGateRunner<I, O> {
     private final String version;
     private final ReleaseOptions plan;
     private final ReleaseGate<I, O> gate;
+    private final boolean isOnce;
 
     /** Completes with the gate's objection, or fails at its timeout. */
     private final CompletableFuture<Optional<String>> verdict = new CompletableFuture<>();
 
-    Attempt(RegistryMember member, String version, ReleaseOptions plan, ReleaseGate<I, O> gate) {
+    Attempt(
+        RegistryMember member,
+        String version,
+        ReleaseOptions plan,
+        ReleaseGate<I, O> gate,
+        boolean isOnce) {
       this.member = member;
       this.version = version;
       this.plan = plan;
       this.gate = gate;
+      this.isOnce = isOnce;
     }
 
     /** Scores the versions, and stores either the release or its refusal. */
@@ -86,7 +93,7 @@ final class ReleaseGateRunner<I, O> {
     }
 
     private ModelEntry decide(ModelEntry before, ModelEntry now, Optional<String> objection) {
-      if (now.isMain(version)) {
+      if (now.isMain(version) || (isOnce && now.hasOutcome(version))) {
         return now;
       } else if (!now.main().equals(before.main())) {
         throw new RefusedException(

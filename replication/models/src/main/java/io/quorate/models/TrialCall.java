@@ -84,7 +84,7 @@ final class TrialCall<T> {
       try {
         nonFinite = NonFiniteCount.of(value);
       } catch (RuntimeException e) {
-        log.debug("answer not searched for NaN, since its collection has failed", e);
+        log.debug("answer not searched for NaN, since a part of it cannot be read", e);
       }
     }
 

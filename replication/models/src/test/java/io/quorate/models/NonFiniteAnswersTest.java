@@ -9,6 +9,7 @@ import io.quorate.resilience.serving.Tensors;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.IntFunction;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -42,6 +43,36 @@ class NonFiniteAnswersTest {
         .isFalse();
     assertThat(loses(output("y", 1).with("z", Tensor.row(NaN)), output("y", 1))).isFalse();
     assertThat(loses(output("y", 1, NaN), output("y", 1))).isFalse();
+  }
+
+  @Test
+  void an_answer_without_any_number_loses_whatever_its_size_or_name() {
+    assertThat(loses(new float[] {NaN, NaN, NaN}, new float[] {1, 2})).isTrue();
+    assertThat(loses(output("y", NaN, NaN).with("z", Tensor.row(1)), output("y", 1))).isTrue();
+    assertThat(loses(output("z", NaN), output("y", 1))).isTrue();
+    assertThat(loses(new float[] {NaN, NaN, NaN}, new float[] {1, NaN})).isFalse();
+    assertThat(loses(new float[0], new float[] {1})).isFalse();
+    assertThat(NonFiniteCount.of(NaN).excessOver(NonFiniteCount.NONE)).isEmpty();
+  }
+
+  @Test
+  void a_version_may_mask_more_logits_but_not_all() {
+    float[] masked = {1, NEGATIVE_INFINITY};
+    Tensor halves = Tensor.typed(Tensor.Type.FP16, new short[] {0, (short) 0xFC00}, 2);
+
+    assertThat(loses(masked, new float[] {1, -1e9f})).isFalse();
+    assertThat(NonFiniteCount.of(halves).hasInfinity()).isFalse();
+    assertThat(loses(new float[] {NEGATIVE_INFINITY, NEGATIVE_INFINITY}, masked)).isTrue();
+    assertThat(loses(new float[] {1, Float.POSITIVE_INFINITY}, masked)).isTrue();
+  }
+
+  private record Scored(String label, float score) {}
+
+  @Test
+  void numbers_are_found_in_records_optionals_and_lists_of_tensors() {
+    assertThat(loses(List.of(new Scored(null, NaN)), List.of(new Scored("a", 1)))).isTrue();
+    assertThat(loses(Optional.of(NaN), Optional.of(1f))).isTrue();
+    assertThat(loses(List.of(output("y", NaN)), List.of(output("y", 1)))).isTrue();
   }
 
   private static ScoredNode serving(IntFunction<float[]> stable, IntFunction<float[]> next) {

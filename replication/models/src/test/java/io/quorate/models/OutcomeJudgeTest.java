@@ -115,6 +115,26 @@ class OutcomeJudgeTest {
     return recorder.tally();
   }
 
+  /** Outcomes are 1 or -1. Both versions get 55 % of ones during the step. */
+  private static OutcomeTally thumbs(double laterPercent) {
+    SplittableRandom random = new SplittableRandom(1);
+    OutcomeRecorder recorder = new OutcomeRecorder("m", TRIAL, ReleaseOptions.defaults());
+    for (int i = 0; i < 200_000; i++) {
+      boolean isStep = i < 100_000;
+      String version = isStep && i % 20 > 0 ? "old" : "new";
+      OutcomeReceipt receipt =
+          recorder.receipt(isStep ? 5 : 100, version, "user " + i, 0).orElseThrow();
+      recorder.add(receipt, random.nextDouble(100) < (isStep ? 55 : laterPercent) ? 1 : -1, 0);
+    }
+    return recorder.tally();
+  }
+
+  @Test
+  void outcomes_of_both_signs_may_drift_after_the_steps_but_not_collapse() {
+    assertThat(OutcomeJudge.objection(thumbs(50))).isEmpty();
+    assertThat(OutcomeJudge.objection(thumbs(10))).isPresent();
+  }
+
   @Test
   void six_thousand_outcomes_of_each_version_detect_a_loss_of_five_points() {
     long detected =

@@ -98,6 +98,21 @@ class ReleaseGateTest {
   }
 
   @Test
+  void a_slower_gate_does_not_undo_a_rollback() {
+    CompletableFuture<Void> slow =
+        node.registry().releaseOnce(MODEL, "equal", AT_ONCE, taking(Duration.ofSeconds(30)));
+    node.sim.run(Duration.ofSeconds(1));
+    node.await(node.registry().release(MODEL, "equal", AT_ONCE));
+    node.await(node.registry().rollback(MODEL, "equal"));
+    assertThat(slow).isNotDone();
+
+    node.sim.run(Duration.ofSeconds(90));
+
+    assertThat(node.registry().models().get(0).main()).contains("good");
+    assertThat(node.failureOf(slow)).isInstanceOf(RolledBackException.class);
+  }
+
+  @Test
   void a_gate_that_throws_or_hangs_fails_only_its_release() {
     ReleaseGate<Integer, float[]> throwing =
         ReleaseGate.of(

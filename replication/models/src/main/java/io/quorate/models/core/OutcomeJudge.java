@@ -4,9 +4,11 @@ import io.quorate.models.core.OutcomeTally.Sum;
 import java.math.BigDecimal;
 import java.math.MathContext;
 import java.util.ArrayList;
+import java.util.DoubleSummaryStatistics;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * Decides from reported outcomes whether a version is worse than the stable one. Pure.
@@ -113,13 +115,29 @@ public final class OutcomeJudge {
         || meanDelay(own) + 1 < MATURITY * meanDelay(stable)) {
       return Optional.empty();
     }
-    return compare(Estimate.of(own), Estimate.of(stable), LEAST_HISTORICAL_LOSS)
+    Estimate past = Estimate.of(stable);
+    // Outcomes of both signs cancel, so their mean says nothing about their scale.
+    double deviation = hasBothSigns(tally) ? Math.sqrt(past.variance * past.size) : 0;
+    double scale = Math.max(Math.abs(past.mean), deviation);
+    return compare(Estimate.of(own), past, LEAST_HISTORICAL_LOSS * scale)
         .map(reason -> reason + " during the steps");
   }
 
-  /** Tests whether the loss exceeds the fraction {@code allowed} of the stable mean. */
+  private static boolean hasBothSigns(OutcomeTally tally) {
+    DoubleSummaryStatistics means =
+        IntStream.rangeClosed(0, OutcomeTally.LAST_STEP)
+            .boxed()
+            .flatMap(step -> Stream.of(tally.groups(step, true), tally.groups(step, false)))
+            .flatMap(List::stream)
+            .filter(group -> group.count() > 0)
+            .mapToDouble(Sum::mean)
+            .summaryStatistics();
+    return means.getMin() < 0 && means.getMax() > 0;
+  }
+
+  /** Tests whether the loss exceeds {@code allowed}. */
   private static Optional<String> compare(Estimate own, Estimate stable, double allowed) {
-    double loss = stable.mean - own.mean - allowed * Math.abs(stable.mean);
+    double loss = stable.mean - own.mean - allowed;
     double size = Math.min(own.size, stable.size);
     if (size < FEWEST_OUTCOMES || loss <= LEAST_LOSS * Math.abs(stable.mean)) {
       return Optional.empty();
