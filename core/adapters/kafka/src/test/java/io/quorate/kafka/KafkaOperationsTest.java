@@ -176,7 +176,9 @@ class KafkaOperationsTest {
     get(bus.create("prices", KafkaBus.topicOptions().withPartitions(1)));
     BlockingQueue<Delivery> group = new LinkedBlockingQueue<>();
     get(bus.subscribe("prices", SubscribeOptions.defaults(), got::add));
-    get(bus.subscribe("prices", SubscribeOptions.defaults().withGroup("g"), group::add));
+    get(
+        bus.subscribe(
+            "prices", SubscribeOptions.group("g").withStart(StartPosition.LATEST), group::add));
 
     NewPartitions more = NewPartitions.increaseTo(4);
     admin.createPartitions(Map.of(prefix + ".prices", more)).all().get();
@@ -212,7 +214,9 @@ class KafkaOperationsTest {
       assertThat(takeText()).isEqualTo("1");
 
       BlockingQueue<Delivery> group = new LinkedBlockingQueue<>();
-      get(bus.subscribe("clicks", SubscribeOptions.defaults().withGroup("g"), group::add));
+      get(
+          bus.subscribe(
+              "clicks", SubscribeOptions.group("g").withStart(StartPosition.LATEST), group::add));
       theirs.send(new ProducerRecord<>(clicks, last, null, new byte[] {'2'})).get();
       assertThat(group.take().message().text()).isEqualTo("2");
     }
@@ -242,7 +246,7 @@ class KafkaOperationsTest {
   @Test
   void a_group_begins_with_a_second_topic_where_its_member_says() throws Exception {
     KafkaBus bus = bus();
-    SubscribeOptions mailer = SubscribeOptions.defaults().withGroup("mailer");
+    SubscribeOptions mailer = SubscribeOptions.group("mailer").withStart(StartPosition.LATEST);
     get(bus.create("orders", KafkaBus.topicOptions()));
     get(bus.create("invoices", KafkaBus.topicOptions()));
     get(bus.publish("invoices", Message.of("old")));
