@@ -63,7 +63,8 @@ class OutcomesTest {
 
       all.await(all.first().release(MODEL, "two", ReleaseOptions.defaults().withSteps(50)));
       assertThat(counted).isZero();
-      all.until(() -> all.status("eu-member").main().orElseThrow().equals("one"));
+      assertThat(all.first().models().get(0).main()).contains("two");
+      all.until(() -> all.first().models().get(0).main().orElseThrow().equals("one"));
 
       // The receipts of the former release do not count for the next one.
       isPaused = true;
