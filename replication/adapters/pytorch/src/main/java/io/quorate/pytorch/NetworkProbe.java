@@ -11,6 +11,7 @@ import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * Stores a network's answer to a fixed input with its weights, and detects another network by it.
@@ -46,8 +47,18 @@ final class NetworkProbe {
             + ";"
             + answer.length
             + ";"
-            + sample.stream().map(Float::toHexString).collect(Collectors.joining(" ")));
+            + rounded(sample).map(Float::toHexString).collect(Collectors.joining(" ")));
     return weights.withMetadata(metadata);
+  }
+
+  /**
+   * Keeps nine bits of the largest value. Nodes with different CPUs then almost always export equal
+   * bytes, which a registry requires of one version.
+   */
+  private static Stream<Float> rounded(List<Float> sample) {
+    double largest = sample.stream().mapToDouble(Math::abs).max().orElse(0);
+    double unit = Math.scalb(1.0, Math.getExponent(largest) - 8);
+    return sample.stream().map(value -> (float) (Math.round(value / unit) * unit));
   }
 
   /** The same weights for any network. */

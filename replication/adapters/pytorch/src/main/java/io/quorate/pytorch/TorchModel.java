@@ -198,7 +198,8 @@ public final class TorchModel<B> implements AutoCloseable {
           "a network in Java cannot be stored with its weights: load a script, or call weights");
     }
     try {
-      return EmbeddedScript.addTo(weights, source.script(), input);
+      // The script needs no probe, which could give the same version other bytes on another CPU.
+      return EmbeddedScript.addTo(NetworkProbe.removeFrom(weights), source.script(), input);
     } catch (IOException e) {
       throw new UncheckedIOException("script " + source.script() + " cannot be read: " + e, e);
     }

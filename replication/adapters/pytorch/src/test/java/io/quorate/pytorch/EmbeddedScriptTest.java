@@ -94,6 +94,13 @@ class EmbeddedScriptTest {
   }
 
   @Test
+  void weights_with_a_script_have_no_probe_so_that_a_version_keeps_its_bytes() {
+    try (var relu = load("relu")) {
+      assertThat(relu.withNetwork(weightsOf(relu)).metadata()).containsOnlyKeys(KEY);
+    }
+  }
+
+  @Test
   void the_first_format_is_read_and_a_damaged_one_is_refused() throws IOException {
     Path file = folder.resolve("golden.pt");
     String golden = "01" + "010000000000000004" + "02" + "0161000107" + "01620102";

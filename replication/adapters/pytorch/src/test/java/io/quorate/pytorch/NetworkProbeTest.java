@@ -9,6 +9,7 @@ import ai.djl.nn.Activation;
 import ai.djl.nn.SequentialBlock;
 import ai.djl.nn.core.Linear;
 import ai.djl.nn.norm.Dropout;
+import io.quorate.replication.training.ParameterLayout;
 import io.quorate.replication.training.Weights;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -64,6 +65,19 @@ class NetworkProbeTest {
         var served = same.open(published())) {
       assertThat(served.bytes()).isPositive();
     }
+  }
+
+  @Test
+  void the_last_bits_of_an_answer_do_not_change_the_export() {
+    Weights weights = Weights.of(ParameterLayout.of("w", 1), new float[1]);
+    long[] shape = {2, 1};
+    Map<String, String> probe =
+        NetworkProbe.addTo(weights, shape, new float[] {0.7f, 0}).metadata();
+
+    assertThat(NetworkProbe.addTo(weights, shape, new float[] {0.700001f, -1e-7f}).metadata())
+        .isEqualTo(probe);
+    assertThat(NetworkProbe.addTo(weights, shape, new float[] {0.71f, 0}).metadata())
+        .isNotEqualTo(probe);
   }
 
   @Test

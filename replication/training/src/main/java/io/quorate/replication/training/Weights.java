@@ -178,12 +178,13 @@ public final class Weights {
 
   /**
    * The same tensors with other metadata. The names of tied tensors stay, and so does {@code
-   * quorate.probe}, which identifies the network of the tensors.
+   * quorate.probe}, which identifies the network of the tensors; an empty value removes it.
    */
   public Weights withMetadata(Map<String, String> metadata) {
     Map<String, String> all = new TreeMap<>(this.metadata);
     all.keySet().removeIf(key -> !contains(key) && !key.equals("quorate.probe"));
     all.putAll(metadata);
+    all.remove("quorate.probe", "");
     return new Weights(layout, values, integers, all);
   }
 
