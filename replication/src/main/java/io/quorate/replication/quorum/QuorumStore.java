@@ -197,7 +197,7 @@ public interface QuorumStore<K, V> extends KeyValue<K, V>, Lifecycle {
    * io.quorate.core.RefusedException} if another is in progress or came first, if a new node does
    * not answer or has no room, or if the change was cancelled, and {@link
    * io.quorate.core.IndeterminateException} if how it ends is not known: the store was closed, or
-   * nothing has moved for {@link MoveOptions#timeout}. It then goes on all the same, and {@link
+   * nothing has moved for {@link MoveOptions#patience}. It then goes on all the same, and {@link
    * #changeInProgress} tells.
    *
    * @param listener told how far it is, on the store's event loop, every {@link

@@ -1,5 +1,5 @@
 /**
- * Runs the recipes of the manual. Each block of the page appears here word for word, which
- * {@link io.quorate.resilience.recipes.RecipesPageTest} checks.
+ * Runs the recipes of the manual. Each block of the page appears here word for word, which {@link
+ * io.quorate.resilience.recipes.RecipesPageTest} checks.
  */
 package io.quorate.resilience.recipes;
