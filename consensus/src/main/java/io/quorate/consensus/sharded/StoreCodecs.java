@@ -3,7 +3,7 @@ package io.quorate.consensus.sharded;
 import io.quorate.consensus.replica.ResultDecodingMode;
 import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.Versioned;
-import io.quorate.consensus.store.access.UnknownFieldKeeper;
+import io.quorate.consensus.store.typed.UnknownFieldKeeper;
 import io.quorate.core.Environment;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.codec.Codec;

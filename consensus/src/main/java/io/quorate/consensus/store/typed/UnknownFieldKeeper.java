@@ -1,4 +1,4 @@
-package io.quorate.consensus.store.access;
+package io.quorate.consensus.store.typed;
 
 import io.quorate.consensus.store.Versioned;
 import io.quorate.core.RefusedException;

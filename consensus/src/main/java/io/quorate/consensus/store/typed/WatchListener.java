@@ -1,5 +1,6 @@
-package io.quorate.consensus.store;
+package io.quorate.consensus.store.typed;
 
+import io.quorate.consensus.store.StoreEvent;
 import io.quorate.consensus.store.access.StoreAccess;
 import io.quorate.consensus.store.state.KeyChange;
 import io.quorate.core.Environment;
@@ -13,7 +14,7 @@ import org.slf4j.LoggerFactory;
  * Calls a user's listener for each change. Exceptions, and values that its codecs cannot decode,
  * are logged and counted; the next change is delivered all the same.
  */
-final class WatchListener<K, V> implements StoreAccess.PageReader {
+public final class WatchListener<K, V> implements StoreAccess.PageReader {
   private static final Logger log = LoggerFactory.getLogger(WatchListener.class);
 
   private final Codec<K> keys;
@@ -21,7 +22,7 @@ final class WatchListener<K, V> implements StoreAccess.PageReader {
   private final Consumer<? super StoreEvent<K, V>> listener;
   private final Metrics.Counter failures;
 
-  WatchListener(
+  public WatchListener(
       Environment environment,
       Codec<K> keys,
       Codec<V> values,

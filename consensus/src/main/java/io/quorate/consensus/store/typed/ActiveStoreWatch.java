@@ -1,6 +1,7 @@
-package io.quorate.consensus.store;
+package io.quorate.consensus.store.typed;
 
 import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.store.StoreWatch;
 import io.quorate.consensus.store.access.PresentValuesReader;
 import io.quorate.consensus.store.access.StoreAccess;
 import io.quorate.consensus.store.access.StoreQueries;
@@ -16,7 +17,7 @@ import java.util.concurrent.CompletableFuture;
  * An open watch of a store, which may have to determine the current index before it starts.
  * Thread-safe.
  */
-final class ActiveStoreWatch implements StoreWatch, StoreAccess.PageReader {
+public final class ActiveStoreWatch implements StoreWatch, StoreAccess.PageReader {
   private final StoreAccess access;
   private final KeyFilter filter;
   private final StoreAccess.PageReader reader;
@@ -30,7 +31,7 @@ final class ActiveStoreWatch implements StoreWatch, StoreAccess.PageReader {
 
   private boolean firstGapReported;
 
-  ActiveStoreWatch(StoreAccess access, KeyFilter filter, StoreAccess.PageReader reader) {
+  public ActiveStoreWatch(StoreAccess access, KeyFilter filter, StoreAccess.PageReader reader) {
     this.access = access;
     this.filter = filter;
     this.reader = reader;
@@ -53,7 +54,7 @@ final class ActiveStoreWatch implements StoreWatch, StoreAccess.PageReader {
    *
    * @param knownLog the identity of the log to which the index belongs; empty if not given
    */
-  ActiveStoreWatch beginAt(long fromIndex, OptionalLong knownLog) {
+  public ActiveStoreWatch beginAt(long fromIndex, OptionalLong knownLog) {
     if (knownLog.isEmpty() && fromIndex <= access.appliedIndex() + 1) {
       return begin(fromIndex);
     }
@@ -69,13 +70,13 @@ final class ActiveStoreWatch implements StoreWatch, StoreAccess.PageReader {
   }
 
   /** Starts before all writes that begin after this call. */
-  ActiveStoreWatch beginNow() {
+  public ActiveStoreWatch beginNow() {
     long known = Math.max(access.appliedIndex(), access.acknowledgedIndex());
     return beginSince(access.environment().clock().monotonicNanos(), known);
   }
 
   /** See {@link StoreQueries#watchStart}. */
-  ActiveStoreWatch beginSince(long calledNanos, long knownIndex) {
+  public ActiveStoreWatch beginSince(long calledNanos, long knownIndex) {
     StoreQueries.watchStart(access, calledNanos, knownIndex, this::isClosed)
         .thenApply(
             start -> {
@@ -88,7 +89,7 @@ final class ActiveStoreWatch implements StoreWatch, StoreAccess.PageReader {
   }
 
   /** Starts with the present values. */
-  ActiveStoreWatch beginWithValues() {
+  public ActiveStoreWatch beginWithValues() {
     PresentValuesReader.Source source =
         new PresentValuesReader.Source() {
           @Override
