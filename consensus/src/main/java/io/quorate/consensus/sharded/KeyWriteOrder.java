@@ -20,6 +20,9 @@ import java.util.function.Supplier;
  * ones, and a write that was overtaken all the same is refused. Thread-safe.
  */
 final class KeyWriteOrder {
+  /** The longest wait in a line that advances, in time-outs of one operation. Bounds the line. */
+  private static final int MAX_WAIT_TIMEOUTS = 12;
+
   private final Scope scope;
   private final long timeoutNanos;
 
@@ -35,6 +38,13 @@ final class KeyWriteOrder {
 
     /** The number of the newest write that has taken effect. */
     long appliedNumber;
+
+    /** The time at which a write last ended with a result, or at which the line began. */
+    long advancedNanos;
+
+    Line(long nowNanos) {
+      advancedNanos = nowNanos;
+    }
   }
 
   KeyWriteOrder(Scope scope, long timeoutNanos) {
@@ -50,20 +60,23 @@ final class KeyWriteOrder {
     Origin origin = new Origin(CallingThread.current(), ByteBuffer.wrap(key));
     Write write;
     synchronized (lines) {
-      write = new Write(lines.computeIfAbsent(origin, first -> new Line()));
+      write = new Write(lines.computeIfAbsent(origin, first -> new Line(scope.nowNanos())));
       // A later write can fulfil these conditions after they have failed.
       write.begin(
           expected.equals(KeyExpectation.ABSENT) || expected.equals(KeyExpectation.PRESENT));
     }
     return CompletableFuture.completedFuture(write)
         .thenCompose(attempts)
-        .whenComplete((result, failure) -> end(origin, write));
+        .whenComplete((result, failure) -> end(origin, write, failure == null));
   }
 
-  private void end(Origin origin, Write write) {
+  private void end(Origin origin, Write write, boolean hasResult) {
     synchronized (lines) {
       synchronized (write.line) {
         write.line.open.remove(write.number);
+        if (hasResult) {
+          write.line.advancedNanos = scope.nowNanos();
+        }
         if (write.line.open.isEmpty()) {
           lines.remove(origin);
         }
@@ -108,7 +121,7 @@ final class KeyWriteOrder {
         if (line.appliedNumber > number) {
           throw new RefusedException(
               "a transaction delayed this write, and a later one came first");
-        } else if (scope.nowNanos() - sinceNanos > timeoutNanos) {
+        } else if (isOverdue(sinceNanos)) {
           throw new RefusedException("earlier writes of the key took too long");
         }
         Optional<CompletableFuture<?>> obstacle = obstacle();
@@ -123,6 +136,13 @@ final class KeyWriteOrder {
       }
       sent.complete(null);
       return outcome;
+    }
+
+    private boolean isOverdue(long sinceNanos) {
+      long nowNanos = scope.nowNanos();
+      long waitedNanos = nowNanos - sinceNanos;
+      return Math.min(waitedNanos, nowNanos - line.advancedNanos) > timeoutNanos
+          || waitedNanos / MAX_WAIT_TIMEOUTS > timeoutNanos;
     }
 
     private Optional<CompletableFuture<?>> obstacle() {
