@@ -2,9 +2,13 @@ package io.quorate.consensus.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.sharded.ShardedStore;
 import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.codec.Codec;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -48,6 +52,78 @@ class WriteOrderTest {
     }
 
     assertThat(puts.stream().map(nodes::await).toList()).isSorted();
+  }
+
+  @Test
+  void the_puts_of_a_remote_client_keep_their_order_when_the_leaders_disk_falls_behind() {
+    // A leader with other voters would hand over.
+    try (Nodes single = new Nodes(1, "a")) {
+      single.run("a");
+      ConsistentStore<String, Long> store = single.remotePrices("web");
+      single.await(store.put("position", 0L));
+      List<ConsistentStore<String, byte[]>> uploaders = new ArrayList<>();
+      for (int i = 0; i < 24; i++) {
+        Environment client = single.simulation.environment(NodeId.of("uploader" + i));
+        uploaders.add(
+            Coordination.remote(client, List.of(NodeId.of("a")))
+                .store("bulk", Codec.STRING, Codec.BYTES));
+      }
+      uploaders.forEach(bulk -> single.await(bulk.put("file", new byte[1])));
+      single.zone("near", "a");
+      single.zone("far", "web");
+      single.simulation.network().roundTrip("near", "far", Duration.ofMillis(200));
+      List<CompletableFuture<Long>> puts = new ArrayList<>();
+      for (long position = 1; position <= 2_500; position++) {
+        puts.add(store.put("position", position));
+        single.simulation.run(Duration.ofMillis(1));
+        if (position == 1_800) {
+          single.node("a").disk().stall(Duration.ofMillis(100));
+          uploaders.forEach(bulk -> bulk.put("file", new byte[1_000_000]));
+        }
+      }
+
+      assertThat(puts.stream().map(single::await).toList()).isSorted();
+    }
+  }
+
+  @Test
+  void conditional_writes_to_a_sharded_key_wait_beyond_the_timeout_while_their_line_advances() {
+    List<CompletableFuture<?>> writes = writeOneKeyOverSlowLinks(100);
+    long startNanos = nodes.simulation.nowNanos();
+
+    assertThat(writes).allMatch(nodes::succeeds);
+    assertThat(Duration.ofNanos(nodes.simulation.nowNanos() - startNanos))
+        .isGreaterThan(Duration.ofSeconds(6));
+  }
+
+  @Test
+  void a_write_to_a_sharded_key_is_refused_after_a_minute_in_line() {
+    List<CompletableFuture<?>> writes = writeOneKeyOverSlowLinks(1_000);
+    nodes.pass(62);
+
+    assertThat(writes.get(999))
+        .failsWithin(Duration.ZERO)
+        .withThrowableThat()
+        .withCauseInstanceOf(RefusedException.class)
+        .withMessageContaining("earlier writes of the key took too long");
+  }
+
+  private List<CompletableFuture<?>> writeOneKeyOverSlowLinks(int count) {
+    ShardedStore<String, byte[]> files = nodes.files("a");
+    nodes.await(files.put("log", new byte[1]));
+    List.of("a", "b", "c").forEach(name -> nodes.zone(name, name));
+    Duration trip = Duration.ofMillis(50);
+    nodes
+        .simulation
+        .network()
+        .roundTrip("a", "b", trip)
+        .roundTrip("a", "c", trip)
+        .roundTrip("b", "c", trip);
+    List<CompletableFuture<?>> writes = new ArrayList<>();
+    for (int i = 0; i < count; i++) {
+      writes.add(files.putIfAbsent("log", new byte[2]));
+    }
+    return writes;
   }
 
   @Test

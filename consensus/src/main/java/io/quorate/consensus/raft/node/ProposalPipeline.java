@@ -9,10 +9,12 @@ import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.consensus.raft.core.RaftEntry;
 import io.quorate.consensus.raft.storage.JournalDriver;
 import io.quorate.consensus.replica.InternalStateMachine;
+import io.quorate.consensus.replica.LateResultCommand;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
+import io.quorate.core.codec.ByteReader;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -34,6 +36,7 @@ final class ProposalPipeline<C, R> {
   private final GroupState<C, R> state;
   private final JournalDriver journal;
   private final CommandAdmission<C, R> admission;
+  private final RefusedCommandGate order;
   private final long sessionTimeoutMillis;
   private final Awaiting<R> awaiting = new Awaiting<>();
 
@@ -53,6 +56,8 @@ final class ProposalPipeline<C, R> {
     this.state = state;
     this.journal = state.journal();
     this.admission = admission;
+    this.order =
+        new RefusedCommandGate(state.node().options().operationTimeout().toNanos(), this::isUrgent);
     this.sessionTimeoutMillis = state.node().options().sessionTimeout().toMillis();
   }
 
@@ -60,8 +65,21 @@ final class ProposalPipeline<C, R> {
     return awaiting.isEmpty() && gathered.isEmpty();
   }
 
+  /** Refuses {@code batch} and returns true if this node cannot accept commands now. */
+  boolean refuseIfUnable(List<Proposal> batch, List<? extends ProposalCallback<R>> completions) {
+    String obstacle = obstacle();
+    if (obstacle.isEmpty()) {
+      return false;
+    }
+    if (journal.isBehind()) {
+      order.refused(batch, state.nowNanos());
+    }
+    refuse(completions, obstacle);
+    return true;
+  }
+
   /** The reason why this node cannot accept commands now; empty if it can. */
-  String obstacle() {
+  private String obstacle() {
     if (state.isStopped()) {
       return "stopped";
     }
@@ -128,15 +146,47 @@ final class ProposalPipeline<C, R> {
     gathered = new ArrayList<>();
     callers = new ArrayList<>();
     gatheredBytes = 0;
-    String obstacle = obstacle();
-    if (!obstacle.isEmpty()) {
-      refuse(completions, obstacle);
+    if (refuseIfUnable(batch, completions)) {
       return;
     }
     if (journal.isFull()) {
       findAbleLeader();
     }
-    admission.admit(batch, completions, this::append);
+    if (order.isOpen(state.nowNanos())) {
+      admission.admit(batch, completions, this::append);
+    } else {
+      admitInOrder(batch, completions);
+    }
+  }
+
+  private void admitInOrder(List<Proposal> batch, List<ProposalCallback<R>> completions) {
+    List<Proposal> admitted = new ArrayList<>();
+    List<ProposalCallback<R>> waiting = new ArrayList<>();
+    List<ProposalCallback<R>> overtaking = new ArrayList<>();
+    for (int i = 0; i < batch.size(); i++) {
+      if (order.admits(batch.get(i))) {
+        admitted.add(batch.get(i));
+        waiting.add(completions.get(i));
+      } else {
+        overtaking.add(completions.get(i));
+      }
+    }
+    refuse(overtaking, state.self() + ": " + JournalDriver.BEHIND);
+    if (!admitted.isEmpty()) {
+      admission.admit(admitted, waiting, this::append);
+    }
+  }
+
+  private boolean isUrgent(Proposal command) {
+    try {
+      return state.group().isOwn()
+          && state.group().commands().read(new ByteReader(command.payload()))
+              instanceof LateResultCommand late
+          && late.isUrgent();
+    } catch (RuntimeException e) {
+      // The sender learns the reason when it repeats the command.
+      return false;
+    }
   }
 
   /** Proposes {@code batch} once; completes with its last index when all entries are applied. */

@@ -112,9 +112,7 @@ final class RequestForwarder<C, R> {
         return;
       }
     }
-    String unable = proposals.obstacle();
-    if (!unable.isEmpty()) {
-      proposals.refuse(completions, unable);
+    if (proposals.refuseIfUnable(batch, completions)) {
       return;
     }
     if (group.isOwn()) {
