@@ -45,6 +45,9 @@ final class AgreedMembers implements PeerAuthorizer.Membership {
   /** The nodes that have not answered their last query yet. Owned by the scope. */
   private final Set<NodeId> asked = new TreeSet<>();
 
+  /** The nodes that did not answer their last query as voters. Owned by the scope. */
+  private final Set<NodeId> absent = new TreeSet<>();
+
   /** False until the log has been read, which may have removed an initial member. */
   private volatile boolean recovered;
 
@@ -104,16 +107,26 @@ final class AgreedMembers implements PeerAuthorizer.Membership {
     RaftStatus status = group.status();
     note(members(status));
     seenNanos.values().removeIf(nanos -> scope.nowNanos() - nanos > GRACE_NANOS);
-    if (!isCurrent() && rights.usesNoRules()) {
+    if (isCurrent()) {
+      absent.clear();
+    } else if (rights.usesNoRules()) {
       informants(status).forEach(this::ask);
     }
   }
 
-  /** The settings of a member still name the initial members after their removal. */
+  /**
+   * The settings of a member still name nodes after their removal, and such a node may list itself
+   * as a member. A member therefore turns to its settings only if it lacks a majority of its
+   * voters.
+   */
   private Set<NodeId> informants(RaftStatus status) {
     Set<NodeId> informants = new TreeSet<>(rights.configured());
     if (status.configuration().members().contains(self)) {
       informants.removeAll(initialMembers);
+      Set<NodeId> voters = status.configuration().voters();
+      if (2 * voters.stream().filter(absent::contains).count() < voters.size()) {
+        informants.clear();
+      }
     }
     informants.addAll(members(status));
     informants.remove(self);
@@ -130,6 +143,11 @@ final class AgreedMembers implements PeerAuthorizer.Membership {
 
   private void answered(NodeId informant, GroupRoster roster, Throwable failure) {
     asked.remove(informant);
+    if (failure == null && roster.voters().contains(informant)) {
+      absent.remove(informant);
+    } else {
+      absent.add(informant);
+    }
     if (failure == null) {
       note(roster.voters());
       note(roster.learners());

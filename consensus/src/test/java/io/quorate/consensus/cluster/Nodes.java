@@ -4,6 +4,7 @@ import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.consensus.sharded.ShardedStore;
 import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.codec.Codec;
@@ -30,6 +31,9 @@ final class Nodes implements AutoCloseable {
   /** Opens the components of each node that starts from now on. */
   Consumer<Cluster> application = cluster -> {};
 
+  /** Prepares the environment of each node that starts from now on. */
+  Consumer<Environment> preparation = environment -> {};
+
   private final Map<String, SimNode<Cluster>> nodes = new TreeMap<>();
   private final Map<NodeId, ShardedStore<String, byte[]>> files = new TreeMap<>();
 
@@ -53,6 +57,7 @@ final class Nodes implements AutoCloseable {
             simulation.node(
                 NodeId.of(name),
                 environment -> {
+                  preparation.accept(environment);
                   Cluster cluster = Cluster.open(environment, options);
                   application.accept(cluster);
                   return cluster;

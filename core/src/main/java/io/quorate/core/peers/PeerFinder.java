@@ -172,7 +172,7 @@ public final class PeerFinder {
                 new ClientFacingHandler() {
                   @Override
                   public void onMessage(NodeId from, byte[] payload) {
-                    read(from, payload, PeerFinder.this::departed);
+                    read(from, payload, rights.isMember(from), PeerFinder.this::departed);
                   }
                 });
     file.ifPresent(stored -> onDisk(stored::read, read -> remembered = read));
@@ -408,20 +408,22 @@ public final class PeerFinder {
 
     @Override
     public void onMessage(NodeId from, byte[] payload) {
-      List<AnnouncedAddress> heard = read(from, payload, PeerFinder.this::learn);
+      // A node that may not know all members can need an address before it learns of them. A false
+      // address leads to no other node, since certificates are checked.
+      boolean trusted =
+          rights.isMember(from) || rights.mayLackMembers() || rights.usesNamedMembers();
+      List<AnnouncedAddress> heard = read(from, payload, trusted, PeerFinder.this::learn);
       if (heard.size() == 1 && heard.get(0).id().equals(from)) {
         tellAll(from);
       }
     }
   }
 
+  /** Passes the entries to {@code consumer}. An untrusted sender can speak only for itself. */
   private List<AnnouncedAddress> read(
-      NodeId from, byte[] payload, Consumer<AnnouncedAddress> consumer) {
+      NodeId from, byte[] payload, boolean trusted, Consumer<AnnouncedAddress> consumer) {
     try {
       List<AnnouncedAddress> all = AnnouncedAddress.MESSAGE.decode(payload);
-      // A known client can speak only for itself. Without rules, a node may need an address before
-      // it can learn of the members; a false one leads nowhere, since certificates are checked.
-      boolean trusted = !rights.rulesNameMembers() || rights.isMember(from);
       all.stream().filter(node -> trusted || node.id().equals(from)).forEach(consumer);
       return all;
     } catch (MalformedException e) {

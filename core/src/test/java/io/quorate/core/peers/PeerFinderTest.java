@@ -7,6 +7,7 @@ import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.future.FailureInspector;
+import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.transport.Address;
@@ -223,6 +224,50 @@ class PeerFinderTest {
         assertThat(node.service().known()).as("seed " + seed).containsExactly(A);
       }
     }
+  }
+
+  @Test
+  void with_tls_only_a_member_reports_the_addresses_and_departures_of_others() {
+    try (Simulation sim = Simulation.seeded(1)) {
+      PeerFinder finder = sim.node(A, node -> findWithTls(node, List.of(A, B))).service();
+      Environment member = sim.environment(B);
+      Environment client = sim.environment(NodeId.of("web"));
+
+      reportC(sim, client, PeerFinder.SERVICE);
+      assertThat(finder.known()).isEmpty();
+      reportC(sim, member, PeerFinder.SERVICE);
+      assertThat(finder.known()).containsExactly(C);
+      reportC(sim, client, PeerFinder.DEPARTURES);
+      assertThat(finder.known()).containsExactly(C);
+      reportC(sim, member, PeerFinder.DEPARTURES);
+      assertThat(finder.known()).isEmpty();
+    }
+  }
+
+  private static PeerFinder findWithTls(Environment node, List<NodeId> members) {
+    node.shared(PeerAuthorizer.class, () -> new PeerAuthorizer(node.self(), node.clock(), true))
+        .follow(
+            new PeerAuthorizer.Membership() {
+              @Override
+              public boolean contains(NodeId peer) {
+                return members.contains(peer);
+              }
+
+              @Override
+              public boolean isCurrent() {
+                return true;
+              }
+            });
+    return PeerFinder.begin(node, List.of(), Optional.empty());
+  }
+
+  private static void reportC(Simulation sim, Environment sender, String service) {
+    AnnouncedAddress entry = new AnnouncedAddress(C, 1, SimNode.addressOf(C));
+    sender
+        .transport()
+        .open(service, sender.eventLoop("test"), new Handler() {})
+        .send(A, AnnouncedAddress.MESSAGE.encode(List.of(entry)));
+    sim.run(SECOND);
   }
 
   private static Endpoint listening(
