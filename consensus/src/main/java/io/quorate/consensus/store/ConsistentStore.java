@@ -400,7 +400,8 @@ public final class ConsistentStore<K, V> implements Lifecycle {
   /**
    * As {@link #watch(long, Consumer)}, for some keys, from now on, or with the present values.
    * Returns at once, even while the store has no leader. A watch from now on reports every write
-   * that begins after this call, or a gap first; it may also report writes from just before.
+   * that begins after this call, or a gap first. It may also report earlier writes: usually from
+   * just before, but of any age if the members are just restarting.
    */
   public StoreWatch watch(
       WatchOptions<K> options, Consumer<? super StoreEvent<K, V>> listener) {
