@@ -39,6 +39,8 @@ import org.apache.kafka.common.config.TopicConfig;
 import org.apache.kafka.common.errors.AuthorizationException;
 import org.apache.kafka.common.errors.TopicExistsException;
 import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The topics of the cluster and their options. Kafka decides on partitions, retention and sizes,
@@ -47,6 +49,7 @@ import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
  * <p>Methods wait for Kafka, so they are called on threads that may block.
  */
 final class KafkaTopicCatalog implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(KafkaTopicCatalog.class);
   private static final String OPTIONS = TopicNameMapper.OWN + "options";
 
   /** Room for the headers of a dead letter beyond the size of its message. */
@@ -386,7 +389,7 @@ final class KafkaTopicCatalog implements AutoCloseable {
     }
   }
 
-  /** Creates {@code topic}, or checks that it exists with the same options. */
+  /** Creates {@code topic}, or checks that it exists with the same partitions and compaction. */
   synchronized void create(String topic, TopicOptions wish) {
     requirePossible(topic, wish);
     Optional<TopicOptions> there = ask(topic);
@@ -402,9 +405,17 @@ final class KafkaTopicCatalog implements AutoCloseable {
       ask(topic);
       requireDeclared(topic, wish);
     }
-    String letters = wish.redelivery().deadLetterTopic().orElse("");
+    TopicOptions kept = declared.find(topic).orElse(wish);
+    if (!kept.equals(wish) && !there.equals(Optional.of(wish))) {
+      log.warn(
+          "the topic exists and keeps its options topic={} options={} requested={}",
+          topic,
+          there.orElse(kept),
+          wish);
+    }
+    String letters = kept.redelivery().deadLetterTopic().orElse("");
     if (!letters.isEmpty() && find(letters).isEmpty()) {
-      int room = Math.min(1 << 30, wish.maxMessageBytes() + LETTER_BYTES);
+      int room = Math.min(1 << 30, kept.maxMessageBytes() + LETTER_BYTES);
       create(letters, KafkaBus.topicOptions().withPartitions(1).withMaxMessageBytes(room));
     }
   }
@@ -423,29 +434,29 @@ final class KafkaTopicCatalog implements AutoCloseable {
 
   private void requireDeclared(String topic, TopicOptions wish) {
     TopicOptions other = declared.find(topic).orElse(wish);
-    if (!other.equals(wish)) {
+    if (!hasSameLayout(other, wish)) {
       throw new RefusedException("topic " + topic + " exists with other options: " + other);
     }
   }
 
   /**
-   * Returns whether an existing topic has the options {@code wish}, as declared or as changed by
-   * Kafka's tools; false if they can still be declared.
+   * Returns whether an existing topic keeps its options; false if {@code wish} can still be
+   * declared.
    *
-   * @throws RefusedException if the topic has other options
+   * @throws RefusedException if partitions or compaction differ, both as declared and as changed by
+   *     Kafka's tools
    */
   private boolean isDeclared(String topic, TopicOptions wish, TopicOptions there) {
-    if (wish.equals(there) || declared.find(topic).filter(wish::equals).isPresent()) {
-      return true;
-    }
-    boolean fits =
-        declared.find(topic).isEmpty()
-            && wish.partitions() == there.partitions()
-            && wish.retention().compacted() == there.retention().compacted();
-    if (!fits) {
+    Optional<TopicOptions> first = declared.find(topic);
+    if (!hasSameLayout(there, wish) && !hasSameLayout(first.orElse(there), wish)) {
       throw new RefusedException("topic " + topic + " exists with other options: " + there);
     }
-    return false;
+    return first.isPresent() || wish.equals(there);
+  }
+
+  private static boolean hasSameLayout(TopicOptions one, TopicOptions other) {
+    return one.partitions() == other.partitions()
+        && one.retention().compacted() == other.retention().compacted();
   }
 
   private NewTopic toKafka(String topic, TopicOptions wish) {

@@ -591,6 +591,10 @@ public abstract class MessageBusConformance {
         .isInstanceOf(RefusedException.class)
         .hasMessageContaining("101 bytes");
     assertThat(failureOf(bus(0).dropGroup("t", "none"))).hasMessageContaining("none");
+    // An existing topic is accepted, and keeps its options.
+    await(bus(1).create("t", acknowledgedTopic().withMaxMessageBytes(200)));
+    assertThat(failureOf(bus(1).publish("t", Message.of(new byte[101]))))
+        .hasMessageContaining("101 bytes");
     assertThat(failureOf(bus(1).create("t", acknowledgedTopic().withPartitions(7))))
         .isInstanceOf(RefusedException.class)
         .hasMessageContaining("topic t");
