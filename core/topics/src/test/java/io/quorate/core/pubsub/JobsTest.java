@@ -127,6 +127,91 @@ class JobsTest {
   }
 
   @Test
+  void a_change_repeats_no_job_of_a_worker_without_partitions() {
+    await(bus.create("jobs", DURABLE.withPartitions(2)));
+    for (int i = 0; i < 3; i++) {
+      startWorker();
+    }
+    sim.run(Duration.ofSeconds(1));
+    publish(3, 120);
+    sim.run(Duration.ofSeconds(5));
+    assertThat(runs).hasSize(3);
+
+    await(bus.change("jobs", DURABLE.withPartitions(2).withMaxMessageBytes(1_000)));
+    sim.run(Duration.ofMinutes(3));
+
+    assertThat(runs).hasSize(3);
+    assertThat(lag()).isZero();
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 4})
+  void a_long_drain_repeats_no_running_job(int concurrency) {
+    await(bus.create("jobs", DURABLE));
+    Subscription leaving =
+        await(
+            numbers.subscribeAsync(
+                GROUP.withConcurrency(concurrency),
+                (value, delivery) -> {
+                  runs.add("job " + value);
+                  return after(Duration.ofMinutes(2));
+                }));
+    await(numbers.publish("key", 0L));
+    await(numbers.publish("key", 1L));
+    for (long value = 2; value < 10; value++) {
+      await(numbers.publish("other key", value));
+    }
+    sim.run(Duration.ofSeconds(1));
+
+    await(leaving.drain(Duration.ofMinutes(5)));
+    List<Integer> attempts = new ArrayList<>();
+    await(
+        numbers.subscribe(
+            GROUP,
+            (value, delivery) -> {
+              runs.add("job " + value);
+              attempts.add(delivery.attempt());
+            }));
+    sim.run(Duration.ofMinutes(1));
+
+    assertThat(runs).hasSize(10).doesNotHaveDuplicates();
+    assertThat(attempts).containsOnly(1);
+  }
+
+  @Test
+  void a_worker_that_acknowledges_in_batches_continues_after_a_join() {
+    await(bus.create("jobs", DURABLE));
+    startBatchWorker("first");
+    publish(24, 0);
+
+    startBatchWorker("second");
+    sim.run(Duration.ofMillis(10));
+    publish(376, 0);
+    sim.run(Duration.ofSeconds(10));
+
+    assertThat(Collections.frequency(runs, "first")).isBetween(150, 250);
+    // Only the last batch of each may be incomplete.
+    assertThat(lag()).isLessThan(40);
+  }
+
+  private void startBatchWorker(String name) {
+    List<Delivery> batch = new ArrayList<>();
+    AsyncSubscriber.Handler worker =
+        row -> {
+          runs.add(name);
+          batch.add(row);
+          if (batch.size() == 20) {
+            batch.forEach(Delivery::ack);
+            batch.clear();
+          }
+          return after(Duration.ofMillis(20));
+        };
+    await(
+        bus.subscribe(
+            "jobs", GROUP.acknowledgedByHand().withCredits(24), AsyncSubscriber.of(worker)));
+  }
+
+  @Test
   void short_jobs_do_not_wait_behind_a_long_one() {
     await(bus.create("jobs", DURABLE));
     startWorker();

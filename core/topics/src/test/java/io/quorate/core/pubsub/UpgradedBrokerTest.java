@@ -2,6 +2,7 @@ package io.quorate.core.pubsub;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.sun.management.ThreadMXBean;
 import io.quorate.core.pubsub.broker.SubscriberNote;
 import io.quorate.core.pubsub.broker.SubscriberNoteCodec;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
@@ -9,6 +10,7 @@ import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Verdict;
 import io.quorate.core.pubsub.broker.protocol.BrokerCore;
 import io.quorate.core.pubsub.broker.protocol.BrokerEffect.Deliver;
 import io.quorate.core.pubsub.broker.protocol.Outcome;
+import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
@@ -127,6 +129,20 @@ class UpgradedBrokerTest {
 
     bench.subscribe("a", 1, "t", "g", 1, StartPosition.LATEST);
     bench.publish("t", "", "job");
+
+    assertThat(stored("t")).isEqualTo(10_000);
+  }
+
+  @Test
+  void a_backlog_shrinks_to_the_limits_as_it_is_settled() {
+    bench.create("t", ONE);
+    bench.subscribe("a", 1, "t", "g", 10);
+    bench.step(CoreBench.publishing("t", Collections.nCopies(10_005, Message.of("job"))));
+    List<Deliver> first = bench.deliveries();
+
+    first.subList(0, 2).forEach(bench::ack);
+    assertThat(stored("t")).isEqualTo(10_003);
+    first.subList(2, 10).forEach(bench::ack);
 
     assertThat(stored("t")).isEqualTo(10_000);
   }
@@ -319,6 +335,62 @@ class UpgradedBrokerTest {
     assertThat(bench.deliveries())
         .extracting(each -> each.session() + " " + each.message().text())
         .containsExactly("a second partition");
+  }
+
+  @Test
+  void an_idle_member_gets_the_messages_of_a_full_owner_once_that_shares() {
+    bench.create("t", ONE.withPartitions(2));
+    bench.subscribe("a", 1, "t", "g", 1);
+    bench.subscribe("b", 1, "t", "g", 10);
+    note("b", new SubscriberNote.Shares());
+    bench.step(CoreBench.publishing("t", Collections.nCopies(6, Message.of("job"))));
+    assertThat(bench.deliveries()).hasSize(4);
+
+    note("a", new SubscriberNote.Shares());
+
+    assertThat(bench.deliveries()).extracting(Deliver::session).containsExactly("b", "b");
+  }
+
+  @Test
+  void a_member_without_partitions_works_off_a_backlog_even_after_a_restore() {
+    bench.create("t", ONE.withPartitions(2));
+    bench.open("c");
+    for (String session : List.of("a", "b", "c")) {
+      bench.subscribe(session, 1, "t", "g", 1);
+      note(session, new SubscriberNote.Shares());
+    }
+    bench.step(CoreBench.publishing("t", Collections.nCopies(5, Message.of("job"))));
+    bench.deliveries().stream().filter(each -> each.session().equals("c")).forEach(bench::ack);
+    Deliver fourth = bench.deliveries().get(0);
+    bench.core = CoreBench.restored(CoreBench.bytes(bench.core));
+
+    bench.ack(fourth);
+
+    assertThat(bench.deliveries()).extracting(Deliver::session).containsExactly("c");
+  }
+
+  @Test
+  void idle_topics_of_a_pattern_add_no_cost_to_an_acknowledgement() {
+    bench.create("tenant.busy", ONE.withPartitions(2));
+    bench.subscribe("a", 1, "tenant.*", "g", 10);
+    long alone = bytesAllocatedForJobs();
+
+    for (int i = 0; i < 500; i++) {
+      bench.create("tenant.idle" + i, ONE.withPartitions(2));
+    }
+    bench.heard.clear();
+
+    assertThat(bytesAllocatedForJobs()).isLessThan(2 * alone);
+  }
+
+  private long bytesAllocatedForJobs() {
+    ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+    long before = threads.getCurrentThreadAllocatedBytes();
+    for (int i = 0; i < 500; i++) {
+      bench.publish("tenant.busy", "", "job");
+      bench.ack(bench.deliveries().get(0));
+    }
+    return threads.getCurrentThreadAllocatedBytes() - before;
   }
 
   @Test

@@ -33,6 +33,9 @@ final class BrokerConsumerGroup {
   /** False if no unsettled message {@linkplain Cursor.Unsettled#backsOff backs off}. */
   boolean backsOff;
 
+  /** True only if the topic is among the {@link BrokerSubscription#busyTopics} of every member. */
+  boolean isBusyForAll;
+
   BrokerConsumerGroup(String key, BrokerTopic topic) {
     this.key = key;
     this.topic = topic;
@@ -57,7 +60,7 @@ final class BrokerConsumerGroup {
 
   void join(BrokerSubscription member) {
     members.add(member);
-    member.topics.add(topic.name);
+    member.addTopic(topic.name);
     rebalance(false, Set.of(member));
   }
 
@@ -68,7 +71,7 @@ final class BrokerConsumerGroup {
    */
   void leave(BrokerSubscription member, boolean failed) {
     members.remove(member);
-    member.topics.remove(topic.name);
+    member.removeTopic(topic.name);
     rebalance(failed, Set.of());
   }
 
@@ -157,6 +160,14 @@ final class BrokerConsumerGroup {
       }
     }
     return idlest;
+  }
+
+  /** Records that shared messages are waiting for a member with room. */
+  void markBusy() {
+    if (!isBusyForAll) {
+      isBusyForAll = true;
+      members.forEach(member -> member.busyTopics.add(topic.name));
+    }
   }
 
   /** A member has handled a message, so the outage is over. */

@@ -245,7 +245,7 @@ final class BrokerStateCodec {
     for (int i = in.count(1, "members"); i > 0; i--) {
       BrokerSubscription member = subscription();
       group.members.add(member);
-      member.topics.add(topic.name);
+      member.addTopic(topic.name);
     }
     for (int i = 0; i < topic.partitions.size(); i++) {
       Cursor cursor = new Cursor(in.varint(), topic, group, i, in.varint());

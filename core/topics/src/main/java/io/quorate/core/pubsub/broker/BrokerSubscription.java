@@ -6,6 +6,7 @@ import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
 import io.quorate.core.pubsub.broker.protocol.Outcome;
 import io.quorate.core.pubsub.broker.protocol.Refusal;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -26,6 +27,12 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
 
   /** Topics of whose groups it is a member. */
   final SortedSet<String> topics = new TreeSet<>();
+
+  /**
+   * The part of {@link #topics} in which shared messages may be waiting. Not part of the captured
+   * state: it begins with all topics, and a topic without such messages has no effect.
+   */
+  final SortedSet<String> busyTopics = new TreeSet<>();
 
   /** Deliveries by tag, in the order of tags. */
   final AscendingMap<Outstanding> outstanding = new AscendingMap<>();
@@ -154,6 +161,8 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
         shares = true;
         window = BrokerLimits.MAX_CREDITS;
         turn.offer(this);
+        // Other members may now take the messages that wait for this one.
+        starving.forEach(turn::markDirty);
         return Outcome.DONE;
       }
     }
@@ -190,15 +199,39 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
     if (wish.group().isEmpty() || !hasRoomInWindow()) {
       return;
     }
-    for (String topic : topics) {
-      List<Cursor> cursors = turn.topics.get(topic).groups.get(groupKey()).cursors;
-      for (int i = 0; i < cursors.size(); i++) {
-        Cursor cursor = cursors.get((int) ((nextTag + i) % cursors.size()));
-        if (cursor.isShared() && cursor.hasWork()) {
-          turn.markDirty(cursor);
-        }
+    String key = groupKey();
+    for (Iterator<String> each = busyTopics.iterator(); each.hasNext(); ) {
+      BrokerConsumerGroup group = turn.topics.get(each.next()).groups.get(key);
+      if (!wakeSharedCursors(group.cursors)) {
+        each.remove();
+        group.isBusyForAll = false;
       }
     }
+  }
+
+  /** Returns whether any of {@code cursors} has got a turn. */
+  private boolean wakeSharedCursors(List<Cursor> cursors) {
+    boolean woken = false;
+    for (int i = 0; i < cursors.size(); i++) {
+      Cursor cursor = cursors.get((int) ((nextTag + i) % cursors.size()));
+      if (cursor.isShared() && cursor.hasWork()) {
+        turn.markDirty(cursor);
+        woken = true;
+      }
+    }
+    return woken;
+  }
+
+  void addTopic(String topic) {
+    topics.add(topic);
+    if (wish.group().isPresent()) {
+      busyTopics.add(topic);
+    }
+  }
+
+  void removeTopic(String topic) {
+    topics.remove(topic);
+    busyTopics.remove(topic);
   }
 
   private void adjustWindow(
@@ -286,7 +319,7 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
 
   /** {@code topic} is gone, and with it what it had of that. */
   void forget(BrokerTopic topic) {
-    topics.remove(topic.name);
+    removeTopic(topic.name);
     starving.removeIf(cursor -> cursor.topic == topic);
     outstanding.forEach(
         (tag, delivery) -> {

@@ -83,8 +83,17 @@ final class BrokerTopic {
       return !keepsUnsettled() || isOldestSettled(log, index);
     }
 
-    /** Drops the expired messages that subscribers have settled since they expired. */
+    private boolean exceedsLimits() {
+      Retention limits = options.retention();
+      return log.count() > limits.maxMessages() || log.bytes() > limits.maxBytes();
+    }
+
+    /** Drops the messages beyond the limits of size and age that subscribers have now settled. */
     void expireReleased() {
+      while (keepsUnsettled() && exceedsLimits() && isOldestSettled(log, index)) {
+        log.dropOldest();
+        turn.agenda.update(this);
+      }
       if (overdue) {
         overdue = false;
         timePassed(turn.nowMillis);

@@ -206,6 +206,9 @@ final class Cursor extends Timed {
     while (advanced) {
       advanced = advanceShared(group.leastBusy(owner));
     }
+    if (hasWork()) {
+      group.markBusy();
+    }
     if (owner.hasCredit()) {
       owner.wakeStarving();
     } else if (hasWork()) {

@@ -282,7 +282,11 @@ final class BusSubscription implements Subscription {
   /** Any thread: the subscriber has asked for more time. */
   void prolonged(HeldDelivery delivery) {
     renewals.keep(delivery);
-    bus.onLoop(renewals::scheduleLook);
+    bus.onLoop(
+        () -> {
+          renewals.watch(delivery.effect());
+          renewals.scheduleLook();
+        });
   }
 
   /** On the loop: whether the subscriber may continue with {@code delivery}. */
@@ -333,6 +337,9 @@ final class BusSubscription implements Subscription {
     } else {
       bus.settler().settle(effect.session(), settlement, future, tag -> {});
     }
+    if (settlement.verdict() == Verdict.RELEASE && isCurrent(effect)) {
+      sharer.returned(delivery);
+    }
     failing.settled(delivery, settlement);
   }
 
@@ -378,8 +385,23 @@ final class BusSubscription implements Subscription {
         queue,
         item ->
             item instanceof HeldDelivery next
-                ? !open || !next.isWaiting() || (!full && slots.hasRoomFor(next))
+                ? !next.isWaiting() || mayLeaveQueue(next, full)
                 : !(item instanceof Closed && slots.isBusy()));
+  }
+
+  /**
+   * Returns whether {@code delivery} may start, or be dropped if the subscription is ending. While
+   * handlers are running, it stays in the queue, where it cannot time out at the broker.
+   */
+  private boolean mayLeaveQueue(HeldDelivery delivery, boolean full) {
+    return open && !leaving
+        ? !full && slots.hasRoomFor(delivery)
+        : !slots.isBusy() || isForOtherMembers(delivery);
+  }
+
+  /** Other members need not wait for a shared delivery until this one is drained. */
+  private boolean isForOtherMembers(HeldDelivery delivery) {
+    return sharer.isShared(delivery) && inHand.get() > 0;
   }
 
   private void run() {
@@ -425,8 +447,8 @@ final class BusSubscription implements Subscription {
       // The subscription was closed after this delivery was queued.
       if (item instanceof HeldDelivery delivery) {
         forgetSuspicion(delivery);
-        if (sharer.isShared(delivery) && inHand.get() > 0) {
-          // Other members need not wait until this one is drained.
+        boolean mayTimeOut = slots != null && slots.isBusy() && delivery.comesAgain();
+        if (mayTimeOut || isForOtherMembers(delivery)) {
           delivery.release();
         }
       }
@@ -507,10 +529,9 @@ final class BusSubscription implements Subscription {
     }
     if (options.acknowledgement() == SubscribeOptions.Acknowledgement.AUTOMATIC) {
       delivery.settleIfOpen(Verdict.ACK, 0, "");
-    } else {
-      sharer.hasRoom();
     }
     renewals.end(delivery);
+    sharer.hasRoom();
   }
 
   private void logFailure(HeldDelivery delivery, String failure) {

@@ -234,7 +234,7 @@ final class DeliveryRenewal {
     if (message.kind() != TopicKind.MEMORY) {
       if (!ackNanos.containsKey(message.topic())) {
         ackNanos.put(message.topic(), 0L);
-        learn(message.topic());
+        learn(message.topic(), false);
       }
       scheduleLook();
     }
@@ -244,16 +244,28 @@ final class DeliveryRenewal {
    * Queries the options again after the topic was changed, or deleted and perhaps created again.
    */
   private void learnAgain(BrokerEffect.Assign assign) {
-    String topic = assign.topic();
-    bus.catalog().forget(topic);
-    if (assign.partitions().isEmpty()) {
+    bus.catalog().forget(assign.topic());
+    learnAgain(assign.topic(), assign.partitions().isEmpty());
+  }
+
+  /** A member without partitions needs the time limit only while it holds deliveries. */
+  private void learnAgain(String topic, boolean withoutPartitions) {
+    if (withoutPartitions && !holdsDeliveryOf(topic)) {
       ackNanos.remove(topic);
     } else if (ackNanos.containsKey(topic)) {
-      learn(topic);
+      learn(topic, withoutPartitions);
     }
   }
 
-  private void learn(String topic) {
+  private boolean holdsDeliveryOf(String topic) {
+    Predicate<Object> ofTopic =
+        item -> item instanceof HeldDelivery delivery && delivery.topic().equals(topic);
+    return subscription.queue().first(ofTopic) != null
+        || current.stream().anyMatch(ofTopic)
+        || kept().stream().anyMatch(ofTopic);
+  }
+
+  private void learn(String topic, boolean withoutPartitions) {
     bus.catalog()
         .describe(
             topic,
@@ -269,7 +281,7 @@ final class DeliveryRenewal {
                 leastAckNanos = Math.min(leastAckNanos, nanos);
                 scheduleLook();
               } else if (subscription.isKnown() && ackNanos.containsKey(topic)) {
-                loop.schedule(LEARN_AGAIN_NANOS, () -> learn(topic));
+                loop.schedule(LEARN_AGAIN_NANOS, () -> learnAgain(topic, withoutPartitions));
               }
             });
   }

@@ -1,6 +1,7 @@
 package io.quorate.core.pubsub.bus;
 
 import io.quorate.core.EventLoop;
+import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.broker.SubscriberNote;
 import io.quorate.core.pubsub.broker.SubscriberNoteCodec;
@@ -78,11 +79,24 @@ final class WorkSharer {
   /** The subscription at the broker has ended. */
   void over() {
     accepted = false;
+    hasReturned.set(false);
   }
 
   /** Any thread: whether other members may take {@code delivery}. */
   boolean isShared(HeldDelivery delivery) {
-    return accepted && delivery.message().key().isEmpty() && topics.contains(delivery.topic());
+    return accepted && isShareable(delivery);
+  }
+
+  private boolean isShareable(HeldDelivery delivery) {
+    return delivery.message().key().isEmpty() && topics.contains(delivery.topic());
+  }
+
+  /** Any thread: the return of {@code delivery} has been submitted to the broker. */
+  void returned(HeldDelivery delivery) {
+    if (subscription.options.acknowledgement() != SubscribeOptions.Acknowledgement.AUTOMATIC
+        && isShareable(delivery)) {
+      hasReturned.set(true);
+    }
   }
 
   /** Starts to check the waiting times of the queued deliveries. */
@@ -95,6 +109,10 @@ final class WorkSharer {
 
   private void look() {
     looking = false;
+    if (!subscription.isCalled()) {
+      // Deliveries may have been returned after the last call.
+      hasRoom();
+    }
     if (!subscription.isKnown() || subscription.queue().isEmpty()) {
       return;
     }
@@ -104,20 +122,17 @@ final class WorkSharer {
           .queue()
           .takeBack(
               each -> each.isWaiting() && isShared(each) && now - each.handedNanos() >= WAIT_NANOS,
-              each -> {
-                each.release();
-                hasReturned.set(true);
-              });
+              HeldDelivery::release);
     }
     watch();
   }
 
   /**
-   * Any thread: a call of a subscriber that acknowledges by hand has returned. It has room again,
-   * although it may settle nothing until it has received more.
+   * Any thread: a call of the subscriber has returned. A subscriber that acknowledges by hand has
+   * room again, although it may settle nothing until it has received more.
    */
   void hasRoom() {
-    if (hasReturned.get() && hasReturned.getAndSet(false)) {
+    if (hasReturned.get() && hasReturned.getAndSet(false) && subscription.isOpen()) {
       offer();
     }
   }
