@@ -383,7 +383,7 @@ class KafkaOperationsTest {
         bus(
             new KafkaClients(
                 watched(Admin.class, real.admin(), lacks), real.producer(), consumers));
-    get(bus.create("orders", KafkaBus.topicOptions()));
+    get(bus().create("orders", KafkaBus.topicOptions()));
 
     assertThatThrownBy(() -> get(bus.topics("orders"))).hasMessageContaining("Snappy");
     assertThatThrownBy(() -> get(bus.subscribe("orders", SubscribeOptions.group("g"), got::add)))
