@@ -156,6 +156,11 @@ public final class CatalogUpgrade {
     Thread writer = new Thread(this::write);
     writer.start();
     for (String name : NAMES) {
+      if (name.equals("d")) {
+        // A node can go back until the last one is upgraded, when the topics record their level.
+        restart("c", old);
+        restart("c", now);
+      }
       restart(name, now);
       awaitServing("first");
       // Nodes of both releases begin a release, and roll it back.
@@ -165,8 +170,6 @@ public final class CatalogUpgrade {
       nodes.get(caller).apply("rollback after-" + name);
       awaitServing("first");
     }
-    restart("c", old);
-    restart("c", now);
     awaitMaintenance();
     if (renews) {
       replaceAll(now, writer);
