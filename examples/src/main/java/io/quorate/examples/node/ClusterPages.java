@@ -110,6 +110,9 @@ final class ClusterPages {
     json.put("founders", founders.stream().map(NodeId::value).toList());
     json.put("members", members);
     json.put("voters", voters);
+    Map<String, String> addresses = new LinkedHashMap<>();
+    now.forEach((id, address) -> addresses.put(id.value(), address.toString()));
+    json.put("addresses", addresses);
     Optional<MoveProgress> moved = quorum.get().flatMap(store -> await(store.changeInProgress()));
     moved.ifPresent(
         is -> json.put("moving", Map.of("keys", is.keys(), "keysInAll", is.keysInAll())));

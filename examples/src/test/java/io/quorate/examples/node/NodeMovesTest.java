@@ -72,9 +72,8 @@ class NodeMovesTest {
     // Two of four have no quorum, so n3 announces its address, but cannot register.
     cluster.start(3);
     cluster.awaitReady(3);
-    // A ready node announces its address four times a second, beside about ten other frames.
-    double framesWhenReady = framesReceivedBy(1);
-    while (framesReceivedBy(1) < framesWhenReady + 40) {
+    String address = "\"n3\":\"127.0.0.1:" + cluster.peerPort(3) + "\"";
+    while (!cluster.awaitStatus(1, "GET", "/cluster", "", 200).body().contains(address)) {
       Thread.sleep(50);
     }
     cluster.kill(3);
@@ -91,17 +90,6 @@ class NodeMovesTest {
     cluster.awaitStatus(3, "GET", "/ready", "", 200);
     assertThat(cluster.awaitStatus(3, "GET", "/strong/greeting", "", 200).body())
         .isEqualTo("hello");
-  }
-
-  private double framesReceivedBy(int node) throws Exception {
-    return cluster
-        .awaitStatus(node, "GET", "/metrics", "", 200)
-        .body()
-        .lines()
-        .filter(line -> line.matches("\\w*transport_frames_received_total\\b.*"))
-        .mapToDouble(line -> Double.parseDouble(line.substring(line.lastIndexOf(' '))))
-        .findFirst()
-        .orElseThrow();
   }
 
   @Test
