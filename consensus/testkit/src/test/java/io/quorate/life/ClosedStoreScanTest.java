@@ -9,6 +9,7 @@ import io.quorate.core.sim.SimulationOptions;
 import io.quorate.replication.quorum.KeyValue;
 import java.time.Duration;
 import java.util.List;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -20,20 +21,30 @@ class ClosedStoreScanTest {
   @CsvSource({"quorum/x, 50, 450, 2000", "eventual/x, 50, 450, 20"})
   void a_backup_takes_about_one_read_per_key_and_includes_all_nodes(
       String title, int readMillis, int keys, int keyBytes) {
-    try (OperatedStores shop = withClosedStore(title, readMillis, keys, keyBytes)) {
+    // With some seeds, background work shares the disk. Needless reads would slow down all seeds.
+    long leastMillis =
+        LongStream.rangeClosed(1, 3)
+            .map(seed -> backupMillis(withClosedStore(seed, title, readMillis, keys, keyBytes)))
+            .min()
+            .orElseThrow();
+
+    assertThat(leastMillis).as("simulated milliseconds").isLessThan(keys * readMillis * 13L / 10);
+  }
+
+  private static long backupMillis(OperatedStores shop) {
+    try (shop) {
       long beganNanos = shop.simulation.nowNanos();
       String output = shop.succeed("backup -").text();
-      long millis = (shop.simulation.nowNanos() - beganNanos) / 1_000_000;
 
       assertThat(output.contains("saved without")).as("a node was left out").isFalse();
-      assertThat(millis).as("simulated milliseconds").isLessThan(keys * readMillis * 13L / 10);
+      return (shop.simulation.nowNanos() - beganNanos) / 1_000_000;
     }
   }
 
   @ParameterizedTest
   @CsvSource({"quorum/x, 8, 2000", "eventual/x, 8, 2000"})
   void a_replacement_does_not_read_the_index_for_each_key(String title, int readMillis, int keys) {
-    try (OperatedStores shop = withClosedStore(title, readMillis, keys, 20)) {
+    try (OperatedStores shop = withClosedStore(1, title, readMillis, keys, 20)) {
       long beganNanos = shop.simulation.nowNanos();
       assertThat(shop.replace("n1", "n4").code()).isZero();
       long millis = (shop.simulation.nowNanos() - beganNanos) / 1_000_000;
@@ -43,11 +54,11 @@ class ClosedStoreScanTest {
   }
 
   private static OperatedStores withClosedStore(
-      String title, int readMillis, int keys, int keyBytes) {
+      long seed, String title, int readMillis, int keys, int keyBytes) {
     DiskOptions fast = DiskOptions.defaults();
     DiskOptions disk = fast.withLatency(Duration.ofMillis(readMillis), fast.write(), fast.sync());
     Simulation simulation =
-        Simulation.of(SimulationOptions.seeded(1).withBuggify(false).withDisk(disk));
+        Simulation.of(SimulationOptions.seeded(seed).withBuggify(false).withDisk(disk));
     OperatedStores shop = new OperatedStores(simulation, 3, Cluster::open);
     shop.version = List.of(title);
     List.of("n1", "n2", "n3").forEach(shop::start);

@@ -33,6 +33,14 @@ class ConditionsMutantsTest {
           "if (mustYield(feed) &&",
           "if (false &&");
 
+  /** Not every seed shows this fault. */
+  private static final Mutant RESENT_HINTS =
+      bug(
+          "hints are resent with each tick",
+          "replication.quorum.node.HintSender",
+          "target.window.expire(scope.nowNanos());",
+          "target.window.releaseAll();");
+
   private static final List<Fault> FAULTS =
       List.of(
           new Fault(
@@ -72,14 +80,7 @@ class ConditionsMutantsTest {
                   "core.flow.CongestionWindow",
                   "baseNanos >= MIN_RESEND_NANOS &&",
                   "false &&")),
-          new Fault(
-              "quorum slow-disk",
-              Check.BOUNDS,
-              bug(
-                  "hints are resent with each tick",
-                  "replication.quorum.node.HintSender",
-                  "target.window.expire(scope.nowNanos());",
-                  "target.window.releaseAll();")),
+          new Fault("quorum slow-disk", Check.BOUNDS, RESENT_HINTS),
           new Fault(
               "quorum far",
               Check.PROGRESS,
@@ -268,7 +269,7 @@ class ConditionsMutantsTest {
             .firstFailureOf(
                 ConditionsMutantsTest.class,
                 "runCell",
-                1,
+                fault.bug.equals(RESENT_HINTS) ? 3 : 1,
                 text -> text.contains(fault.complaint()));
     System.out.println(fault.cell + ", " + fault.bug.name() + ": " + failure.orElse("passes"));
     return failure;

@@ -48,6 +48,7 @@ import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -142,8 +143,8 @@ class GrantedCallsTest {
     try (Warnings warnings = new Warnings()) {
       primitive.use.accept(this);
 
-      // A reader of shards learns from one refusal for reads and one for transactions that it
-      // cannot complete the transactions of others.
+      // A reader of shards learns from its first refusals that it cannot complete the transactions
+      // of others.
       assertThat(warnings.count())
           .as(warnings.first())
           .isLessThanOrEqualTo(primitive == Primitive.SHARD_READER ? 2 * clients.size() : 0);
@@ -165,6 +166,15 @@ class GrantedCallsTest {
         assertThat(failure).hasStackTraceContaining("has no right");
       }
     }
+  }
+
+  @Test
+  void a_reader_of_shards_sums_them_during_transfers() {
+    start(Primitive.SHARD_READER.grant);
+    CompletableFuture<Void> transfers = beginTransfers();
+
+    assertThat(contend(each(Client::accounts), GrantedCallsTest::total)).containsOnly(0L);
+    await(transfers);
   }
 
   private void start(String grant) {
@@ -276,18 +286,23 @@ class GrantedCallsTest {
     assertThat(contend(stores, GrantedCallsTest::total)).containsOnly(0L);
   }
 
-  private void readShards() {
-    List<ShardedStore<String, Long>> stores = each(Client::accounts);
+  private CompletableFuture<Void> beginTransfers() {
     CompletableFuture<Void> transfers = transfer(member.accounts, 0);
-    for (int i = 1; i < 104; i++) {
+    for (int i = 1; i < 300; i++) {
       int number = i;
       transfers = transfers.thenCompose(done -> transfer(member.accounts, number));
     }
+    return transfers;
+  }
+
+  private void readShards() {
+    List<ShardedStore<String, Long>> stores = each(Client::accounts);
+    CompletableFuture<Void> transfers = beginTransfers();
     assertThat(contend(stores, accounts -> accounts.get("account-1"))).hasSize(2 * ROUNDS);
     contend(stores, accounts -> accounts.forEach(item -> {}));
     assertThat(transfers).as("the transfers during these reads").isNotDone();
-    assertThat(contend(stores, GrantedCallsTest::total)).containsOnly(0L);
     await(transfers);
+    assertThat(contend(stores, GrantedCallsTest::total)).containsOnly(0L);
   }
 
   private void count() {

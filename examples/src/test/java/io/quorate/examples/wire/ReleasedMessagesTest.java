@@ -51,6 +51,8 @@ class ReleasedMessagesTest {
   private static final List<String> GOLDEN =
       List.of(
           "dir-quorum-repair.q 01(\\w{16})>01\\w{16}\\1",
+          // The generation of the node that asks may have advanced since its request.
+          "dir-quorum-repair.q 01\\w{16}>01\\w{32}",
           "eventual-members.e " + MEMBERS + ">" + MEMBERS,
           "quorate.founders >",
           "quorate.list.f99f8980e1aa85a >04000871756f72756d2f710a6576656e7475616c2f65"
