@@ -500,7 +500,7 @@ final class Cursor extends Timed {
       givenUp.values().removeIf(at -> at < owner.session.heardBeforeMillis());
       givenUp.put(message.sequence, turn.nowMillis);
     } else {
-      // Nobody is there to be told; whoever comes next gets it once more.
+      // No member can be told, so the next one to join gets the message once more.
       putBack(message, 0);
       return;
     }
