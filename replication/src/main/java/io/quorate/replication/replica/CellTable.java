@@ -458,6 +458,11 @@ public final class CellTable {
             });
   }
 
+  /** Returns whether a key may be deleted or expiring, apart from those being examined. */
+  boolean hasMortalKeys() {
+    return !mortal.isEmpty();
+  }
+
   private static boolean isDeadSince(Stored held, long beforeMillis) {
     return deathMillis(held.tag(), held.isTombstone(), held.expiryMillis()) < beforeMillis;
   }

@@ -81,7 +81,9 @@ final class TombstonePurge implements AutoCloseable {
 
   /** Records that {@code peer} holds all shared writes up to {@code sequence}. */
   void synced(NodeId peer, long sequence) {
-    if (sequence != syncedThrough.getOrDefault(peer, -1L) && isConfirmationDue(peer)) {
+    // A later tombstone needs a later sync anyway, so a table without any saves the request.
+    boolean mayPurge = examining || table.hasMortalKeys();
+    if (mayPurge && sequence != syncedThrough.getOrDefault(peer, -1L) && isConfirmationDue(peer)) {
       confirm(peer, sequence);
     }
     absent.remove(peer);
