@@ -63,6 +63,8 @@ final class AddressAnnouncementHandler implements Handler, AutoCloseable {
 
   @Override
   public void onMessage(NodeId from, byte[] payload) {
+    // A peer that has connected before this service was opened is known only from its messages.
+    connected.add(from);
     try {
       Address address = Address.parse(new String(payload, StandardCharsets.UTF_8));
       Address before = said.put(from, address);
