@@ -134,6 +134,10 @@ class KeysOnDiskTest {
                 RingOptions.defaults().withReplicas(3)));
     try (QuorumCluster cluster = new QuorumCluster(8, 4, ring, onDisk()).ready()) {
       fill(cluster, "v");
+      // Only replicas with tombstones record their syncs, which later deletions must not rely on.
+      for (int i = 0; i < 20; i++) {
+        cluster.delete(0, "earlier" + i, Consistency.QUORUM);
+      }
       cluster.run(10_000);
       cluster.nodes.get(2).kill();
       for (int i = 0; i < KEYS; i++) {
