@@ -105,7 +105,8 @@ class SlowSubscriberHeapTest {
         arrivals.release();
       }
 
-      void settleIfTold() {
+      /** Called by the subscription's thread and by the main thread. */
+      synchronized void settleIfTold() {
         while (settling && !unsettled.isEmpty()) {
           unsettled.poll().ack();
         }
