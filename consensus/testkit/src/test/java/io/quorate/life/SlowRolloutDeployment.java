@@ -52,7 +52,7 @@ final class SlowRolloutDeployment extends Deployment<Cluster> {
   private int nextInvoice;
 
   private float rate = FIRST_RATE;
-  private long steps = 300;
+  private final long steps = 300;
 
   /** The locked work that was running when the last stop began. */
   private CompletableFuture<Void> interrupted = CompletableFuture.allOf();
@@ -109,9 +109,7 @@ final class SlowRolloutDeployment extends Deployment<Cluster> {
     rate = LAST_RATE;
     rollOut(10);
     initialMembers.forEach(name -> verify(name, STEP_TIME.multipliedBy(steps)));
-    steps += 20;
     rollOut(2);
-    // The other nodes may have received the finished model before the majority asked for more.
     verify("n3", Duration.ofMinutes(3));
 
     List<String> saved = List.copyOf(billed);

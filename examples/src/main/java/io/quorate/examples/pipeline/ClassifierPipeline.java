@@ -66,6 +66,7 @@ final class ClassifierPipeline {
     MasterBuilder master =
         TrainingMaster.builder(node, job, Optimizer.momentum(0.1, 0.9))
             .initial(network.initial(SEED))
+            .run(1)
             .epochs(epochs);
     WorkerBuilder<List<Row>> worker =
         TrainingWorker.builder(node, job, network::gradient, rows.preprocessed(new RowScaler()))

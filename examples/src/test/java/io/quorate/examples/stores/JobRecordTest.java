@@ -145,7 +145,7 @@ class JobRecordTest {
   }
 
   @Test
-  void a_failed_job_fails_on_every_node_until_a_majority_opens_it_again() {
+  void a_failed_job_fails_on_every_node_until_all_open_it_again() {
     start("a b c d e");
     brokenStep = 15;
     open("a b c d e");
@@ -170,7 +170,7 @@ class JobRecordTest {
   }
 
   @Test
-  void a_finished_job_stays_finished_unless_it_gets_more_steps() {
+  void a_finished_job_stays_finished_and_refuses_other_steps() {
     start("a b c");
     open("a b c");
     String master = masterAfter(1);
@@ -185,8 +185,10 @@ class JobRecordTest {
     assertAllFail("was opened with");
 
     open("a b c", builder -> builder.steps(STEPS + 5));
-    model(STEPS + 5);
-    assertThat(taken).hasSize(STEPS + 5);
+    assertAllFail("has an unnumbered run of 30 steps, but was opened with 35 steps");
+    open("a b c", builder -> builder.run(0));
+    assertThat(model(STEPS)).isEqualTo(first);
+    assertThat(taken).hasSize(STEPS);
   }
 
   @Test

@@ -81,7 +81,7 @@ class NightlyJobTest {
 
   private final Map<String, CompletableFuture<Weights>> results = new TreeMap<>();
   private final Map<String, TrainingJob> jobs = new TreeMap<>();
-  private UnaryOperator<MasterBuilder> schedule = master -> master.epochs(10);
+  private UnaryOperator<MasterBuilder> schedule = master -> master.run(0).epochs(10);
   private Fleet<ModelRegistry<String, String>> fleet;
   private boolean hasLog = true;
   private int failingReads;
@@ -327,7 +327,7 @@ class NightlyJobTest {
 
   @Test
   void one_node_with_more_steps_gets_the_finished_model() {
-    schedule = master -> master.steps(20L * versions.size());
+    schedule = master -> master.run(1).steps(20L * versions.size());
     start(1, "a b c");
     String model = published();
     append(9);
@@ -399,7 +399,7 @@ class NightlyJobTest {
   }
 
   @Test
-  void other_data_takes_effect_for_a_majority() {
+  void other_data_takes_effect_when_all_nodes_have_it() {
     schedule = master -> master.run(1).steps(400);
     start(1, "a b c");
     workerAfter(7);
@@ -410,15 +410,26 @@ class NightlyJobTest {
   }
 
   @Test
-  void a_majority_changes_the_steps_while_the_other_node_keeps_running() {
-    schedule = master -> master.steps(200);
+  void a_job_on_files_is_refused_without_a_run_number() {
+    schedule = master -> master.epochs(10);
     start(1, "a b c");
-    workerAfter(7);
-    schedule = master -> master.steps(100);
-    List<String> workers =
-        jobs.keySet().stream().filter(name -> jobs.get(name).master().isEmpty()).toList();
-    workers.forEach(this::restart);
 
+    assertThatThrownBy(() -> publishedBy("a"))
+        .hasMessageContainingAll("job ranker reads files", "call run(1)", "run(0) continues");
+  }
+
+  @Test
+  void a_node_with_other_steps_is_refused_and_the_unnumbered_run_goes_on() {
+    schedule = master -> master.run(0).steps(100);
+    start(1, "a b");
+    String canary = workerAfter(7);
+    schedule = master -> master.run(0).steps(200);
+    restart(canary);
+    assertThatThrownBy(() -> publishedBy(canary)).hasMessageContaining("call steps(100)");
+
+    schedule = master -> master.run(0).steps(100);
+    restart(canary);
     assertThat(published()).contains("step=100}");
+    assertThat(fleet.report("a", "training").number("attempt")).isOne();
   }
 }

@@ -16,7 +16,6 @@ import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.TrainingWorker;
 import java.time.Duration;
-import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.AfterEach;
@@ -25,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Nodes of a job get new arguments one after another, too slowly to form a majority. */
+/** Nodes of a job get new arguments one after another. */
 @Tag("slow")
 class SlowDeploymentTest {
   private static final int PAUSE_SECONDS = 40;
@@ -125,28 +124,28 @@ class SlowDeploymentTest {
   }
 
   @Test
-  void nodes_that_have_the_old_model_help_the_last_node_to_take_more_steps() {
+  void a_quick_majority_changes_nothing_and_names_the_node_that_blocks_it() {
+    steps = 70;
     start("a b c", "a b c");
-    steps = 20;
-    deploy("a b", PAUSE_SECONDS);
-    assertThat(model("b").step()).isEqualTo(4);
-    deploy("c", 8);
-    open("a b");
+    rate = 2;
+    deploy("a b", 1);
+    fleet.run(PAUSE_SECONDS);
 
-    assertThat(jobs.keySet()).allMatch(name -> model(name).step() == 20);
-    assertThat(attempt()).isEqualTo(2);
+    assertThat(attempt()).isEqualTo(1);
+    assertThat(fleet.report("a", "training").reports("problems").toString())
+        .contains("blocked by [c]");
   }
 
   @Test
-  void a_request_outlasts_the_run_during_which_it_was_made() {
-    steps = 25;
-    start("a b c", "a b");
-    steps = 30;
-    deploy("a", PAUSE_SECONDS);
-    assertThat(model("a").step()).isEqualTo(25);
-    deploy("b", 1);
+  void two_nodes_retry_a_run_in_time_while_the_third_is_down() {
+    isBroken = true;
+    start("a b c", "a b c");
+    assertThatThrownBy(() -> model("c")).hasMessageContaining("bad row");
+    isBroken = false;
+    fleet.node("c").crash();
+    deploy("a b", 1);
 
-    assertThat(model("b").step()).isEqualTo(30);
+    assertThat(model("a").step()).isEqualTo(4);
   }
 
   @Test
@@ -164,10 +163,11 @@ class SlowDeploymentTest {
 
   @Test
   void a_stopped_node_does_not_prevent_a_change_but_a_restarting_one_does() {
+    steps = 500;
     start("a b c", "a b c");
-    steps = 8;
+    rate = 2;
     deploy("a b", PAUSE_SECONDS);
-    steps = 4;
+    rate = 1;
     fleet.node("c").crash();
     fleet.run(12);
     fleet.node("c").restart();
@@ -177,39 +177,27 @@ class SlowDeploymentTest {
 
     fleet.node("c").crash();
     fleet.run(60);
-    assertThat(fleet.report("a", "training").number("step")).isEqualTo(8);
+    assertThat(attempt()).isEqualTo(2);
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"rolled back", "closed", "crashed", "different"})
   void only_an_equal_request_of_an_open_job_counts(String canary) {
+    steps = 500;
     start("a b c", "a b");
-    steps = canary.equals("different") ? 6 : 8;
+    rate = canary.equals("different") ? 3 : 2;
     deploy("b", PAUSE_SECONDS);
-    steps = 4;
+    rate = 1;
     switch (canary) {
       case "rolled back" -> deploy("b", 1);
       case "closed" -> jobs.get("b").close();
       case "crashed" -> fleet.node("b").crash();
-      default -> assertThat(fleet.report("b", "training").text("request")).isEqualTo("6 steps");
+      default -> assertThat(fleet.report("b", "training").text("request")).contains("settings");
     }
-    steps = 8;
+    rate = 2;
     deploy("a", PAUSE_SECONDS);
 
-    assertThat(model("a").step()).isEqualTo(4);
     assertThat(attempt()).isEqualTo(1);
-  }
-
-  @Test
-  void outvoted_nodes_do_not_undo_a_change_even_if_they_are_left_alone() {
-    steps = 500;
-    start("a b c d e", "a b c d e");
-    rate = 2;
-    deploy("c d e", 5);
-    List.of("c", "d", "e").forEach(name -> jobs.get(name).close());
-    fleet.run(PAUSE_SECONDS);
-
-    assertThat(attempt()).isEqualTo(2);
   }
 
   @Test

@@ -45,6 +45,7 @@ public final class MasterBuilder {
   private Optional<CheckpointStore> checkpoints = Optional.empty();
   private float[] initial = {};
   private long term;
+  private boolean isNumbered;
   private long run;
   private long lastRun;
   private int epochs;
@@ -122,11 +123,15 @@ public final class MasterBuilder {
    * In a {@link TrainingJob}, a new run begins once two nodes have opened it. While an earlier run
    * is active, it needs a majority of that run's nodes, or all that are running.
    *
-   * @throws IllegalArgumentException if {@code number} is less than 1
+   * <p>A {@link TrainingJob} on files needs a number, since a restart and a new night look alike.
+   *
+   * @param number 0 is the run of a job that had no number so far
+   * @throws IllegalArgumentException if {@code number} is negative
    * @since 0.2.0
    */
   public MasterBuilder run(long number) {
-    ArgumentBounds.requireAtLeast("run", number, 1);
+    ArgumentBounds.requireAtLeast("run", number, 0);
+    this.isNumbered = true;
     this.run = number;
     this.lastRun = number;
     return this;
@@ -144,6 +149,7 @@ public final class MasterBuilder {
     ArgumentBounds.requireRange("year", Objects.requireNonNull(day, "day").getYear(), 1, 9999);
     ArgumentBounds.requireRange("repetition", repetition, 0, MAX_REPETITION);
     long first = (day.getYear() * 10_000L + day.getMonthValue() * 100L + day.getDayOfMonth()) * 100;
+    this.isNumbered = true;
     this.run = first + repetition;
     this.lastRun = first + MAX_REPETITION;
     return this;
@@ -271,6 +277,14 @@ public final class MasterBuilder {
 
   /** Opens the masters and workers of a {@link TrainingJob}. */
   JobFactory jobFactory(WorkerBuilder<?> workers, LongFunction<CheckpointStore> stores) {
+    if (!isNumbered && workers.data().mayGrow()) {
+      throw new IllegalArgumentException(
+          "job "
+              + options.job()
+              + " reads files, so its master's builder needs a run number: call run(1) or"
+              + " run(day, 0), and raise it for each training on new data. run(0) continues a run"
+              + " that was stored without a number");
+    }
     RunArguments arguments = new RunArguments(options, plan(), lastRun, epochs);
     return new JobFactory() {
       @Override

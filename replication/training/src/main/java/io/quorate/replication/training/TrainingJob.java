@@ -23,12 +23,12 @@ import java.util.function.Supplier;
  * job, with the same arguments. Thread-safe.
  *
  * <p>A run is an agreed record: its data, steps and settings, its newest checkpoint and its
- * outcome. A node that restarts takes them from the record. Other arguments are only a request,
- * which stands until this job is closed or opened again. It takes effect when all running nodes of
- * the job make it, at any pace, or a majority within 30 seconds. After a run has ended, any two
- * nodes begin one with a higher {@linkplain MasterBuilder#run number}. A node that requests a
- * change or a retry of an ended run gets the recorded outcome after 30 seconds, and still takes
- * part if its request is granted later.
+ * outcome. A node that restarts takes them from the record. Other data or settings are only a
+ * request, which stands until this job is closed or opened again. It takes effect when all running
+ * nodes of the job make it, at any pace. After a run has ended, any two nodes begin one with a
+ * higher {@linkplain MasterBuilder#run number}. A node that requests a change or a retry of a
+ * failed run gets the recorded failure after 30 seconds, and still takes part if its request is
+ * granted later.
  *
  * <pre>{@code
  * Environment node = cluster.environment();
@@ -69,6 +69,8 @@ public final class TrainingJob implements Lifecycle {
    *
    * @param master is given its term and its checkpoints by the job; do not use it afterwards
    * @param worker is given the lookup of the master by the job; do not use it afterwards
+   * @throws IllegalArgumentException if the worker reads files, and the master has no {@linkplain
+   *     MasterBuilder#run(long) run number}
    */
   public static TrainingJob open(
       ClusterNode cluster, TrainingOptions options, MasterBuilder master, WorkerBuilder<?> worker) {

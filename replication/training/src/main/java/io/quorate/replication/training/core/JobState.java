@@ -37,7 +37,7 @@ public record JobState(
           0,
           Phase.ACTIVE,
           new Plan(0, 0, ""),
-          new Nodes(List.of(), List.of(), List.of()),
+          new Nodes(List.of(), List.of()),
           new Master(0, Optional.empty(), "", false),
           Optional.empty(),
           "",
@@ -62,9 +62,8 @@ public record JobState(
    * The nodes of a job.
    *
    * @param retired took part in earlier attempts only, the most recent first
-   * @param retrying have opened the failed attempt again, and wait for a majority
    */
-  public record Nodes(List<NodeId> participants, List<NodeId> retired, List<NodeId> retrying) {
+  public record Nodes(List<NodeId> participants, List<NodeId> retired) {
     public Nodes {
       participants = participants.stream().distinct().sorted().toList();
       retired =
@@ -73,12 +72,10 @@ public record JobState(
               .filter(Predicate.not(participants::contains))
               .limit(MAX_RETIRED)
               .toList();
-      retrying = retrying.stream().distinct().sorted().toList();
     }
 
     private Nodes replacedBy(List<NodeId> next) {
-      return new Nodes(
-          next, Stream.concat(participants.stream(), retired.stream()).toList(), List.of());
+      return new Nodes(next, Stream.concat(participants.stream(), retired.stream()).toList());
     }
   }
 
@@ -117,24 +114,6 @@ public record JobState(
     return Stream.concat(Stream.of(this), previous.stream()).filter(wanted).findFirst();
   }
 
-  /** Returns whether {@code requesting} are enough nodes to begin the next attempt. */
-  boolean isMajority(List<NodeId> requesting) {
-    // One node alone would be a master whose workers have all ended.
-    boolean hadOthers = !nodes.participants.equals(requesting) || !nodes.retired.isEmpty();
-    return requesting.size() > Math.max(hadOthers ? 1 : 0, nodes.participants.size() / 2);
-  }
-
-  /** Returns whether {@code requesting} may begin {@code run}, whatever the other nodes request. */
-  boolean suffice(List<NodeId> requesting, long run) {
-    if (run > plan.run) {
-      return isMajority(requesting) || (phase != Phase.ACTIVE && requesting.size() > 1);
-    }
-    // A change retires the nodes that it has outvoted. They count again when they object.
-    long outvoted =
-        phase == Phase.FAILED ? 0 : requesting.stream().filter(nodes.retired::contains).count();
-    return isMajority(requesting) && requesting.size() > (nodes.participants.size() + outvoted) / 2;
-  }
-
   /** Begins the attempt that was decided, unless another one has begun. */
   public JobState begin(RunRecord.Decision decided) {
     if (decided.attempt() != attempt + 1) {
@@ -154,17 +133,10 @@ public record JobState(
     if (attempt == 0 || wanted.run > plan.run) {
       // Tables keep their rows, so their next run continues from the last checkpoint.
       return start(wanted, List.of(node), checkpoint.filter(any -> master.tables));
-    } else if (wanted.run < plan.run) {
-      return this;
-    } else if (phase == Phase.ACTIVE) {
-      return with(nodes.replacedBy(plus(nodes.participants, node)));
-    } else if (phase == Phase.FAILED) {
-      Nodes waiting = new Nodes(nodes.participants, nodes.retired, plus(nodes.retrying, node));
-      return isMajority(waiting.retrying)
-          ? start(wanted, waiting.retrying, checkpoint)
-          : with(waiting);
     }
-    return this;
+    return wanted.run == plan.run && phase == Phase.ACTIVE
+        ? with(nodes.replacedBy(plus(nodes.participants, node)))
+        : this;
   }
 
   /** Gives the tables of a finished job a master, which has no step left to take. */
@@ -186,11 +158,6 @@ public record JobState(
         attempt + 1, Phase.ACTIVE, next, nodes.replacedBy(participants), vacant, from, "", ended);
   }
 
-  /** {@code node} no longer waits for a retry. */
-  public JobState withdraw(NodeId node) {
-    return with(new Nodes(nodes.participants, nodes.retired, minus(nodes.retrying, node)));
-  }
-
   /**
    * The participants {@code gone} no longer take part. A retry that is left with one node before
    * its first checkpoint fails, since the other nodes have ended their parts.
@@ -198,8 +165,7 @@ public record JobState(
   public JobState remove(List<NodeId> gone) {
     Nodes next =
         nodes.replacedBy(nodes.participants.stream().filter(node -> !gone.contains(node)).toList());
-    List<NodeId> retrying = nodes.retrying.stream().filter(node -> !gone.contains(node)).toList();
-    JobState rest = with(new Nodes(next.participants, next.retired, retrying));
+    JobState rest = with(next);
     boolean isFreshRetry =
         phase == Phase.ACTIVE
             && previous

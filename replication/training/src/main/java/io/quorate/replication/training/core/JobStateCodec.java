@@ -6,6 +6,7 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.replication.checkpoint.CheckpointId;
 import io.quorate.replication.cluster.StoreNodeListCodec;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -14,7 +15,7 @@ import java.util.Optional;
  * <pre>
  *  int8    version, 1
  *  state   varint attempt, run; int64 steps; text settings
- *          lists of nodes: participants, retired, retrying
+ *          lists of nodes: participants, retired, and one that only 0.3.0 fills, with its votes
  *          int64 term; list with the master or no node; text store; bool tables
  *          bool, and if true: text checkpoint, varint step, list of holders
  *          text note
@@ -41,7 +42,7 @@ public final class JobStateCodec {
         .text(state.plan().settings());
     StoreNodeListCodec.write(out, state.nodes().participants());
     StoreNodeListCodec.write(out, state.nodes().retired());
-    StoreNodeListCodec.write(out, state.nodes().retrying());
+    StoreNodeListCodec.write(out, List.of());
     StoreNodeListCodec.write(
         out.int64(state.master().term()), state.master().node().stream().toList());
     out.text(state.master().store()).bool(state.master().tables());
@@ -73,8 +74,7 @@ public final class JobStateCodec {
         in.varint(),
         phase,
         new JobState.Plan(in.varint(), in.int64(), in.text()),
-        new JobState.Nodes(
-            StoreNodeListCodec.read(in), StoreNodeListCodec.read(in), StoreNodeListCodec.read(in)),
+        readNodes(in),
         new JobState.Master(
             in.int64(), StoreNodeListCodec.read(in).stream().findFirst(), in.text(), in.bool()),
         in.bool() ? Optional.of(readSaved(in)) : Optional.empty(),
@@ -82,6 +82,13 @@ public final class JobStateCodec {
         latest && in.bool()
             ? Optional.of(read(in, in.bool() ? Phase.SUCCEEDED : Phase.FAILED, false))
             : Optional.empty());
+  }
+
+  private static JobState.Nodes readNodes(ByteReader in) {
+    JobState.Nodes nodes =
+        new JobState.Nodes(StoreNodeListCodec.read(in), StoreNodeListCodec.read(in));
+    StoreNodeListCodec.read(in);
+    return nodes;
   }
 
   private static JobState.Saved readSaved(ByteReader in) {

@@ -4,18 +4,22 @@ import io.quorate.core.NodeId;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
  * The requests for a job's next attempt, and the inputs of its present one. Pure and immutable.
  *
- * <p>The arguments of one node are only a request. The request that completes a majority becomes
- * the {@link Decision}, which any node then copies into the {@link JobState}. The two records are
- * separate because nodes of earlier releases refuse any other form of a {@code JobState}.
+ * <p>The arguments of one node are only a request. The request that the {@link RunChangeRule}
+ * grants becomes the {@link Decision}, which any node then copies into the {@link JobState}. The
+ * two records are separate because nodes of earlier releases refuse any other form of a {@code
+ * JobState}.
  *
  * @param nodes have opened the job with a release that reads this record
- * @param requests at most one for each node
+ * @param requests for later runs; at most one for each node
  */
 public record RunRecord(List<NodeId> nodes, List<Request> requests, Optional<Decision> decision) {
   public static final RunRecord NONE = new RunRecord(List.of(), List.of(), Optional.empty());
@@ -57,22 +61,19 @@ public record RunRecord(List<NodeId> nodes, List<Request> requests, Optional<Dec
         decision);
   }
 
-  /** {@code node} requests the attempt after {@code state}, with these arguments. */
-  public RunRecord request(
-      JobState state, NodeId node, JobState.Plan plan, Optional<RunInputs> inputs) {
+  /** {@code node} requests the later run of {@code plan}, and begins it if enough nodes have. */
+  public RunRecord request(JobState state, NodeId node, JobState.Plan plan, RunInputs inputs) {
     List<Request> all = new ArrayList<>(withdraw(node).requests);
     all.add(new Request(node, plan.run(), state.attempt()));
-    boolean isNewRun = plan.run() > state.plan().run();
+    Map<NodeId, RunChangeRule.Request> wanted = new TreeMap<>();
+    all.forEach(own -> wanted.put(own.node, new RunChangeRule.Request(own.run, "")));
     List<NodeId> starters =
-        all.stream()
-            .filter(own -> own.run == plan.run() && (isNewRun || own.after == state.attempt()))
-            .map(Request::node)
-            .sorted()
-            .toList();
+        RunChangeRule.decide(state, node, new RunChangeRule.Survey(wanted, Set.of(), false))
+            .starters();
     RunRecord requested = new RunRecord(nodes, all, decision);
-    return state.attempt() == 0 || state.suffice(starters, plan.run())
-        ? requested.grant(state, starters, plan, inputs)
-        : requested;
+    return starters.isEmpty()
+        ? requested
+        : requested.grant(state, starters, plan, Optional.of(inputs));
   }
 
   /** Decides that {@code starters} begin the attempt after {@code state}. */

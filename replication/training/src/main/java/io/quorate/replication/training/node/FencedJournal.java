@@ -159,17 +159,6 @@ final class FencedJournal implements JobJournal {
   }
 
   @Override
-  public boolean isExtensionOf(CheckpointInfo checkpoint) {
-    return ledger
-        .state()
-        .previous()
-        .filter(last -> last.phase() == Phase.SUCCEEDED && last.plan().run() == 0)
-        .flatMap(JobState::checkpoint)
-        .filter(saved -> saved.id().equals(checkpoint.id()))
-        .isPresent();
-  }
-
-  @Override
   public Optional<String> data() {
     return ledger.run().inputsOf(ledger.state()).map(RunInputs::data);
   }

@@ -80,14 +80,11 @@ public final class JobDriver implements Lifecycle {
   private boolean isOpen;
   private boolean isJoining;
 
-  /** The plan and the data with which this node has joined. A retry keeps both. */
+  /** The plan and the data with which this node has joined. */
   private List<Object> joined = List.of();
 
   /** The attempt whose outcome this node awaits; 0 until it has joined. */
   private long attempt;
-
-  /** True while {@link #attempt} is a retry that has not begun. */
-  private boolean awaitsRetry;
 
   private List<NodeId> listed = List.of();
   private volatile boolean ending;
@@ -144,6 +141,7 @@ public final class JobDriver implements Lifecycle {
   private void follow(List<ListedNode> nodes) {
     boolean wasListed = listed.contains(self);
     listed = nodes.stream().map(ListedNode::id).toList();
+    ledger.listed(listed);
     if (ending) {
       return;
     }
@@ -166,7 +164,6 @@ public final class JobDriver implements Lifecycle {
    */
   private CompletableFuture<JobState> removeUnlisted(JobState known) {
     List<NodeId> gone = new ArrayList<>(known.nodes().participants());
-    gone.addAll(known.nodes().retrying());
     gone.addAll(ledger.run().nodes());
     if (listed.containsAll(gone)) {
       return CompletableFuture.completedFuture(known);
@@ -192,10 +189,9 @@ public final class JobDriver implements Lifecycle {
   }
 
   private void observe(JobState state) {
-    if (!isOpen || ending || isJoining || (awaitsRetry && state.attempt() == attempt - 1)) {
+    if (!isOpen || ending || isJoining) {
       return;
     }
-    awaitsRetry = false;
     Optional<JobState> found =
         state.find(its -> its.attempt() == attempt && arguments.accepts(its) && isAsJoined(its));
     if (found.isPresent()) {
@@ -208,7 +204,7 @@ public final class JobDriver implements Lifecycle {
     } else if (attempt > 0 && !arguments.accepts(state)) {
       overtaken("dropped");
     } else {
-      // A majority has changed the run, or this node has not entered it yet.
+      // Other nodes have changed the run, or this node has not entered it yet.
       if (attempt > 0) {
         reconciler.reset();
       }
@@ -220,7 +216,7 @@ public final class JobDriver implements Lifecycle {
     }
   }
 
-  /** A majority may have begun the awaited attempt with other arguments than this node's. */
+  /** Other nodes may have begun the awaited attempt with other arguments than this node's. */
   private boolean isAsJoined(JobState state) {
     return state.phase() != Phase.ACTIVE
         || rolesAttempt == attempt
@@ -281,14 +277,10 @@ public final class JobDriver implements Lifecycle {
             return;
           }
           if (state.plan().equals(compared.plan())) {
-            awaitsRetry = state.phase() == Phase.FAILED;
-            attempt = state.attempt() + (awaitsRetry ? 1 : 0);
+            attempt = state.attempt();
             joined = List.of(compared.plan(), comparedData);
           } else {
             reconciler.reset();
-          }
-          if (awaitsRetry) {
-            scope.later(RunArgumentReconciler.REQUEST_NANOS, this::stopAwaitingRetry);
           }
           observe(ledger.state());
         });
@@ -308,18 +300,6 @@ public final class JobDriver implements Lifecycle {
 
   private Optional<String> dataOf(JobState state) {
     return ledger.run().inputsOf(state).map(RunInputs::data);
-  }
-
-  private void stopAwaitingRetry() {
-    if (awaitsRetry && !ending) {
-      scope.then(
-          ledger.update(state -> state.withdraw(self)),
-          (state, failure) -> {
-            if (awaitsRetry) {
-              end(Optional.empty(), failure == null ? ledger.failureOf(state) : failure);
-            }
-          });
-    }
   }
 
   private void takePart(JobState state, boolean mayLead) {
@@ -420,12 +400,7 @@ public final class JobDriver implements Lifecycle {
         () -> {
           isClosed = true;
           successor.ifPresent(JobDriver::close);
-          end(
-              Optional.empty(),
-              null,
-              awaitsRetry && !ending
-                  ? ledger.update(state -> state.withdraw(self))
-                  : CompletableFuture.allOf());
+          end(Optional.empty(), null);
         });
   }
 
@@ -451,7 +426,8 @@ public final class JobDriver implements Lifecycle {
     if (keepsRequest && !isClosed) {
       startSuccessor();
     } else {
-      ledger.detach(isClosed && !isBackground && state.isEmpty());
+      ledger.detach(
+          !isBackground && state.isEmpty() && (isClosed || ledger.state().phase() == Phase.ACTIVE));
     }
     registrations.forEach(Registration::close);
     FutureCombinators.settle(

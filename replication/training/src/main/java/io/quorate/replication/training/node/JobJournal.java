@@ -30,9 +30,4 @@ public interface JobJournal {
   default RunProvenance lineage(String data, RunProvenance resumed) {
     return RunProvenance.NONE;
   }
-
-  /** Returns whether the job had finished with {@code checkpoint}, and was given more steps. */
-  default boolean isExtensionOf(CheckpointInfo checkpoint) {
-    return false;
-  }
 }

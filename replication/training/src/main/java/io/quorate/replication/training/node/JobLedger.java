@@ -2,6 +2,7 @@ package io.quorate.replication.training.node;
 
 import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
+import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
@@ -48,7 +49,7 @@ final class JobLedger {
   static final String KIND = "training";
   static final String LOOP = "training-job";
 
-  /** The report's flag for a node that has closed the job before it had an outcome. */
+  /** The report's flag for a node that has ended its part before it had an outcome. */
   private static final String LEFT = "left";
 
   private static final StepRetryRule INSISTING =
@@ -99,6 +100,7 @@ final class JobLedger {
 
   private boolean refreshWaits;
   private volatile boolean hasLeft;
+  private volatile boolean isOnlyMember;
 
   JobLedger(ClusterNode cluster, String job) {
     this.environment = cluster.environment();
@@ -128,7 +130,7 @@ final class JobLedger {
         Admin.of(environment)
             .register(KIND, job, () -> CompletableFuture.completedFuture(report())));
     registrations.add(record.watch(changed -> scope.execute(this::refresh)));
-    // The node that has completed a majority may fail before it has begun the attempt.
+    // The node that has granted a request may fail before it has begun the attempt.
     registrations.add(
         runRecord.watch(
             changed ->
@@ -167,6 +169,15 @@ final class JobLedger {
 
   RunRecord run() {
     return run;
+  }
+
+  /** Returns whether the cluster has no other node. */
+  boolean isOnlyMember() {
+    return isOnlyMember;
+  }
+
+  void listed(List<NodeId> members) {
+    isOnlyMember = members.equals(List.of(environment.self()));
   }
 
   /** Passes the newest state to the observer again. */

@@ -7,12 +7,12 @@ import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.status.HealthFinding;
-import io.quorate.replication.cluster.BackgroundFailureLogger;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.core.JobState;
 import io.quorate.replication.training.core.RunInputs;
 import io.quorate.replication.training.node.RunDataOpener.Opened;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -21,19 +21,18 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Compares the arguments of one node with its job's record. The node enters the recorded run with
- * the recorded steps and data. Any difference is only a request, which takes effect if a majority
- * of the job's nodes make one within 30 seconds, or else as a {@link StandingRequest}. Owned by the
- * job's loop.
+ * the recorded steps and data. Other data or settings are only a {@link StandingRequest}, and so is
+ * the retry of a failed run. Owned by the job's loop.
  */
 final class RunArgumentReconciler {
   private static final Logger log = LoggerFactory.getLogger(RunArgumentReconciler.class);
 
-  /** The time for which a request to retry or to change the recorded run waits for a majority. */
-  static final long REQUEST_NANOS = 30_000_000_000L;
+  /** The time in which nodes that start together make their requests. */
+  private static final long REQUEST_NANOS = 30_000_000_000L;
 
   /** The node's part in the job. */
   interface Outcomes {
-    /** The node belongs to the attempt of {@code state}, or to its retry. */
+    /** The node belongs to the attempt of {@code state}. */
     void enter(JobState state, RunData<?> data);
 
     /** The node waits for a later run, and can compute gradients for the active one meanwhile. */
@@ -73,7 +72,7 @@ final class RunArgumentReconciler {
   /** The difference that keeps this node out of the active attempt; empty if there is none. */
   private volatile String obstacle = "";
 
-  /** True once the node has waited for longer than nodes need that start together. */
+  /** True once the present request has waited for {@link #REQUEST_NANOS}. */
   private volatile boolean isOverdue;
 
   /** The attempt and phase that were compared last; empty if the next state must be compared. */
@@ -85,10 +84,10 @@ final class RunArgumentReconciler {
   /** Counts the comparisons, so that the late result of an earlier one is ignored. */
   private long round;
 
-  /** The attempt that this node has requested to change, or 0. It makes one such request. */
-  private long challenged;
+  /** The later run, or 0, whose request is being timed; empty before the first request. */
+  private Optional<Long> timed = Optional.empty();
 
-  private boolean requestExpired;
+  private boolean isClosed;
   private boolean hasRequested;
   private volatile boolean waitsForRun;
 
@@ -162,28 +161,30 @@ final class RunArgumentReconciler {
   Optional<HealthFinding> finding() {
     return standing
         .current()
-        .filter(any -> isOverdue && (waitsForRun || !obstacle.isEmpty()))
-        .map(
-            request ->
-                new HealthFinding(
-                    "node " + self + " waits for other nodes of training job " + ledger.job(),
-                    "it requests " + request.summary(),
-                    "open the job in the same way on its other nodes, or restart "
-                        + self
-                        + " with their arguments"));
+        .filter(any -> isOverdue)
+        .map(request -> finding(request, standing.blockers()));
+  }
+
+  private HealthFinding finding(RunRequest request, List<NodeId> blockers) {
+    return new HealthFinding(
+        "node " + self + " waits for other nodes of training job " + ledger.job(),
+        "it requests "
+            + request.summary()
+            + (blockers.isEmpty() ? "" : ", which is blocked by " + blockers),
+        "open the job in the same way on its other nodes, or restart "
+            + self
+            + " with their arguments");
   }
 
   /** Withdraws this node's request, and ignores comparisons that are under way. */
   CompletableFuture<?> close() {
     round++;
-    requestExpired = true;
+    isClosed = true;
     standing.withdraw();
     waitMonitor.waits(false);
-    return hasRequested ? withdraw() : CompletableFuture.allOf();
-  }
-
-  private CompletableFuture<JobState> withdraw() {
-    return ledger.decide((run, state) -> run.withdraw(self));
+    return hasRequested
+        ? ledger.decide((run, state) -> run.withdraw(self))
+        : CompletableFuture.allOf();
   }
 
   /** Makes the next {@link #compare} act even on the same attempt. */
@@ -236,9 +237,7 @@ final class RunArgumentReconciler {
     if (counted.equals(Optional.of(key))) {
       return;
     }
-    if (!hasRequested) {
-      scope.later(REQUEST_NANOS, this::warnIfWaiting);
-    }
+    time(arguments.plan().run());
     counted = Optional.of(key);
     hasRequested = true;
     if (ledger.state().attempt() > 0) {
@@ -256,8 +255,7 @@ final class RunArgumentReconciler {
         ledger.decide(
             (run, now) ->
                 now.attempt() == 0 || now.plan().run() < arguments.plan().run()
-                    ? run.request(
-                        now, self, arguments.newRun(now, opener.own()), Optional.of(opener.own()))
+                    ? run.request(now, self, arguments.newRun(now, opener.own()), opener.own())
                     : run),
         (state, failure) -> {
           if (failure != null) {
@@ -268,14 +266,24 @@ final class RunArgumentReconciler {
         });
   }
 
-  private void warnIfWaiting() {
-    if (waitsForRun && !requestExpired) {
-      isOverdue = true;
-      log.warn(
-          "run waits until more of the job's nodes open it job={} run={} nodes={}",
-          arguments.options().job(),
-          arguments.plan().run(),
-          ledger.state().nodes().participants());
+  /** Times the request for {@code laterRun}, or with 0 the request for a change or a retry. */
+  private void time(long laterRun) {
+    if (!timed.equals(Optional.of(laterRun))) {
+      timed = Optional.of(laterRun);
+      isOverdue = false;
+      scope.later(REQUEST_NANOS, () -> expire(laterRun));
+    }
+  }
+
+  private void expire(long laterRun) {
+    if (isClosed || !timed.equals(Optional.of(laterRun))) {
+      return;
+    }
+    isOverdue = true;
+    finding().ifPresent(wait -> log.warn("{}: {}", wait.problem(), wait.cause()));
+    if (laterRun == 0) {
+      reset();
+      ledger.announce();
     }
   }
 
@@ -294,29 +302,20 @@ final class RunArgumentReconciler {
   }
 
   private void decide(JobState state, Opened opened) {
-    Optional<RunInputs> recorded = ledger.run().inputsOf(state);
-    boolean differs = !opened.difference().isEmpty() || arguments.changesSteps(state, recorded);
-    if (recorded.isEmpty() && arguments.hasOtherEpochs(state, opener.own())) {
-      log.warn(
-          "epochs cannot change a run that was restored, or begun by an earlier release: set steps"
-              + " or a run number instead job={} steps={} stepsOfEpochs={}",
-          arguments.options().job(),
-          state.plan().steps(),
-          arguments.steps(opener.own()));
+    if (arguments.hasOtherSteps(state, ledger.run().inputsOf(state))) {
+      // The run goes on without this node, which may be a canary.
+      outcomes.refuse(JobState.NONE, otherSteps(state));
+      return;
     }
     String missed = obstacle;
     obstacle = state.phase() == Phase.ACTIVE ? opened.difference() : "";
     waitMonitor.waits(!obstacle.isEmpty());
-    if (differs || isRetry(state)) {
-      uphold(state, opened, differs);
+    boolean requests = !opened.difference().isEmpty() || isRetry(state);
+    if (requests) {
+      uphold(state, opened);
     } else {
       standing.withdraw();
     }
-    if (differs && challenged == 0 && !isBackground) {
-      challenged = state.attempt();
-      requestChange(state, opened);
-    }
-    boolean awaitsMajority = differs && challenged == state.attempt() && !requestExpired;
     if (!obstacle.isEmpty()) {
       outcomes.waiting();
       if (!hasRestartedInto(state)) {
@@ -324,11 +323,22 @@ final class RunArgumentReconciler {
       }
     } else if (state.phase() == Phase.ACTIVE) {
       outcomes.enter(state, opened.data());
-    } else if (isBackground && standing.current().isEmpty()) {
+    } else if (isBackground && !requests) {
       outcomes.satisfied();
-    } else if (!isBackground && !awaitsMajority) {
-      conclude(state, opened, differs, missed);
+    } else if (!isBackground && (!requests || isOverdue)) {
+      conclude(state, opened, missed);
     }
+  }
+
+  private TrainingException otherSteps(JobState state) {
+    return new TrainingException(
+        String.format(
+            Locale.ROOT,
+            "job %s has an unnumbered run of %d steps, but was opened with %s: call steps(%2$d) for"
+                + " that run, or run(1) on the master's builder to train a new one",
+            ledger.job(),
+            state.plan().steps(),
+            arguments.length()));
   }
 
   /**
@@ -375,10 +385,10 @@ final class RunArgumentReconciler {
   }
 
   /** Gives the application the outcome of an attempt that has ended. */
-  private void conclude(JobState ended, Opened opened, boolean differs, String missed) {
-    if (differs && ended.phase() == Phase.FAILED) {
+  private void conclude(JobState ended, Opened opened, String missed) {
+    if (ended.phase() == Phase.FAILED) {
       outcomes.refuse(ended, ledger.failureOf(ended));
-    } else if (missed.isEmpty() || !requestExpired) {
+    } else if (missed.isEmpty() || !isOverdue) {
       outcomes.enter(ended, opened.data());
     } else {
       outcomes.refuse(
@@ -400,15 +410,16 @@ final class RunArgumentReconciler {
     return first.orElseThrow().attempt() == state.attempt();
   }
 
-  private void uphold(JobState state, Opened opened, boolean differs) {
+  private void uphold(JobState state, Opened opened) {
+    // Nodes of 0.3.0 agree only with this text.
     String length = state.plan().run() > 0 ? "" : arguments.length();
-    String change = opened.difference().isEmpty() ? length : opened.difference();
     RunRequest request =
         new RunRequest(
             state.attempt(),
             0,
             String.join(" ", length, arguments.plan().settings(), opened.difference()).strip(),
-            differs ? change : "a retry");
+            opened.difference().isEmpty() ? "a retry" : opened.difference());
+    time(0);
     StandingRequest.Grant grant =
         (run, now, starters) ->
             run.grant(
@@ -416,50 +427,7 @@ final class RunArgumentReconciler {
                 starters,
                 opener.planOf(state, opened),
                 RunDataOpener.inputsOf(run, now, opened));
-    // Nodes that a change has outvoted must not undo it while its supporters are down.
+    // Nodes that were cut off during a change must not undo it while its supporters are down.
     standing.make(request, Optional.of(grant).filter(any -> isAsFound(state)));
-  }
-
-  private void requestChange(JobState state, Opened opened) {
-    hasRequested = true;
-    BackgroundFailureLogger.watch(
-        scope,
-        "request a change of job " + arguments.options().job(),
-        ledger.decide(
-            (run, now) ->
-                now.attempt() == state.attempt()
-                    ? run.request(
-                        now,
-                        self,
-                        opener.planOf(state, opened),
-                        RunDataOpener.inputsOf(run, now, opened))
-                    : run));
-    scope.later(REQUEST_NANOS, this::expire);
-  }
-
-  private void expire() {
-    if (!requestExpired) {
-      scope.then(
-          withdraw(),
-          (state, failure) -> {
-            if (failure != null) {
-              outcomes.refuse(JobState.NONE, failure);
-            } else if (!requestExpired) {
-              requestExpired = true;
-              isOverdue = true;
-              if (state.attempt() == challenged) {
-                log.warn(
-                    "run keeps its recorded arguments until all of its running nodes request the"
-                        + " same change job={} steps={} request={} nodes={}",
-                    arguments.options().job(),
-                    state.plan().steps(),
-                    standing.current().map(RunRequest::summary).orElse("none"),
-                    state.nodes().participants());
-              }
-              reset();
-              ledger.announce();
-            }
-          });
-    }
   }
 }

@@ -1,6 +1,5 @@
 package io.quorate.replication.training.node;
 
-import io.quorate.core.catalog.Phase;
 import io.quorate.replication.training.SyncPolicy;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.JobState;
@@ -33,21 +32,14 @@ public record RunArguments(TrainingOptions options, JobState.Plan plan, long las
     return with(plan.run(), before + steps(own));
   }
 
-  /** Returns whether the node requests other steps than recorded. A numbered run keeps its own. */
-  boolean changesSteps(JobState state, Optional<RunInputs> recorded) {
+  /**
+   * Returns whether an unnumbered run has other steps than requested. A numbered run keeps its own,
+   * since a restart may compute them from a table that has grown.
+   */
+  boolean hasOtherSteps(JobState state, Optional<RunInputs> recorded) {
     long wanted =
         recorded.map(this::steps).orElse(epochs > 0 ? state.plan().steps() : plan.steps());
-    return plan.run() == 0
-        && wanted != state.plan().steps()
-        && (state.phase() != Phase.SUCCEEDED || wanted > state.step());
-  }
-
-  /**
-   * Returns whether the epochs of an unnumbered run mean other steps on the node's {@code own}
-   * data. This is no request, because the cause may be a table that has grown.
-   */
-  boolean hasOtherEpochs(JobState state, RunInputs own) {
-    return plan.run() == 0 && epochs > 0 && steps(own) != state.plan().steps();
+    return plan.run() == 0 && wanted != state.plan().steps();
   }
 
   /** The requested length of an unnumbered run, which does not depend on the node's data. */

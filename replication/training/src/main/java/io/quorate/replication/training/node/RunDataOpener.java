@@ -96,12 +96,10 @@ final class RunDataOpener {
 
   /** Returns the plan that this node requests for the run of {@code state}. */
   JobState.Plan planOf(JobState state, Opened opened) {
-    boolean keepsSteps =
-        state.plan().run() > 0
-            || (opened.inputs.isEmpty() && opened.difference.isEmpty() && arguments.epochs() > 0);
+    // The epochs of an unnumbered run must still mean its steps on the replaced data.
+    Optional<RunInputs> counted = opened.inputs.filter(any -> state.plan().run() == 0);
     return arguments.with(
-        state.plan().run(),
-        keepsSteps ? state.plan().steps() : arguments.steps(opened.inputs.orElse(own)));
+        state.plan().run(), counted.map(arguments::steps).orElse(state.plan().steps()));
   }
 
   /** Returns the inputs that this node requests for the run of {@code now}. */

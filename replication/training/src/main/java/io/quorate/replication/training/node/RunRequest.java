@@ -2,6 +2,7 @@ package io.quorate.replication.training.node;
 
 import io.quorate.core.admin.Report;
 import io.quorate.core.status.ComponentDetail;
+import io.quorate.replication.training.core.RunChangeRule;
 import java.util.Optional;
 
 /**
@@ -19,17 +20,13 @@ record RunRequest(long after, long laterRun, String arguments, String summary) {
   }
 
   /** Reads the request for the attempt {@code after} from a node's report of the job. */
-  static Optional<RunRequest> from(ComponentDetail.Training job, long after) {
+  static Optional<RunChangeRule.Request> from(ComponentDetail.Training job, long after) {
     if (job.awaitedRun().isPresent()) {
-      return Optional.of(ofRun(after, job.awaitedRun().get()));
+      return Optional.of(new RunChangeRule.Request(job.awaitedRun().get(), ""));
     }
     return job.requestedAfter()
         .filter(attempt -> attempt == after)
-        .map(attempt -> new RunRequest(after, 0, job.requestedArguments(), job.request()));
-  }
-
-  boolean agreesWith(RunRequest other) {
-    return laterRun == other.laterRun && arguments.equals(other.arguments);
+        .map(attempt -> new RunChangeRule.Request(0, job.requestedArguments()));
   }
 
   Report report() {

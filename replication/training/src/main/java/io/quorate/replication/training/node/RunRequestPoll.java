@@ -11,13 +11,13 @@ import io.quorate.core.status.ComponentDetail;
 import io.quorate.core.status.ReportedComponent;
 import io.quorate.core.status.StatusReportCodec;
 import io.quorate.replication.training.core.JobState;
+import io.quorate.replication.training.core.RunChangeRule.Survey;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.stream.Stream;
 
 /** Reads requests and steps from the reports of a job's other nodes. Owned by the job's loop. */
 final class RunRequestPoll {
@@ -32,9 +32,6 @@ final class RunRequestPoll {
   private final String job;
   private final Map<NodeId, Long> unreachableSinceNanos = new TreeMap<>();
 
-  /** A participant that had no request. While that holds, no other node needs to be asked. */
-  private Optional<NodeId> objector = Optional.empty();
-
   private long attempt;
 
   RunRequestPoll(Environment environment, Scope scope, String job) {
@@ -45,65 +42,43 @@ final class RunRequestPoll {
   }
 
   /**
-   * Collects the requests for the attempt after {@code state}. Calls must not overlap.
-   *
-   * @param openers the nodes that have ever opened the job
-   * @return no requests unless every other running participant has one; never fails
+   * Adds the other nodes' requests for the attempt after {@code state} to {@code survey}, and the
+   * participants that have stopped. Never fails. Calls must not overlap.
    */
-  CompletableFuture<Map<NodeId, RunRequest>> collect(JobState state, List<NodeId> openers) {
+  CompletableFuture<Survey> collect(JobState state, List<NodeId> nodes, Survey survey) {
     if (attempt != state.attempt()) {
       attempt = state.attempt();
       unreachableSinceNanos.clear();
     }
-    if (objector.isEmpty()) {
-      return askAll(state, openers);
-    }
-    NodeId node = objector.get();
-    unreachableSinceNanos.clear();
+    unreachableSinceNanos.keySet().retainAll(nodes);
+    return FutureCombinators.all(
+            nodes.stream()
+                .filter(node -> !node.equals(self))
+                .map(node -> ask(node, survey))
+                .toList())
+        .thenApply(all -> survey);
+  }
+
+  private CompletableFuture<Void> ask(NodeId node, Survey survey) {
+    long askedNanos = scope.nowNanos();
     return reportOf(node)
-        .thenCompose(
-            report ->
-                objects(state, node, report)
-                    ? CompletableFuture.completedFuture(Map.of())
-                    : askAll(state, openers));
+        .thenAccept(
+            report -> {
+              if (report.isPresent()) {
+                unreachableSinceNanos.remove(node);
+                RunRequest.from(report.get(), attempt)
+                    .ifPresent(its -> survey.requests().put(node, its));
+              } else if (scope.nowNanos()
+                      - unreachableSinceNanos.computeIfAbsent(node, first -> askedNanos)
+                  >= RESTART_NANOS) {
+                survey.stopped().add(node);
+              }
+            });
   }
 
-  private CompletableFuture<Map<NodeId, RunRequest>> askAll(JobState state, List<NodeId> openers) {
-    List<NodeId> nodes =
-        Stream.concat(state.nodes().participants().stream(), openers.stream())
-            .distinct()
-            .filter(node -> !node.equals(self))
-            .toList();
-    return FutureCombinators.values(nodes.stream().map(this::reportOf).toList())
-        .thenApply(reports -> tally(state, nodes, reports));
-  }
-
-  private Map<NodeId, RunRequest> tally(
-      JobState state, List<NodeId> nodes, List<Optional<ComponentDetail.Training>> reports) {
-    Map<NodeId, RunRequest> requests = new TreeMap<>();
-    boolean awaitsRestart = false;
-    objector = Optional.empty();
-    for (int i = 0; i < nodes.size(); i++) {
-      NodeId node = nodes.get(i);
-      Optional<ComponentDetail.Training> report = reports.get(i);
-      if (report.isPresent()) {
-        unreachableSinceNanos.remove(node);
-        RunRequest.from(report.get(), attempt).ifPresent(its -> requests.put(node, its));
-      } else if (state.nodes().participants().contains(node)) {
-        unreachableSinceNanos.putIfAbsent(node, scope.nowNanos());
-        awaitsRestart |= scope.nowNanos() - unreachableSinceNanos.get(node) < RESTART_NANOS;
-      }
-      if (objects(state, node, report)) {
-        objector = Optional.of(node);
-      }
-    }
-    return awaitsRestart || objector.isPresent() ? Map.of() : requests;
-  }
-
-  private static boolean objects(
-      JobState state, NodeId node, Optional<ComponentDetail.Training> report) {
-    return state.nodes().participants().contains(node)
-        && report.filter(its -> RunRequest.from(its, state.attempt()).isEmpty()).isPresent();
+  /** Returns whether {@code node} has answered the last poll with its job open. */
+  boolean hasAnswered(NodeId node) {
+    return !unreachableSinceNanos.containsKey(node);
   }
 
   /** Completes on the loop; empty if the node is unreachable, or does not have the job open. */

@@ -116,7 +116,7 @@ final class StateSaver {
   }
 
   private TrainingState resume(CheckpointInfo checkpoint, TrainingState state, String itsData) {
-    keepsData = !run.isOtherRun(checkpoint) && !journal.isExtensionOf(checkpoint);
+    keepsData = !run.isOtherRun(checkpoint);
     data = itsData;
     return state;
   }
@@ -137,7 +137,7 @@ final class StateSaver {
 
   /** The description of the data whose pinned settings the job keeps; empty if it may choose. */
   Optional<String> keptData() {
-    return keepsData ? Optional.of(data) : journal.data();
+    return journal.data().or(() -> Optional.of(data).filter(any -> keepsData));
   }
 
   /** A worker with the data {@code itsData} takes part. */

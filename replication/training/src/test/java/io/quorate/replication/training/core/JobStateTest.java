@@ -28,6 +28,11 @@ class JobStateTest {
     return new JobState.Master(term, Optional.of(A), "c", false);
   }
 
+  private static JobState next(JobState state) {
+    return state.begin(
+        new RunRecord.Decision(state.attempt() + 1, state.plan(), List.of(A, B), Optional.empty()));
+  }
+
   @Test
   void a_deposed_master_changes_nothing() {
     JobState next = LED.claim(master(8), PLAN);
@@ -38,22 +43,8 @@ class JobStateTest {
   }
 
   @Test
-  void one_node_does_not_retry_a_failed_job_alone() {
-    JobState waiting =
-        LED.report(7, Phase.FAILED, "cause").remove(List.of(A)).join(NodeId.of("c"), PLAN);
-    assertThat(waiting.phase()).isEqualTo(Phase.FAILED);
-    assertThat(waiting.remove(List.of(B)).join(NodeId.of("c"), PLAN).phase())
-        .isEqualTo(Phase.FAILED);
-    assertThat(waiting.withdraw(NodeId.of("c")).join(B, PLAN).phase()).isEqualTo(Phase.FAILED);
-    assertThat(waiting.join(B, PLAN).phase()).isEqualTo(Phase.ACTIVE);
-  }
-
-  @Test
-  void a_node_that_was_removed_counts_for_no_retry() {
-    JobState waiting = LED.report(7, Phase.FAILED, "cause").join(A, PLAN);
-    assertThat(waiting.remove(List.of(A)).join(B, PLAN).phase()).isEqualTo(Phase.FAILED);
-
-    JobState retry = waiting.join(B, PLAN);
+  void a_retry_fails_if_it_is_left_with_one_node() {
+    JobState retry = next(LED.report(7, Phase.FAILED, "cause"));
     assertThat(retry.phase()).isEqualTo(Phase.ACTIVE);
     assertThat(retry.remove(List.of(A)).phase()).isEqualTo(Phase.FAILED);
     assertThat(LED.remove(List.of(A)).phase()).isEqualTo(Phase.ACTIVE);
@@ -78,7 +69,7 @@ class JobStateTest {
                 state.report(
                     term, random.nextBoolean() ? Phase.FAILED : Phase.SUCCEEDED, "note " + i);
             case 4 -> state.lose(node, "cause " + i, 1);
-            case 5 -> state.withdraw(node);
+            case 5 -> state.phase() == Phase.FAILED ? next(state) : state;
             default -> state.remove(List.of(node));
           };
       assertThat(JobStateCodec.decode(JobStateCodec.encode(state))).isEqualTo(state);

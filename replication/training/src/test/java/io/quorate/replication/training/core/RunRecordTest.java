@@ -18,8 +18,8 @@ class RunRecordTest {
   private static final JobState RUNNING =
       JobState.NONE.join(A, FIRST).join(B, FIRST).join(C, FIRST);
 
-  private static Optional<RunInputs> inputs(String data) {
-    return Optional.of(new RunInputs(data, Map.of("f", "x"), 3, Optional.empty()));
+  private static RunInputs inputs(String data) {
+    return new RunInputs(data, Map.of("f", "x"), 3, Optional.empty());
   }
 
   @Test
@@ -32,7 +32,7 @@ class RunRecordTest {
 
     assertThat(next.nodes().participants()).containsExactly(A, B);
     assertThat(next.begin(night.pending().orElseThrow())).isEqualTo(next);
-    assertThat(night.begun().inputsOf(next)).isEqualTo(inputs("new"));
+    assertThat(night.begun().inputsOf(next)).contains(inputs("new"));
     assertThat(night.inputsOf(RUNNING)).isEmpty();
   }
 
@@ -47,7 +47,7 @@ class RunRecordTest {
 
   @Test
   void the_first_fitted_preprocessing_stays() {
-    RunInputs raw = inputs("d").orElseThrow();
+    RunInputs raw = inputs("d");
     RunInputs first = raw.withPreprocessing(Optional.of(Map.of("mean", "1")));
     RunInputs second = raw.withPreprocessing(Optional.of(Map.of("mean", "2")));
 
@@ -57,7 +57,7 @@ class RunRecordTest {
 
   @Test
   void the_record_and_the_lineage_have_their_bytes() {
-    RunInputs fitted = inputs("d").orElseThrow().withPreprocessing(Optional.of(Map.of("m", "1")));
+    RunInputs fitted = inputs("d").withPreprocessing(Optional.of(Map.of("m", "1")));
     RunRecord record =
         RunRecord.NONE.open(A).fit(RUNNING, fitted).request(RUNNING, B, SECOND, inputs(""));
     byte[] bytes = RunRecordCodec.encode(record);

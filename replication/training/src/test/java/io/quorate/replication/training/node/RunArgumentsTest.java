@@ -2,6 +2,7 @@ package io.quorate.replication.training.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.NodeId;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.JobState;
 import io.quorate.replication.training.core.RunInputs;
@@ -18,10 +19,13 @@ class RunArgumentsTest {
   }
 
   @Test
-  void other_epochs_of_an_unnumbered_run_without_a_record_are_noticed_but_not_requested() {
-    assertThat(arguments(0, 3).hasOtherEpochs(JobState.NONE, OWN)).isTrue();
-    assertThat(arguments(0, 3).changesSteps(JobState.NONE, Optional.empty())).isFalse();
-    assertThat(arguments(5, 3).hasOtherEpochs(JobState.NONE, OWN)).isFalse();
-    assertThat(arguments(0, 0).hasOtherEpochs(JobState.NONE, OWN)).isFalse();
+  void only_an_unnumbered_run_must_have_the_requested_steps() {
+    JobState stored = JobState.NONE.join(NodeId.of("a"), new JobState.Plan(0, 30, ""));
+
+    assertThat(arguments(0, 3).hasOtherSteps(stored, Optional.of(OWN))).isFalse();
+    assertThat(arguments(0, 4).hasOtherSteps(stored, Optional.of(OWN))).isTrue();
+    assertThat(arguments(0, 0).hasOtherSteps(stored, Optional.empty())).isTrue();
+    assertThat(arguments(0, 4).hasOtherSteps(stored, Optional.empty())).isFalse();
+    assertThat(arguments(5, 4).hasOtherSteps(stored, Optional.of(OWN))).isFalse();
   }
 }
